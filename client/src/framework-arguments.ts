@@ -41,6 +41,7 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   ensembleTracker: true,
   logger: true,
   ports: true,
+  clock: true,
   signal: true,
 });
 
@@ -86,6 +87,7 @@ export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOpti
   if (options.schemaSet !== undefined && !(options.schemaSet instanceof SchemaSet)) {
     throw new InvalidArgumentError('schemaSet', 'not a SchemaSet');
   }
+  if (options.clock !== undefined) checkMethods(options.clock, 'clock', ['now', 'wallTime', 'after', 'soon']);
   if (options.logger !== undefined) checkLogger(options.logger);
 }
 

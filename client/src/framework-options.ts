@@ -8,7 +8,7 @@ import type { ACLProvider } from './operations/acl-provider.ts';
 import type { CompressionProvider } from './operations/compression.ts';
 import type { RetryPolicy } from './retry.ts';
 import type { SchemaSet } from './schema/schema-set.ts';
-import type { Ports } from './session/transport.ts';
+import type { Clock, Ports } from './session/transport.ts';
 import type { ZookeeperCompatibility } from './watch/persistent-watch-support.ts';
 
 /** What a client is made of, beside the connect string. */
@@ -80,6 +80,8 @@ export interface FrameworkOptions {
   readonly logger?: Logger | undefined;
   /** Clock, network and randomness; the machine's own by default. */
   readonly ports?: Ports | undefined;
+  /** Replaces only the clock of the ports, for example by a `TestingClock`. */
+  readonly clock?: Clock | undefined;
 }
 
 /** How to connect at once. */
@@ -200,6 +202,10 @@ export class CuratorFrameworkBuilder<Client> {
 
   logger(logger: Logger): this {
     return this.#with({ logger });
+  }
+
+  clock(clock: Clock): this {
+    return this.#with({ clock });
   }
 
   ports(ports: Ports): this {

@@ -76,7 +76,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
       circuitBreaking: options.circuitBreaking,
       logger,
       persistentWatches,
-      ports,
+      ports: { clock: options.clock ?? ports.clock, transport: ports.transport, random: ports.random },
     }),
     persistentWatches,
     namespace: new Namespace(namespace),

@@ -5,6 +5,9 @@ import { nodeFolder } from './nodes.fixture.ts';
 import { runTests, TEST_RUNNERS, type TestRunner, writeTests } from './test-runners.fixture.ts';
 import { write } from './user.fixture.ts';
 
+/** `TEST_FILES=200` tries a large project. */
+const FILES = Number(process.env.TEST_FILES ?? 20);
+
 const runners: [string, TestRunner][] = Object.entries(TEST_RUNNERS);
 
 describe('one server for a run, and an empty tree for each test', () => {
@@ -60,15 +63,15 @@ test('opens', async () => {
   const client = await connect(server.connectString);
   await client.create('/a');`;
 
-  it('of 20 files with a server each, one of which fails', async () => {
+  it(`of ${FILES} files with a server each, one of which fails`, async () => {
     const passing = `${open}\n  await client.close();\n  await server.close();\n});`;
-    const files = Object.fromEntries(Array.from({ length: 19 }, (_, index) => [`passes${index}`, passing]));
+    const files = Object.fromEntries(Array.from({ length: FILES - 1 }, (_, index) => [`passes${index}`, passing]));
     const failing = `${open}\n  throw new Error('the assertion');\n});`;
     const cwd = await writeTests(`many-${name.replace(':', '-')}`, runner, { ...files, failing });
     const { passes, output } = await runTests(runner.command, cwd);
     expect(passes).toBe(false);
     expect(output).toContain('the assertion');
-    expect(output).toMatch(/\b19 pass|\bpass 19/);
+    expect(output).toMatch(new RegExp(`\\b${FILES - 1} pass|\\bpass ${FILES - 1}`));
   });
 
   it('when it is killed', async () => {

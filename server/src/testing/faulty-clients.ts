@@ -1,19 +1,18 @@
 import { type ErrorCode, JuteWriter, OpCode, operations } from 'zookeeper-protocol-ts';
-import { SystemClock } from '../node/system-clock.ts';
-import type { Address, ListenHandler, Millis, Network, Stream, StreamHandler } from '../ports.ts';
+import type { Address, Clock, ListenHandler, Millis, Network, Stream, StreamHandler } from '../ports.ts';
 import type { Effect, Faults } from './faults.ts';
 
 /** The network of a testing server on which requests of clients, or their answers, meet faults. */
-export const withFaults = (network: Network, faults: Faults): Network => ({
-  listen: (address, handler) => network.listen(address, faultyListener(handler, faults)),
+export const withFaults = (network: Network, faults: Faults, newClock: () => Clock): Network => ({
+  listen: (address, handler) => network.listen(address, faultyListener(handler, faults, newClock)),
   dial: (address, handler) => network.dial(address, handler),
 });
 
-const faultyListener = (handler: ListenHandler, faults: Faults): ListenHandler => ({
+const faultyListener = (handler: ListenHandler, faults: Faults, newClock: () => Clock): ListenHandler => ({
   onListening: (bound) => handler.onListening(bound),
   onFailure: (error) => handler.onFailure(error),
   onStream: (stream) => {
-    const faulty = new FaultyStream(stream, faults);
+    const faulty = new FaultyStream(stream, faults, newClock());
     return faulty.attach(handler.onStream(faulty));
   },
 });
@@ -27,7 +26,7 @@ type Departure = { readonly at: Millis; readonly bytes: Uint8Array | 'end' };
 class FaultyStream implements Stream, StreamHandler {
   readonly #stream: Stream;
   readonly #faults: Faults;
-  readonly #clock = new SystemClock();
+  readonly #clock: Clock;
   #handler: StreamHandler | undefined;
   /** What has arrived of a request, until the rest of it is there. */
   #received: Buffer = Buffer.alloc(0);
@@ -39,7 +38,8 @@ class FaultyStream implements Stream, StreamHandler {
   /** Answers that are late, and what waits behind them. */
   #departures: Departure[] = [];
 
-  constructor(stream: Stream, faults: Faults) {
+  constructor(stream: Stream, faults: Faults, clock: Clock) {
+    this.#clock = clock;
     this.#stream = stream;
     this.#faults = faults;
   }

@@ -11,7 +11,7 @@ import { SystemMachine } from '../node/system-machine.ts';
 import { SystemRandom } from '../node/system-random.ts';
 import { TcpNetwork } from '../node/tcp.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
-import type { Address, Network, RunLog } from '../ports.ts';
+import type { Address, Clock, Network, RunLog } from '../ports.ts';
 import type { Role } from '../quorum-peer.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
 import { Server } from '../server.ts';
@@ -20,6 +20,7 @@ import { withFaults } from './faulty-clients.ts';
 import { foldersInMemory, IN_MEMORY } from './memory-folders.ts';
 import { PausableMachine } from './pausable-machine.ts';
 import { PeerWires } from './peer-wires.ts';
+import { clocksFor, type TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
 /** What a testing cluster can be told. */
@@ -32,6 +33,8 @@ export interface TestingClusterOptions {
   readonly tickTimeMs?: number;
   /** Where the lines go that an operator reads. Default: nowhere. */
   readonly runLog?: (server: number) => RunLog;
+  /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
+  readonly clock?: TestingClock | undefined;
 }
 
 /** The cluster, or a server of it, is not in the state that was needed. */
@@ -48,7 +51,7 @@ interface ClusterServer {
   running: { readonly server: Server; readonly machine: PausableMachine; readonly folders: OpenFolders } | undefined;
 }
 
-const OPTIONS = new Set<keyof TestingClusterOptions>(['observers', 'dataDir', 'tickTimeMs', 'runLog']);
+const OPTIONS = new Set<keyof TestingClusterOptions>(['observers', 'dataDir', 'tickTimeMs', 'runLog', 'clock']);
 
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 const CHECK_EVERY_MS = 5;
@@ -77,7 +80,8 @@ const ESTABLISHED_MS_MAX = 30_000;
  */
 export class TestingCluster implements AsyncDisposable {
   readonly #options: TestingClusterOptions;
-  readonly #clock = new SystemClock();
+  readonly #newClock: () => Clock;
+  readonly #clock: Clock;
   readonly #faults = new Faults();
   readonly #wires = new PeerWires((run) => this.#clock.soon(run));
   readonly #ensemble: Ensemble;
@@ -92,6 +96,8 @@ export class TestingCluster implements AsyncDisposable {
 
   private constructor(voters: number, options: TestingClusterOptions) {
     this.#options = options;
+    this.#newClock = clocksFor(options);
+    this.#clock = this.#newClock();
     const members = Array.from({ length: voters + (options.observers ?? 0) }, (_, index) =>
       memberOf(index + 1, index < voters ? 'participant' : 'observer'),
     );
@@ -352,7 +358,7 @@ export class TestingCluster implements AsyncDisposable {
   async #start(member: ClusterServer): Promise<void> {
     if (this.#isClosed) throw new TestingClusterStateError('the testing cluster is closed');
     const { id } = member;
-    const machine = new PausableMachine({ clock: new SystemClock(), network: this.#networkOf(id) });
+    const machine = new PausableMachine({ clock: this.#newClock(), network: this.#networkOf(id) });
     const config = this.#configOf(member);
     const runLog = withoutFailures(this.#options.runLog?.(id) ?? SILENT);
     const folders = member.memory ?? (await DataFolders.open(config, runLog));
@@ -405,7 +411,7 @@ export class TestingCluster implements AsyncDisposable {
 
   /** Clients come over TCP, servers in memory. */
   #networkOf(id: number): Network {
-    const tcp = withFaults(new TcpNetwork(), this.#faults);
+    const tcp = withFaults(new TcpNetwork(), this.#faults, this.#newClock);
     const wires = this.#wires.networkOf(id);
     return {
       listen: (address, handler) => (isPeer(address) ? wires : tcp).listen(address, handler),

@@ -4,23 +4,24 @@ import { completeConfig, type ServerConfig } from '../config.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
 import { nodeGzip } from '../node/gzip.ts';
 import { withoutFailures } from '../node/run-log.ts';
-import { SystemClock } from '../node/system-clock.ts';
 import { systemHash } from '../node/system-hash.ts';
 import { SystemMachine } from '../node/system-machine.ts';
 import { SystemRandom } from '../node/system-random.ts';
 import { TcpNetwork } from '../node/tcp.ts';
 import { endWithTestRun } from '../node/test-run.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from '../node/unknown-options.ts';
-import type { Address, RunLog } from '../ports.ts';
+import type { Address, Clock, RunLog } from '../ports.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
 import { Server } from '../server.ts';
 import { Faults, type FaultyRequests, type TestingOperation, type TestingRequests } from './faults.ts';
 import { withFaults } from './faulty-clients.ts';
 import { foldersInMemory, IN_MEMORY } from './memory-folders.ts';
 import { PausableMachine } from './pausable-machine.ts';
+import { clocksFor, type TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
 export type { FaultyRequests, TestingFault, TestingOperation, TestingRequests } from './faults.ts';
+export { TestingClock } from './testing-clock.ts';
 export { TestingCluster, type TestingClusterOptions, TestingClusterStateError } from './testing-cluster.ts';
 export type { TestingSnapshot, TestingTree } from './testing-tree.ts';
 
@@ -28,6 +29,8 @@ export type { TestingSnapshot, TestingTree } from './testing-tree.ts';
 export type TestingServerOptions = Partial<Omit<ServerConfig, 'dataLogDir'>> & {
   /** Where the lines go that an operator reads. Default: nowhere. */
   readonly runLog?: RunLog;
+  /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
+  readonly clock?: TestingClock | undefined;
 };
 
 /** The server is not in the state that was needed: closed for good, stopped, or paused. */
@@ -67,7 +70,8 @@ const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: ()
 export class TestingServer implements AsyncDisposable {
   readonly #config: ServerConfig;
   readonly #runLog: RunLog;
-  readonly #clock = new SystemClock();
+  readonly #newClock: () => Clock;
+  readonly #clock: Clock;
   readonly #faults = new Faults();
   /** Called for each start. Holds what is in memory, until the server is closed. */
   #openFolders: () => Promise<OpenFolders>;
@@ -82,7 +86,9 @@ export class TestingServer implements AsyncDisposable {
     this.#reportFailure = resolve;
   });
 
-  private constructor({ runLog = SILENT, ...options }: TestingServerOptions) {
+  private constructor({ runLog = SILENT, clock, ...options }: TestingServerOptions) {
+    this.#newClock = clocksFor({ clock, dataDir: options.dataDir });
+    this.#clock = this.#newClock();
     this.#config = completeConfig({
       dataDir: 'memory',
       clientPort: 0,
@@ -108,7 +114,7 @@ export class TestingServer implements AsyncDisposable {
    */
   static async start(options: TestingServerOptions = {}): Promise<TestingServer> {
     warnOfUnknownOptions('TestingServer.start(options)', options, {
-      names: SERVER_OPTIONS,
+      names: new Set([...SERVER_OPTIONS, 'clock']),
       start: TestingServer.start,
     });
     const server = new TestingServer(options);
@@ -284,7 +290,10 @@ export class TestingServer implements AsyncDisposable {
   async #start(): Promise<void> {
     if (this.#state.kind === 'running') return;
     const folders = await this.#openFolders();
-    const machine = new PausableMachine({ clock: this.#clock, network: withFaults(new TcpNetwork(), this.#faults) });
+    const machine = new PausableMachine({
+      clock: this.#clock,
+      network: withFaults(new TcpNetwork(), this.#faults, this.#newClock),
+    });
     const server = new Server({
       config: { ...this.#config, clientPort: this.#address.port },
       clock: machine.clock,
