@@ -25,6 +25,8 @@ const project = (name: string, include: string[], test: object = {}) => ({
  */
 const PATIENT = { testTimeout: 600_000, hookTimeout: 600_000, expect: { poll: { timeout: 120_000 } } };
 
+const SEEDED = { setupFiles: ['test/property/seed.setup.ts'] };
+
 export default defineConfig({
   test: {
     // Most of what the slow ones do is waiting: two cores have room for three of them.
@@ -39,9 +41,9 @@ export default defineConfig({
           '{protocol,client,recipes,server}/src/**/*.test.ts',
           'test/{conformance,recipes,server,simulator}/**/*.test.ts',
         ],
-        { isolate: false },
+        { isolate: false, ...SEEDED },
       ),
-      project('property', ['test/property/**/*.test.ts'], PATIENT),
+      project('property', ['test/property/**/*.test.ts'], { ...PATIENT, ...SEEDED }),
       // `test/*.test.ts` compare the text of sources and documents: any edit can fail them, so they are no quick feedback.
       project('simulation', ['test/simulation/**/*.test.ts', 'test/*.test.ts'], PATIENT),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),

@@ -127,7 +127,7 @@ it('gives back the persistent znodes, and keeps exactly those ephemerals that ar
       leader.applyAllBut(0);
       tree.assertConsistent();
     }),
-    { numRuns: 200 },
+    { numRuns: 800 },
   );
   expect(kept).toBeGreaterThan(20);
 });
