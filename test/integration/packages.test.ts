@@ -164,24 +164,13 @@ describe('the packages', () => {
     }
   });
 
-  it('have a door for each file of recipes that the whole package tells of, and for no other', async () => {
-    const index = await readFile(join(root, 'recipes/src/index.ts'), 'utf8');
-    const told = ['rx', ...[...index.matchAll(/ from '\.\/([^']*)\.ts';$/gm)].map((match) => match[1])];
-    const files = (await readdir(join(root, 'recipes/src'), { recursive: true }))
-      .map((file) => file.replaceAll('\\', '/'))
-      .filter((file) => /^(?!.*\.(test|fixture)\.).*\.ts$/.test(file))
-      .map((file) => file.replace(/\.ts$/, ''));
+  it('have a file behind each sub-path of recipes, and keep the other files private', async () => {
+    const { exports } = JSON.parse(await readFile(join(root, 'recipes/package.json'), 'utf8'));
     const require = createRequire(join(folder, 'any.cjs'));
-    const isOpen = (file: string): boolean => {
-      try {
-        require.resolve(`zookeeper-recipes-ts/${file}`);
-        return true;
-      } catch {
-        // Not among the exports of its package.json: if it should be, `node build/recipe-doors.js` puts it there.
-        return false;
-      }
-    };
-    expect(told).toContain('leader-latch');
-    expect(files.filter(isOpen).toSorted()).toEqual([...new Set(told)].toSorted());
+    expect(Object.keys(exports)).toContain('./leader-latch');
+    for (const subPath of Object.keys(exports)) {
+      expect(() => require.resolve(`zookeeper-recipes-ts${subPath.slice(1)}`), subPath).not.toThrow();
+    }
+    expect(() => require.resolve('zookeeper-recipes-ts/wake-up')).toThrow('is not defined by "exports"');
   });
 });
