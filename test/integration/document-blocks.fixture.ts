@@ -2,6 +2,13 @@
 import * as client from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 
+/** Pages whose code leaves the imports to the reader. A test runs each block. */
+export const RUNNING_PAGES = [
+  'docs/recipes.md',
+  'docs/coming-from-curator.md',
+  'docs/coming-from-node-zookeeper-client.md',
+];
+
 /** One block of TypeScript. */
 export interface DocumentBlock {
   readonly code: string;

@@ -7,22 +7,19 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { blocksOf, isMissing, withImports } from './document-blocks.fixture.ts';
+import { blocksOf, isMissing, RUNNING_PAGES, withImports } from './document-blocks.fixture.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const documents = [
   'README.md',
   'client/README.md',
   'docs/client.md',
-  'docs/recipes.md',
+  ...RUNNING_PAGES,
   'docs/watch-streams.md',
   'recipes/README.md',
   'server/README.md',
   'protocol/README.md',
 ];
-
-/** The one whose code leaves imports to its reader. */
-const importing = 'docs/recipes.md';
 
 /** What readers bring along. */
 const assumed: Record<string, string> = {
@@ -41,7 +38,7 @@ it('every TypeScript block in a document compiles', async () => {
         const declarations = Object.entries(assumed)
           .filter(([name]) => isMissing(code, name))
           .map(([, declaration]) => declaration);
-        const { imports, body } = document === importing ? withImports(code) : { imports: '', body: code };
+        const { imports, body } = RUNNING_PAGES.includes(document) ? withImports(code) : { imports: '', body: code };
         await writeFile(
           join(folder, `block-${++blocks}.ts`),
           [`// ${document}, line ${line}`, imports, ...declarations, body, 'export {};', ''].join('\n'),

@@ -1,5 +1,5 @@
 /**
- * Every code block of `docs/recipes.md` runs, each on a server of its own, and prints what the document says: the comment `// → …`
+ * Every code block of `RUNNING_PAGES` runs, each on a server of its own, and prints what the document says: the comment `// → …`
  * behind a `console.log`. Names that are neither declared nor imported in a block come from the packages, or are what readers bring
  * along.
  */
@@ -7,14 +7,12 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { blocksOf, withImports } from './document-blocks.fixture.ts';
-
-const document = fileURLToPath(new URL('../../docs/recipes.md', import.meta.url));
+import { blocksOf, RUNNING_PAGES, withImports } from './document-blocks.fixture.ts';
 
 /** What a block finds, beside what the packages export. */
 interface Surroundings {
@@ -39,8 +37,8 @@ function toModule(code: string): string {
 
 const promised = (code: string): string[] => [...code.matchAll(/\/\/ → (.*)/g)].map(([, text = '']) => text);
 
-describe('docs/recipes.md', async () => {
-  const blocks = blocksOf(await readFile(document, 'utf8'));
+describe.each(RUNNING_PAGES)('%s', async (page) => {
+  const blocks = blocksOf(await readFile(new URL(`../../${page}`, import.meta.url), 'utf8'));
   let folder: string;
 
   beforeAll(async () => {
@@ -52,7 +50,7 @@ describe('docs/recipes.md', async () => {
   });
 
   it('has code', () => {
-    expect(blocks.length).toBeGreaterThan(10);
+    expect(blocks.length).toBeGreaterThan(page === 'docs/recipes.md' ? 10 : 0);
   });
 
   it.each(blocks.map((block, index) => ({ ...block, index })))('$heading: line $line', async ({ code, index }) => {
