@@ -1,8 +1,6 @@
 import type { Codec } from '../codec.ts';
-import type { JuteReader } from '../jute/reader.ts';
-import type { JuteWriter } from '../jute/writer.ts';
-import { MarshallingError } from '../marshalling-error.ts';
 import { type Stat, stat } from '../records/stat.ts';
+import { stringList } from '../records/string-list.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
 /** Body of getChildren and getChildren2. `path ustring, watch boolean`. */
@@ -30,17 +28,4 @@ export const getChildren2Response: Codec<GetChildren2Response> = {
     stringList.write(writer, value.children);
     stat.write(writer, value.stat);
   },
-};
-
-const readElement = (reader: JuteReader): string => reader.readRequiredString('element of a list');
-const writeElement = (writer: JuteWriter, element: string): void => writer.writeString(element);
-
-/** A vector of strings that is never null. */
-export const stringList: Codec<readonly string[]> = {
-  read: (reader) => {
-    const list = reader.readVector(readElement);
-    if (list === null) throw new MarshallingError('a list of strings is null');
-    return list;
-  },
-  write: (writer, value) => writer.writeVector(value, writeElement),
 };

@@ -1,5 +1,5 @@
 import type { Codec } from '../codec.ts';
-import { stringList } from './get-children.ts';
+import { stringList } from '../records/string-list.ts';
 
 /** `prefixPath ustring`: of this session's ephemerals, those that start with it; null, empty or `/` for all. */
 export interface GetEphemeralsRequest {

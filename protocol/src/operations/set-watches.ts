@@ -1,6 +1,6 @@
 import type { Codec } from '../codec.ts';
 import { toZxid, type Zxid } from '../ids.ts';
-import { stringList } from './get-children.ts';
+import { stringList } from '../records/string-list.ts';
 
 /** The watches of a client that has reconnected, and the last zxid that it saw. The reply has no body. */
 export interface SetWatchesRequest {

@@ -4,8 +4,8 @@ import { JuteReader } from '../jute/reader.ts';
 import type { JuteWriter } from '../jute/writer.ts';
 import { MarshallingError } from '../marshalling-error.ts';
 import { OpCode, opCodeName } from '../op-code.ts';
-import { stringList } from '../operations/get-children.ts';
 import { type Acl, aclList } from './acl.ts';
+import { stringList } from './string-list.ts';
 
 /**
  * Transactions: what a leader makes of a write, what goes through the log and to the other servers. Each is idempotent and
