@@ -29,6 +29,7 @@ type PackageName = keyof typeof packages;
 const machine = [
   /^(server\/src\/node|client\/src\/cli)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
+  /^recipes\/src\/diagnostics\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^recipes\/src\/lock-scope\.ts$/,
   // networkInterfaces: where others can reach this machine.

@@ -5,7 +5,7 @@ import { checkAuthorization, checkFrameworkOptions } from './framework-arguments
 import { FrameworkConnection } from './framework-connection.ts';
 import type { Ensemble, FrameworkOptions } from './framework-options.ts';
 import { GzipCompressionProvider } from './gzip-compression-provider.ts';
-import { debugLogger } from './logger.ts';
+import { debugLogger, type Logger } from './logger.ts';
 import { type ACLProvider, openAclProvider } from './operations/acl-provider.ts';
 import type { Compression } from './operations/compression.ts';
 import { Namespace } from './operations/namespace.ts';
@@ -23,6 +23,8 @@ export interface FrameworkParts {
   readonly persistentWatches: PersistentWatchSupport;
   readonly namespace: Namespace;
   readonly defaultData: Uint8Array;
+  readonly lockData: Uint8Array;
+  readonly recipeLogger: Logger;
   readonly errorPolicy: ConnectionStateErrorPolicy;
   readonly aclProvider: ACLProvider;
   readonly compression: Compression;
@@ -81,6 +83,8 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
     persistentWatches,
     namespace: new Namespace(namespace),
     defaultData: Buffer.from(defaultData),
+    lockData: Buffer.from(options.defaultData ?? ports.processName ?? ''),
+    recipeLogger: logger ?? debugLogger('zookeeper:recipe'),
     errorPolicy: connectionStateErrorPolicy,
     aclProvider,
     compression: { provider: compressionProvider, isDefault: enableCompression },

@@ -9,7 +9,7 @@
  * What fails, fails with a `ZooKeeperError`: refused by the server (`NoNodeError`, …), outcome unknown after all retries
  * (`ConnectionLossError`: names each host and why it could not be reached), or session over (`SessionExpiredError`).
  */
-import { type Acl, joinPath, OPEN_ACL, type SessionId, type Stat, shareClasses } from 'zookeeper-protocol-ts';
+import { type Acl, joinPath, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { type ConnectionState, isErrorState } from './connection-state.ts';
 import { hasCode, OperationTimeoutError } from './errors.ts';
 import { checkOptionNames, checkState, checkWait } from './framework-arguments.ts';
@@ -27,6 +27,7 @@ import {
   type FrameworkOptions,
 } from './framework-options.ts';
 import { type FrameworkParts, makeParts } from './framework-parts.ts';
+import { isLogging, type LogEntry, type LogLevel, log } from './logger.ts';
 import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from './mistakes.ts';
 import { aclFor } from './operations/acl-provider.ts';
 import { fromStored } from './operations/compression.ts';
@@ -257,6 +258,25 @@ export class CuratorFramework implements AsyncDisposable {
   /** For recipes: tells the listeners of `error` what no caller hears of; without any it is logged. */
   reportError(error: unknown): void {
     this.#connection.reportError(error);
+  }
+
+  /** For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the logger wants the level. */
+  log(level: LogLevel, toEntry: () => LogEntry): void {
+    const { recipeLogger, namespace } = this.#parts;
+    if (!isLogging(recipeLogger, level)) return;
+    const { line, ...fields } = toEntry();
+    log(recipeLogger, level, line, {
+      session: toHex(this.sessionId),
+      server: this.connected ? this.zookeeper.server : undefined,
+      state: this.state,
+      namespace: namespace.root.slice(1) || undefined,
+      ...fields,
+    });
+  }
+
+  /** For recipes: what a lock stores in its znode. `defaultData` if that is set, even to empty; otherwise `host:pid`. */
+  get lockData(): Uint8Array {
+    return this.#parts.lockData;
   }
 
   /** Whether recipes should give up what they hold. */

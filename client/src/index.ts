@@ -90,7 +90,7 @@ export {
   type FrameworkOptions,
 } from './framework-options.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
-export type { Logger } from './logger.ts';
+export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
 export { checkOptions, checkSignalOption, nameOfKind, optionNames, toWarning, warnOfMistake } from './mistakes.ts';
 export { onAbort } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';

@@ -1,7 +1,10 @@
+import { Writable } from 'node:stream';
 import createDebug from 'debug';
+import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import winston from 'winston';
 import { CuratorFramework } from './framework.ts';
-import { checkLogger, debugLogger, describeError, type Logger } from './logger.ts';
+import { checkLogger, debugLogger, describeError, type Logger, pinoLogger, winstonLogger } from './logger.ts';
 import { FakeServer } from './operations/fake-server.fixture.ts';
 import { RetryNTimes } from './retry.ts';
 import { ZooKeeper } from './zookeeper.ts';
@@ -92,6 +95,47 @@ describe("a client's logger", () => {
       'info connected to zk1:2181, session 0x1, timeout 30000 ms',
       expect.stringMatching(/^warn no connection, session 0x1 \(zk1:2181: /),
     ]);
+  });
+});
+
+describe('the lines of recipes', () => {
+  const entry = () => ({ line: 'won /100%d', path: '/100%d' });
+  const fields = { session: '0x1', server: 'zk1:2181', state: 'CONNECTED', namespace: 'shop', path: '/100%d' };
+
+  it.each([
+    ['pino', (stream: Writable) => pinoLogger(pino(stream)), { level: 30, msg: 'won /100%d' }],
+    [
+      'winston',
+      (stream: Writable) =>
+        winstonLogger(winston.createLogger({ transports: new winston.transports.Stream({ stream }) })),
+      { level: 'info', message: 'won /100%d' },
+    ],
+  ])('reach %s with fields, and are not built below its level', async (_, toLogger, expected) => {
+    const records: unknown[] = [];
+    const stream = new Writable({
+      write(chunk, _encoding, done) {
+        records.push(JSON.parse(String(chunk)));
+        done();
+      },
+    });
+    const { client } = await started(toLogger(stream));
+    const unwanted = vi.fn(entry);
+    client.log('debug', unwanted);
+    client.usingNamespace('shop').log('info', entry);
+    await expect.poll(() => records.at(-1)).toMatchObject({ ...fields, ...expected });
+    expect(unwanted).not.toHaveBeenCalled();
+  });
+
+  it('reach other loggers as text alone', async () => {
+    const info = vi.fn();
+    const { client } = await started({ ...record().logger, info });
+    client.log('info', entry);
+    expect(info.mock.lastCall).toEqual(['won /100%d']);
+  });
+
+  it('refuse a library in place of its logger', () => {
+    expect(() => pinoLogger(pino as never)).toThrow('logger: it has no method debug');
+    expect(() => winstonLogger(undefined as never)).toThrow('logger: it has no method log');
   });
 });
 

@@ -12,7 +12,57 @@ export interface Logger {
   info(line: string): void;
   warn(line: string): void;
   error(line: string): void;
+  /** Whether lines of a level are wanted, as pino and winston report it. Recipes build no line that is not. Default: all are. */
+  isLevelEnabled?(level: LogLevel): boolean;
+  /** Receives each line with its fields, in place of the four methods. See {@link pinoLogger} and {@link winstonLogger}. */
+  logWithFields?(level: LogLevel, line: string, fields: LogFields): void;
 }
+
+export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
+
+/** What a line is about, as values for JSON: `session` (in hex), `server`, `state`, `path`, `recipe` and others. */
+export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/** A line and its fields. The line is complete by itself, because most loggers receive no fields. */
+export type LogEntry = LogFields & { readonly line: string };
+
+/** Writes one line. A logger of text never receives the fields: `console` would print them. */
+export function log(logger: Logger, level: LogLevel, line: string, fields: LogFields = {}): void {
+  if (logger.logWithFields === undefined) logger[level](line);
+  else logger.logWithFields(level, line, fields);
+}
+
+export const isLogging = (logger: Logger, level: LogLevel): boolean => logger.isLevelEnabled?.(level) ?? true;
+
+type LevelFilter = Pick<Logger, 'isLevelEnabled'>;
+
+/** Logs with fields to pino, or to another logger that takes `info(fields, line)`. */
+export function pinoLogger(pino: Record<LogLevel, (fields: object, line: string) => void> & LevelFilter): Logger {
+  checkHasMethods(pino, LEVELS);
+  return toLogger(
+    (level, line, fields) => pino[level](fields, line),
+    (level) => pino.isLevelEnabled?.(level) ?? true,
+  );
+}
+
+/** Logs with fields to winston. */
+export function winstonLogger(winston: { log(entry: { level: string; message: string }): void } & LevelFilter): Logger {
+  checkHasMethods(winston, ['log']);
+  return toLogger(
+    // Not `info(line, fields)`: winston drops the fields if the line has a `%s` or `%d`, as a path may.
+    (level, line, fields) => winston.log({ ...fields, level, message: line }),
+    (level) => winston.isLevelEnabled?.(level) ?? true,
+  );
+}
+
+const toLogger = (write: Required<Logger>['logWithFields'], isLevelEnabled: (level: LogLevel) => boolean): Logger => ({
+  debug: (line) => write('debug', line, {}),
+  info: (line) => write('info', line, {}),
+  warn: (line) => write('warn', line, {}),
+  error: (line) => write('error', line, {}),
+  logWithFields: write,
+  isLevelEnabled,
+});
 
 /**
  * The package `debug` without its part for terminals, which esbuild can't bundle into an ES module.
@@ -30,45 +80,54 @@ const createDebug = setUpDebug({
 });
 
 /**
- * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace (`DEBUG=zookeeper:*`). Of an error,
- * which nobody else hears of, the first line is written in any case.
+ * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace (`DEBUG=zookeeper:*`).
+ * Otherwise it writes only the first line of an error, because nothing else reports that.
  */
 export function debugLogger(namespace: string): Logger {
   const write = createDebug(namespace);
-  const log = (line: string): void => {
+  const isSelected = (): boolean => {
     const { DEBUG = '' } = process.env;
     if (DEBUG !== (createDebug.namespaces ?? '')) createDebug.enable(DEBUG);
-    write('%s', line);
+    return write.enabled;
   };
-  const error = (line: string): void => {
-    log(line);
-    if (write.enabled || line === latestError) return;
-    latestError = line;
-    process.stderr.write(`${namespace} ${line.split('\n', 1)[0]}\n`);
-  };
-  return { debug: log, info: log, warn: log, error };
+  return toLogger(
+    (level, line) => {
+      if (isSelected()) return write('%s', line);
+      if (level !== 'error' || line === latestError) return;
+      latestError = line;
+      process.stderr.write(`${namespace} ${line.split('\n', 1)[0]}\n`);
+    },
+    (level) => level === 'error' || isSelected(),
+  );
 }
 
-/** What fails again and again is told once. */
+/** An error that repeats is written once. */
 let latestError: string | undefined;
 
-/** The lines of a part whose owner tells the essence itself: all but the errors are details. */
-export const toDetails = (logger: Logger): Logger => ({
-  debug: (line) => logger.debug(line),
-  info: (line) => logger.debug(line),
-  warn: (line) => logger.debug(line),
-  error: (line) => logger.error(line),
-});
+/** For a part whose owner logs the main events itself: all lines but errors move to `debug`. */
+export function toDetails(logger: Logger): Logger {
+  const lower = (level: LogLevel): LogLevel => (level === 'error' ? level : 'debug');
+  return toLogger(
+    (level, line, fields) => log(logger, lower(level), line, fields),
+    (level) => isLogging(logger, lower(level)),
+  );
+}
+
+const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 
 /** @throws InvalidArgumentError naming the level that is missing */
 export function checkLogger(logger: Logger): Logger {
-  for (const level of ['debug', 'info', 'warn', 'error'] as const) {
-    if (typeof logger?.[level] !== 'function') throw new InvalidArgumentError('logger', `it has no method ${level}`);
-  }
+  checkHasMethods(logger, LEVELS);
   return logger;
 }
 
-/** An error as a line has it; of one that nobody else hears of, with its stack. */
+function checkHasMethods<Name extends string>(logger: Record<NoInfer<Name>, unknown>, names: readonly Name[]): void {
+  for (const name of names) {
+    if (typeof logger?.[name] !== 'function') throw new InvalidArgumentError('logger', `it has no method ${name}`);
+  }
+}
+
+/** An error as text for a log line. Ask for the stack if nothing else reports the error. */
 export const describeError = (error: unknown, { stack = false } = {}): string => {
   if (!isError(error)) return String(error);
   return (stack ? error.stack : undefined) ?? `${error.name}: ${error.message}`;

@@ -14,6 +14,8 @@ import {
   isSequential,
   joinPath,
   KeeperState,
+  type LogEntry,
+  type LogLevel,
   type MultiResult,
   NO_SESSION,
   NodeExistsError,
@@ -251,6 +253,14 @@ export class FakeClient {
 
   on<Name extends keyof FakeClientEvents>(name: Name, listener: (...args: FakeClientEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
+  }
+
+  readonly lockData = Buffer.from('default');
+  /** Lines logged, as `level line`. */
+  readonly logged: string[] = [];
+
+  log(level: LogLevel, toEntry: () => LogEntry): void {
+    this.logged.push(`${level} ${toEntry().line}`);
   }
 
   reportError(error: unknown): void {

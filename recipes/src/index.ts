@@ -16,6 +16,7 @@ export { CachedAtomicInteger, CachedAtomicLong } from './cached-atomic-number.ts
 export { IllegalTrySetVersionError } from './conditional-write.ts';
 export { type ChildData, CuratorCache, type CuratorCacheEvents, type CuratorCacheOptions } from './curator-cache.ts';
 export { DistributedDelayQueue } from './delay-queue.ts';
+export type { AcquireMessage, OwnershipMessage, QueueDepthMessage, QueueItemMessage } from './diagnostics.ts';
 export type { DownInstancePolicy } from './discovery/down-instances.ts';
 export { JsonInstanceSerializer, type JsonInstanceSerializerOptions } from './discovery/json-instance-serializer.ts';
 export {

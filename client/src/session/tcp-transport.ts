@@ -1,6 +1,7 @@
 /** The real machine: TCP by node:net, and the system's monotonic clock. */
 import { lookup } from 'node:dns';
 import { connect, type Socket } from 'node:net';
+import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
@@ -129,4 +130,18 @@ function withMessage(error: Error): Error {
 }
 
 /** What a client uses unless told otherwise. */
-export const systemPorts = (): Ports => ({ clock: systemClock, transport: tcpTransport, random: Math.random });
+export const systemPorts = (): Ports => ({
+  clock: systemClock,
+  transport: tcpTransport,
+  random: Math.random,
+  processName: processName(),
+});
+
+function processName(): string {
+  try {
+    return `${hostname()}:${process.pid}`;
+  } catch {
+    // Deno refuses the host name without `--allow-sys`. The client works without it.
+    return `unknown:${process.pid}`;
+  }
+}

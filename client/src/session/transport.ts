@@ -64,4 +64,6 @@ export interface Ports {
   readonly transport: Transport;
   /** 0 ≤ x < 1. */
   readonly random: () => number;
+  /** `host:pid`. Locks store it, so that people can find their holder. */
+  readonly processName?: string | undefined;
 }
