@@ -1,10 +1,10 @@
-/** The tables of docs/client-tests.md and docs/recipe-bugs.md name tests: each must be where it says. */
+/** The tables of client-tests.md name tests: each must be where it says. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const docs = fileURLToPath(new URL('../docs', import.meta.url));
+const folder = fileURLToPath(new URL('.', import.meta.url));
 interface Row {
   readonly case: string;
   readonly answer: string;
@@ -13,9 +13,9 @@ interface Row {
 
 /** The rows of the tables of a document, told apart from the rows above them by their first cell. The last cell is the answer. */
 const rowsOf = (file: string): Row[] =>
-  readFileSync(join(docs, file), 'utf8')
+  readFileSync(join(folder, file), 'utf8')
     .split('\n')
-    .filter((line) => line.startsWith('| ') && !/^\| (case|bug|-+) +\|/.test(line))
+    .filter((line) => line.startsWith('| ') && !/^\| (case|-+) +\|/.test(line))
     .map((line) => {
       const cells = line.split('|').map((cell) => cell.trim());
       const answer = cells.at(-2) ?? '';
@@ -29,20 +29,17 @@ const holds = (source: string, title: string): boolean => {
   return [`'${title}'`, `'${escaped}'`, `"${title}"`, `\`${title}\``].some((string) => source.includes(string));
 };
 
-describe.each([
-  { document: 'client-tests.md', about: "Curator's tests", atLeast: 70 },
-  { document: 'recipe-bugs.md', about: "Curator's bugs", atLeast: 45 },
-])('the table of $about', ({ document, atLeast }) => {
-  const rows = rowsOf(document);
+describe("the table of Curator's tests", () => {
+  const rows = rowsOf('client-tests.md');
 
   it('has every case', () => {
-    expect(rows.length).toBeGreaterThan(atLeast);
+    expect(rows.length).toBeGreaterThan(70);
   });
 
   it.each(rows)('$case', ({ tests, answer }) => {
     if (tests.length === 0) expect(answer).toMatch(/^does not apply: .{20}/);
     for (const { title, file } of tests) {
-      const path = join(docs, file);
+      const path = join(folder, file);
       expect(existsSync(path), file).toBe(true);
       expect(path).toMatch(/\.(test|fixture)\.ts$/);
       expect(holds(readFileSync(path, 'utf8'), title), `"${title}" in ${file}`).toBe(true);

@@ -1,4 +1,4 @@
-/** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process: see docs/client-tests.md. */
+/** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process: see test/client-tests.md. */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';

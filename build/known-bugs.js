@@ -1,12 +1,8 @@
 /**
- * `npm run sim -- --museum`: bugs that once were, of this server's original and of its own, put back one at a time, each into a copy of
- * the tree: a checker or a test must catch every one of them (`test/simulation/museum.json`, `museum-recipes.json`).
+ * `npm run sim -- --known-bugs`: puts known bugs back into a copy of the sources, one at a time. A checker or a test
+ * must catch each. `docs/simulator.md` describes the options and the data files.
  *
- *     npm run sim -- --museum                   all of them, on all cores
- *     npm run sim -- --museum --only '3911|A6'  those with one of these words in what is said of them
- *     npm run sim -- --museum --only agreement --seed 100   with seeds from 100 on
- *
- * Prints one row of a table for each, and ends with 1 if one was not caught, or if what it changes is not there any more.
+ * Prints a table row for each bug. Exits with 1 if a bug is not caught, or if the code that it changes is gone.
  */
 import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -28,25 +24,27 @@ const COPIED = [
   'tsconfig.base.json',
   'vitest.config.ts',
 ];
-/** Of the server, and of the recipes (`docs/recipe-bugs.md`). */
-const ROOMS = ['test/simulation/museum.json', 'test/simulation/museum-recipes.json'];
 const LEFT_OUT = /(^|[\\/])(node_modules|dist)([\\/]|$)|\.tsbuildinfo$/;
 /** A checker's name at the beginning of what it says: A8, LIVENESS, LOG-3. */
 const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d)\b(?=:)/;
 /** Enough for the slowest of them on a busy machine. */
 const TIMEOUT_MS = 30 * 60_000;
 
+/** @param {'server' | 'recipes'} area */
+export const readKnownBugs = (area) =>
+  JSON.parse(readFileSync(join(root, `test/simulation/known-bugs-${area}.json`), 'utf8')).rows;
+
 /** @returns whether all were caught */
-export async function visitMuseum({ only = '', seed = 1, jobs = availableParallelism() } = {}) {
-  const rows = ROOMS.flatMap((file) => JSON.parse(readFileSync(join(root, file), 'utf8')).rows);
+export async function checkKnownBugs({ only = '', seed = 1, jobs = availableParallelism() } = {}) {
+  const rows = ['server', 'recipes'].flatMap(readKnownBugs);
   const words = only.toLowerCase().split('|');
   const wanted = rows.filter((row) => words.some((word) => JSON.stringify(row).toLowerCase().includes(word)));
-  const open = wanted.filter(({ cannot }) => cannot === undefined);
+  const open = wanted.filter(({ changes }) => changes !== undefined);
   const trees = Array.from({ length: Math.min(jobs, open.length) }, copyTree);
   try {
     const problem = await soundness(trees[0], open);
     if (problem !== undefined) {
-      console.error(`museum: without any change: ${problem}`);
+      console.error(`known bugs: without any change: ${problem}`);
       return false;
     }
     console.log('| row | bug | caught by | limit | in |');
@@ -55,14 +53,14 @@ export async function visitMuseum({ only = '', seed = 1, jobs = availableParalle
     let missed = 0;
     const work = async (tree) => {
       for (let row = open[next++]; row !== undefined; row = open[next++]) {
-        const { isCaught, text } = await exhibit(tree, row, seed);
+        const { isCaught, text } = await checkBug(tree, row, seed);
         if (!isCaught) missed++;
         console.log(`| ${row.row} | ${row.bug} | ${text} | ${limitOf(row)} | ${placeOf(row)} |`);
       }
     };
     await Promise.all(trees.map(work));
     const others = wanted.length - open.length;
-    console.log(`museum: ${open.length - missed} of ${open.length} caught, ${others} cannot exist here`);
+    console.log(`known bugs: ${open.length - missed} of ${open.length} caught, ${others} not put back`);
     return missed === 0;
   } finally {
     for (const tree of trees) rmSync(tree, { recursive: true });
@@ -73,7 +71,7 @@ const limitOf = ({ by }) => (by.seeds === undefined ? '' : `${by.seeds} seeds`);
 const placeOf = ({ by }) => (by.story === undefined ? by.test : `${by.test}, ${by.story}`);
 
 function copyTree() {
-  const tree = mkdtempSync(join(tmpdir(), 'museum-'));
+  const tree = mkdtempSync(join(tmpdir(), 'known-bugs-'));
   for (const name of COPIED) {
     const filter = (source) => !LEFT_OUT.test(relative(root, source));
     cpSync(join(root, name), join(tree, name), { recursive: true, filter });
@@ -82,7 +80,7 @@ function copyTree() {
   return tree;
 }
 
-/** What fails without any change catches nothing. */
+/** A test that already fails without the bug proves nothing. */
 async function soundness(tree, rows) {
   for (const test of new Set(rows.map(({ by }) => by.test))) {
     const { failure } = await runTests(tree, { test, seeds: 1 }, 1);
@@ -91,8 +89,8 @@ async function soundness(tree, rows) {
   return undefined;
 }
 
-/** Puts a bug back, has it looked for, and mends it again. */
-async function exhibit(tree, { changes, by }, seed) {
+/** Puts a bug back, runs its test, and restores the files. */
+async function checkBug(tree, { changes, by }, seed) {
   const before = new Map();
   try {
     for (const { file, anchor, replacement } of changes) {
