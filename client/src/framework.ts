@@ -41,6 +41,7 @@ import {
 import { CreateBuilder, type CreatedZnode, type CreateOptions, createZnode } from './operations/create.ts';
 import { createPath } from './operations/create-path.ts';
 import { DeleteBuilder, type DeleteOptions, deleteZnode } from './operations/delete.ts';
+import { type EnsurePathOptions, ensurePath } from './operations/ensure-path.ts';
 import { ExistsBuilder, type ExistsOptions, existsZnode } from './operations/exists.ts';
 import { GetAclBuilder, type GetAclOptions, getZnodeAcl, type ZnodeAcl } from './operations/get-acl.ts';
 import { GetChildrenBuilder, getZnodeChildren, type ZnodeChildren } from './operations/get-children.ts';
@@ -67,7 +68,7 @@ import type { Watcher } from './watch/watch-registry.ts';
 import type { WatchScope } from './watch/watch-stream.ts';
 import type { TreeChange, ZnodeChange } from './watch/znode-change.ts';
 import type { ZooKeeper } from './zookeeper.ts';
-import { checkSignal } from './zookeeper-arguments.ts';
+import { checkPath, checkSignal } from './zookeeper-arguments.ts';
 import type { MultiResult } from './zookeeper-multi.ts';
 
 /**
@@ -101,14 +102,14 @@ interface StoringStat {
 }
 
 const WATCH_OPTIONS = optionNames<keyof WatchStreamOptions>({
-  recursive: true,
+  recursive: 'flag',
   selector: true,
-  keepData: true,
-  decompressed: true,
+  keepData: 'flag',
+  decompressed: 'flag',
   signal: true,
 });
 
-const DECOMPRESS_OPTIONS = optionNames<'decompressed'>({ decompressed: true });
+const DECOMPRESS_OPTIONS = optionNames<'decompressed'>({ decompressed: 'flag' });
 
 export class CuratorFramework implements AsyncDisposable {
   readonly clock: Clock;
@@ -151,6 +152,7 @@ export class CuratorFramework implements AsyncDisposable {
         return connection.zookeeper;
       },
       retry: (attempt, signal) => this.#retry((zk) => this.#inNamespace(zk, attempt, signal), signal),
+      makeNamespace: (zk, signal) => this.#makeNamespace(zk, signal),
       guarantee: (attempt) => connection.guarantee(attempt),
     };
   }
@@ -320,8 +322,11 @@ export class CuratorFramework implements AsyncDisposable {
   create(): CreateBuilder;
   create(path: string, options: CreateOptions & { readonly storingStat: true }): Promise<CreatedZnode>;
   create(path: string, options?: CreateOptions & { readonly storingStat?: false | undefined }): Promise<string>;
-  create(path?: string, options: CreateOptions & StoringStat = {}): CreateBuilder | Promise<string | CreatedZnode> {
-    if (path !== undefined) {
+  create(
+    ...given: [] | [path: string, options?: (CreateOptions & StoringStat) | undefined]
+  ): CreateBuilder | Promise<string | CreatedZnode> {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
       return createZnode(this.#scope, path, options).then((created) => (options.storingStat ? created : created.path));
     }
     this.#connection.assertStarted();
@@ -331,8 +336,11 @@ export class CuratorFramework implements AsyncDisposable {
   /** Deletes a znode. */
   delete(): DeleteBuilder;
   delete(path: string, options?: DeleteOptions): Promise<void>;
-  delete(path?: string, options: DeleteOptions = {}): DeleteBuilder | Promise<void> {
-    if (path !== undefined) return deleteZnode(this.#scope, path, options);
+  delete(...given: [] | [path: string, options?: DeleteOptions | undefined]): DeleteBuilder | Promise<void> {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
+      return deleteZnode(this.#scope, path, options);
+    }
     this.#connection.assertStarted();
     return new DeleteBuilder(this.#scope);
   }
@@ -340,8 +348,13 @@ export class CuratorFramework implements AsyncDisposable {
   /** A znode's `Stat`, or undefined if there is no such znode. */
   checkExists(): ExistsBuilder;
   checkExists(path: string, options?: ExistsOptions): Promise<Stat | undefined>;
-  checkExists(path?: string, options: ExistsOptions = {}): ExistsBuilder | Promise<Stat | undefined> {
-    if (path !== undefined) return existsZnode(this.#scope, path, options);
+  checkExists(
+    ...given: [] | [path: string, options?: ExistsOptions | undefined]
+  ): ExistsBuilder | Promise<Stat | undefined> {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
+      return existsZnode(this.#scope, path, options);
+    }
     this.#connection.assertStarted();
     return new ExistsBuilder(this.#scope);
   }
@@ -349,8 +362,11 @@ export class CuratorFramework implements AsyncDisposable {
   /** A znode's data. */
   getData(): GetDataBuilder;
   getData(path: string, options?: GetDataOptions): Promise<ZnodeData>;
-  getData(path?: string, options: GetDataOptions = {}): GetDataBuilder | Promise<ZnodeData> {
-    if (path !== undefined) return getZnodeData(this.#scope, path, options);
+  getData(...given: [] | [path: string, options?: GetDataOptions | undefined]): GetDataBuilder | Promise<ZnodeData> {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
+      return getZnodeData(this.#scope, path, options);
+    }
     this.#connection.assertStarted();
     return new GetDataBuilder(this.#scope, (read) => read.data);
   }
@@ -359,12 +375,11 @@ export class CuratorFramework implements AsyncDisposable {
   setData(): SetDataBuilder;
   setData(path: string, data?: Uint8Array | string, options?: SetDataOptions): Promise<Stat>;
   setData(
-    path?: string,
-    ...given: [data?: Uint8Array | string, options?: SetDataOptions]
+    ...given: [] | [path: string, data?: Uint8Array | string | undefined, options?: SetDataOptions | undefined]
   ): SetDataBuilder | Promise<Stat> {
-    if (path !== undefined) {
-      const [data, options = {}] = given;
-      if (given.length > 0 && data === undefined && this.defaultData.length === 0) {
+    if (given.length !== 0) {
+      const [path, data, options = {}] = given;
+      if (given.length > 1 && data === undefined && this.defaultData.length === 0) {
         warnOfMistake(`setData(path, undefined) empties the znode ${path}; pass '' if that is meant`, this.setData);
       }
       return setZnodeData(this.#scope, path, data, options);
@@ -378,10 +393,10 @@ export class CuratorFramework implements AsyncDisposable {
   getChildren(path: string, options: ReadOptions & { readonly storingStat: true }): Promise<ZnodeChildren>;
   getChildren(path: string, options?: ReadOptions & { readonly storingStat?: false | undefined }): Promise<string[]>;
   getChildren(
-    path?: string,
-    options: ReadOptions & StoringStat = {},
+    ...given: [] | [path: string, options?: (ReadOptions & StoringStat) | undefined]
   ): GetChildrenBuilder | Promise<string[] | ZnodeChildren> {
-    if (path !== undefined) {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
       return getZnodeChildren(this.#scope, path, options).then((read) => (options.storingStat ? read : read.children));
     }
     this.#connection.assertStarted();
@@ -391,8 +406,11 @@ export class CuratorFramework implements AsyncDisposable {
   /** A znode's ACL. */
   getACL(): GetAclBuilder;
   getACL(path: string, options?: GetAclOptions): Promise<ZnodeAcl>;
-  getACL(path?: string, options: GetAclOptions = {}): GetAclBuilder | Promise<ZnodeAcl> {
-    if (path !== undefined) return getZnodeAcl(this.#scope, path, options);
+  getACL(...given: [] | [path: string, options?: GetAclOptions | undefined]): GetAclBuilder | Promise<ZnodeAcl> {
+    if (given.length !== 0) {
+      const [path, options = {}] = given;
+      return getZnodeAcl(this.#scope, path, options);
+    }
     this.#connection.assertStarted();
     return new GetAclBuilder(this.#scope, (read) => read.acl);
   }
@@ -400,8 +418,14 @@ export class CuratorFramework implements AsyncDisposable {
   /** Replaces a znode's ACL; resolves to its new `Stat`. */
   setACL(): SetAclBuilder;
   setACL(path: string, acl: readonly Acl[], options?: SetAclOptions): Promise<Stat>;
-  setACL(path?: string, acl: readonly Acl[] = OPEN_ACL, options: SetAclOptions = {}): SetAclBuilder | Promise<Stat> {
-    if (path !== undefined) return setZnodeAcl(this.#scope, path, acl, options);
+  setACL(
+    ...given: [] | [path: string, acl: readonly Acl[], options?: SetAclOptions | undefined]
+  ): SetAclBuilder | Promise<Stat> {
+    if (given.length !== 0) {
+      const [path, acl, options = {}] = given;
+      // An ACL that is given and undefined must not open the znode to all.
+      return setZnodeAcl(this.#scope, path, given.length > 1 ? acl : OPEN_ACL, options);
+    }
     this.#connection.assertStarted();
     return new SetAclBuilder(this.#scope);
   }
@@ -416,10 +440,12 @@ export class CuratorFramework implements AsyncDisposable {
     options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<MultiResult[]>;
   transaction(
-    ops?: readonly TransactionOp[],
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    ...given: [] | [ops: readonly TransactionOp[], options?: { readonly signal?: AbortSignal | undefined } | undefined]
   ): TransactionBuilder | Promise<MultiResult[]> {
-    if (ops !== undefined) return runTransaction(this.#scope, ops, options);
+    if (given.length !== 0) {
+      const [ops, options = {}] = given;
+      return runTransaction(this.#scope, ops, options);
+    }
     this.#connection.assertStarted();
     return new TransactionBuilder(this.#scope);
   }
@@ -431,9 +457,15 @@ export class CuratorFramework implements AsyncDisposable {
     await this.#scope.retry((zk) => zk.sync(target, { signal }), signal);
   }
 
+  /** Creates the path and all that is missing above it, as empty persistent znodes. Existing znodes stay as they are. */
+  ensurePath(path: string, options: EnsurePathOptions = {}): Promise<void> {
+    return ensurePath(this.#scope, path, options);
+  }
+
   /** Makes the path and all that is missing above it, as containers. */
   async createContainers(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
     const signal = checkSignalOption('createContainers(path, options)', options);
+    if (typeof path !== 'string') checkPath(path);
     await existsZnode(this.#scope, joinPath(path, 'x'), { containers: true, signal });
   }
 
@@ -463,8 +495,8 @@ export class CuratorFramework implements AsyncDisposable {
   /** The ensemble's configuration. No namespace applies. */
   getConfig(): GetConfigBuilder;
   getConfig(options: ReadOptions): Promise<ZnodeData>;
-  getConfig(options?: ReadOptions): GetConfigBuilder | Promise<ZnodeData> {
-    if (options !== undefined) return getEnsembleConfig(this.#scope, options);
+  getConfig(...given: [] | [options: ReadOptions]): GetConfigBuilder | Promise<ZnodeData> {
+    if (given.length !== 0) return getEnsembleConfig(this.#scope, ...given);
     this.#connection.assertStarted();
     return new GetConfigBuilder(this.#scope, (read) => read.data);
   }
@@ -472,8 +504,8 @@ export class CuratorFramework implements AsyncDisposable {
   /** Changes the members of the ensemble; resolves to the new configuration. */
   reconfig(): ReconfigBuilder;
   reconfig(options: ReconfigOptions): Promise<ZnodeData>;
-  reconfig(options?: ReconfigOptions): ReconfigBuilder | Promise<ZnodeData> {
-    if (options !== undefined) return reconfigEnsemble(this.#scope, options);
+  reconfig(...given: [] | [options: ReconfigOptions]): ReconfigBuilder | Promise<ZnodeData> {
+    if (given.length !== 0) return reconfigEnsemble(this.#scope, ...given);
     this.#connection.assertStarted();
     return new ReconfigBuilder(this.#scope, (read) => read.data);
   }
@@ -525,6 +557,11 @@ export class CuratorFramework implements AsyncDisposable {
 
   // Views.
 
+  /** The namespace of this client or view, without a leading slash; empty if there is none. */
+  get namespace(): string {
+    return this.#scope.namespace.root.slice(1);
+  }
+
   /**
    * A view of this client below another namespace, instead of the present one; null for the whole tree. It shares session,
    * states and lifecycle, and can't be started or closed itself.
@@ -541,11 +578,16 @@ export class CuratorFramework implements AsyncDisposable {
     return new WatcherRemoveCuratorFramework(this.#parts);
   }
 
-  /** Runs an attempt after the namespace's own znode was made. Every call comes by here: what is made costs it no promise. */
+  /** Runs an attempt after the namespace's own znode was created, and again if the server has removed that empty container since. */
   #inNamespace<T>(zk: ZooKeeper, attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { root } = this.#scope.namespace;
-    if (root === '' || this.#parts.shared.namespacesMade.has(root)) return attempt(zk);
-    return this.#makeNamespace(zk, signal).then(() => attempt(zk));
+    if (root === '') return attempt(zk);
+    const makeAndAttempt = () => this.#makeNamespace(zk, signal).then(() => attempt(zk));
+    if (!this.#parts.shared.namespacesMade.has(root)) return makeAndAttempt();
+    return attempt(zk).catch((error: unknown) => {
+      if (hasCode(error, 'NO_NODE') && error.path === root) return makeAndAttempt();
+      throw error;
+    });
   }
 
   /** That it can't be made is no reason not to try what is to be done in it (as Curator). */

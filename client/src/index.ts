@@ -98,6 +98,7 @@ export { type CompressionProvider, DataInconsistencyError } from './operations/c
 export type { GetConfigBuilder, ReconfigBuilder, ReconfigOptions } from './operations/config.ts';
 export type { CreateBuilder, CreatedZnode, CreateOptions } from './operations/create.ts';
 export type { DeleteBuilder, DeleteOptions } from './operations/delete.ts';
+export type { EnsurePathOptions } from './operations/ensure-path.ts';
 export type { ExistsBuilder, ExistsOptions } from './operations/exists.ts';
 export type { GetAclBuilder, GetAclOptions, ZnodeAcl } from './operations/get-acl.ts';
 export type { GetChildrenBuilder, ZnodeChildren } from './operations/get-children.ts';

@@ -2,10 +2,13 @@
  * Mistakes of programs that types can't exclude. What no correct program does is refused; of what one might do there is a warning of
  * the process (`process.on('warning')`, `--trace-warnings`, `--no-warnings`), once each.
  */
+import { isMisreadFlag } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import { findMeant } from './other-words.ts';
 
 const told = new Set<string>();
+/** Some warnings name a path, so there is no end to them. Beyond this count they may be repeated. */
+const TOLD_COUNT_MAX = 1000;
 
 type AnyFunction = (...args: never[]) => unknown;
 
@@ -24,25 +27,49 @@ export function toWarning(message: string, above: AnyFunction): Error {
 export function warnOfMistake(mistake: string | Error, above: AnyFunction = warnOfMistake): void {
   const warning = typeof mistake === 'string' ? toWarning(mistake, above) : mistake;
   if (told.has(warning.message)) return;
+  if (told.size === TOLD_COUNT_MAX) told.clear();
   told.add(warning.message);
   process.emitWarning(warning);
 }
 
-/** The names of all options of a kind: the compiler sees to it that none is missing. */
-export const optionNames = <Name extends PropertyKey>(names: Readonly<Record<Name, true>>): ReadonlySet<string> =>
-  new Set(Object.keys(names));
+/** The names of the options of a call. */
+export interface OptionNames extends ReadonlySet<string> {
+  /** Those that are true or false. */
+  readonly flags?: ReadonlySet<string>;
+}
+
+/** The names of all options of a kind, with `'flag'` for the booleans. The compiler reports a name that is missing. */
+export function optionNames<Name extends PropertyKey>(names: Readonly<Record<Name, true | 'flag'>>): OptionNames {
+  const flags = Object.entries(names).flatMap(([name, kind]) => (kind === 'flag' ? [name] : []));
+  return Object.assign(new Set(Object.keys(names)), { flags: new Set(flags) });
+}
 
 /**
- * An option with another name would be ignored without a word.
+ * Warns of options with unknown names, and checks the values of flags.
  * @param call how the program calls what takes the options: `create(path, options)`
  * @throws InvalidArgumentError if it is no object with options: text, bytes
  */
-export function checkOptions(call: string, options: object, names: ReadonlySet<string>): void {
+export function checkOptions(call: string, options: object, names: OptionNames): void {
   const given: unknown = options;
   if (typeof given !== 'object' || given === null || given instanceof Uint8Array || Array.isArray(given)) {
     throw new InvalidArgumentError('options', `${call} takes an object with options, not ${nameOfKind(given)}`);
   }
-  for (const name in options) if (!names.has(name)) warnOfUnknown(call, name, names);
+  for (const name in options) {
+    if (!names.has(name)) warnOfUnknown(call, name, names);
+    else if (names.flags?.has(name)) checkFlag(call, name, Reflect.get(options, name));
+  }
+}
+
+/**
+ * A flag that is no boolean counts by its truthiness, with a warning.
+ * @throws InvalidArgumentError if that is the opposite of what it says: `'false'`, `'0'`
+ */
+export function checkFlag(call: string, name: string, value: unknown): void {
+  if (value === undefined || typeof value === 'boolean') return;
+  if (isMisreadFlag(value)) {
+    throw new InvalidArgumentError(name, `the text ${JSON.stringify(value)} would count as true: pass a boolean`);
+  }
+  warnOfMistake(`the option ${name} of ${call} takes true or false, not ${nameOfKind(value)}`, checkFlag);
 }
 
 const SIGNAL = optionNames<'signal'>({ signal: true });

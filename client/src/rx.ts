@@ -47,7 +47,7 @@ export interface WatchedZnode {
 /** As for `client.watch`: `selector` and `keepData` are for `tree$`, `decompressed` for all streams with data. */
 export type WatchedZnodeOptions = Pick<WatchStreamOptions, 'selector' | 'keepData' | 'decompressed'>;
 
-const OPTIONS = optionNames<keyof WatchedZnodeOptions>({ selector: true, keepData: true, decompressed: true });
+const OPTIONS = optionNames<keyof WatchedZnodeOptions>({ selector: true, keepData: 'flag', decompressed: 'flag' });
 
 /** A `CuratorFramework`, as far as it is needed here. */
 export interface WatchingClient {

@@ -36,6 +36,7 @@ export { toJson, withJson } from './json.ts';
 export { JuteReader } from './jute/reader.ts';
 export { JuteWriter } from './jute/writer.ts';
 export { MarshallingError } from './marshalling-error.ts';
+export { isMisreadFlag } from './misread-flag.ts';
 export { isOpCode, OpCode, opCodeName } from './op-code.ts';
 export type { AddWatchRequest, ErrorResponse } from './operations/add-watch.ts';
 export type { AuthPacket, SaslToken } from './operations/auth.ts';

@@ -18,7 +18,7 @@ export interface EnsembleProvider {
   updateServerListEnabled(): boolean;
 }
 
-const OPTIONS = optionNames<'updateServerList'>({ updateServerList: true });
+const OPTIONS = optionNames<'updateServerList'>({ updateServerList: 'flag' });
 
 /** A connect string that changes only by the ensemble tracker's hand. */
 export class FixedEnsembleProvider implements EnsembleProvider {

@@ -1,14 +1,16 @@
 /** The configuration of the ensemble: read and changed (Curator's `GetConfigBuilder`, `ReconfigBuilder`). No namespace applies. */
+
 import { WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import { CONFIG_PATH } from '../zookeeper.ts';
 import type { ReconfigOptions as Reconfiguration } from '../zookeeper-arguments.ts';
 import type { ZnodeData } from './get-data.ts';
+import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { type ReadOptions, readZnode } from './read-options.ts';
 
-const READ_OPTIONS = optionNames<keyof ReadOptions>({ watcher: true, watched: true, signal: true });
+const READ_OPTIONS = optionNames<keyof ReadOptions>({ watcher: true, watched: 'flag', signal: true });
 
 /** The text of the configuration, and its `Stat`. */
 export async function getEnsembleConfig(scope: OperationScope, options: ReadOptions): Promise<ZnodeData> {
@@ -60,49 +62,43 @@ export class GetConfigBuilder<Result = Buffer> extends ReadBuilder<ReadOptions> 
 }
 
 /** Fluent form of {@link ReconfigOptions}; `forEnsemble` does it. */
-export class ReconfigBuilder<Result = Buffer> {
+export class ReconfigBuilder<Result = Buffer> extends Modifiers<ReconfigOptions> {
   readonly #scope: OperationScope;
   readonly #toResult: (read: ZnodeData) => Result;
-  #options: ReconfigOptions;
 
   constructor(scope: OperationScope, toResult: (read: ZnodeData) => Result, options: ReconfigOptions = {}) {
+    super(options);
     this.#scope = scope;
     this.#toResult = toResult;
-    this.#options = options;
   }
 
   joining(...joining: string[]): this {
-    return this.#with({ joining });
+    return this.with({ joining });
   }
 
   leaving(...leaving: string[]): this {
-    return this.#with({ leaving });
+    return this.with({ leaving });
   }
 
   withNewMembers(...newMembers: string[]): this {
-    return this.#with({ newMembers });
+    return this.with({ newMembers });
   }
 
   fromConfig(fromConfig: bigint): this {
-    return this.#with({ fromConfig });
+    return this.with({ fromConfig });
   }
 
   withSignal(signal: AbortSignal): this {
-    return this.#with({ signal });
+    return this.with({ signal });
   }
 
   /** `forEnsemble` then resolves to the `Stat` as well. */
   storingStat(): ReconfigBuilder<ZnodeData> {
-    return new ReconfigBuilder(this.#scope, (read) => read, this.#options);
+    return new ReconfigBuilder(this.#scope, (read) => read, this.options);
   }
 
   /** Resolves to the text of the new configuration. */
   async forEnsemble(): Promise<Result> {
-    return this.#toResult(await reconfigEnsemble(this.#scope, this.#options));
-  }
-
-  #with(options: ReconfigOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
+    return this.#toResult(await reconfigEnsemble(this.#scope, this.options));
   }
 }

@@ -17,6 +17,22 @@ export interface CreatePathOptions {
  * if the servers don't know those.
  */
 export async function createPath(zk: ZooKeeper, path: string, options: CreatePathOptions): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await createMissing(zk, path, options);
+    } catch (error) {
+      if (!isParentDeleted(error) || attempt === PARENT_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** How often parents are created that somebody else deletes again while they are empty. */
+export const PARENT_ATTEMPTS = 10;
+
+/** At the top of the tree the missing parent is the chroot, which no further attempt creates. */
+const isParentDeleted = (error: unknown): boolean => hasCode(error, 'NO_NODE') && parentOf(error.path ?? '/') !== '/';
+
+async function createMissing(zk: ZooKeeper, path: string, options: CreatePathOptions): Promise<void> {
   const missing = await missingAncestry(zk, path, options.signal);
   for (const ancestor of missing.reverse()) {
     try {

@@ -1,4 +1,5 @@
 /** create: makes a znode (Curator's `CreateBuilder`). */
+
 import {
   type Acl,
   CreateMode,
@@ -10,26 +11,19 @@ import {
   type Stat,
 } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../mistakes.ts';
 import { isRefused } from '../retry.ts';
 import type { ZooKeeper } from '../zookeeper.ts';
 import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper-arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
-import { createPath } from './create-path.ts';
+import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
+import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteIfExists, deleteProtected, findProtected, randomUuid, toProtectedPath } from './protection.ts';
 
 /** How to make a znode. */
-export interface CreateOptions {
-  /** PERSISTENT by default. */
-  readonly mode?: CreateMode | CreateModeName | undefined;
-  /** Strings are written in UTF-8. The client's default data when absent. */
-  readonly data?: Uint8Array | string | undefined;
-  /** Write it compressed. False by default, unless compression is enabled for the whole client. */
-  readonly compressed?: boolean | undefined;
-  /** Of the znode itself. By default what the client's ACL provider says, which is open to all unless told otherwise. */
-  readonly acl?: readonly Acl[] | undefined;
+export interface CreateOptions extends NewZnodeOptions {
   /** Give `acl` to the parents that are made as well; by default they get what the ACL provider says (CURATOR-362). */
   readonly applyAclToParents?: boolean | undefined;
   /** Make missing parents too, as persistent znodes. Tried only when the server says that the parent is missing. */
@@ -49,8 +43,6 @@ export interface CreateOptions {
    * made it: somebody else may have made the same. `orSetData` goes first.
    */
   readonly idempotent?: boolean | undefined;
-  /** For the modes with a time to live, ms. */
-  readonly ttlMs?: number | undefined;
   /** Aborting rejects with the signal's reason. A request already sent is not undone, unless `protect` is set. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -58,17 +50,17 @@ export interface CreateOptions {
 const OPTIONS = optionNames<keyof CreateOptions | 'storingStat'>({
   mode: true,
   data: true,
-  compressed: true,
+  compressed: 'flag',
   acl: true,
-  applyAclToParents: true,
-  parents: true,
-  containers: true,
-  protect: true,
+  applyAclToParents: 'flag',
+  parents: 'flag',
+  containers: 'flag',
+  protect: 'flag',
   orSetData: true,
-  idempotent: true,
+  idempotent: 'flag',
   ttlMs: true,
   signal: true,
-  storingStat: true,
+  storingStat: 'flag',
 });
 
 /** A znode that was made, or found to have been made by an earlier attempt. */
@@ -88,7 +80,7 @@ export async function createZnode(scope: OperationScope, path: string, options: 
   const target = scope.namespace.toServer(path, { sequential: isSequential(mode) });
   // Here, because a call that can't be right must not wait for a connection first.
   checkTtl(mode, options.ttlMs);
-  if (typeof options.orSetData === 'object') checkVersion(options.orSetData.version, 'orSetData.version');
+  checkOrSetData(options.orSetData);
   if (options.acl !== undefined) checkAcl(options.acl);
   scope.schemaSet?.checkCreate(
     { path, data: toGiven(scope, options.data), acl: options.acl ?? aclFor(scope.aclProvider, target) },
@@ -100,6 +92,15 @@ export async function createZnode(scope: OperationScope, path: string, options: 
     ? await createProtected(scope, target, request)
     : await scope.retry((zk) => createOnce(scope, zk, target, request), options.signal);
   return { path: scope.namespace.toUser(created.path), stat: created.stat };
+}
+
+const OR_SET_DATA_OPTIONS = optionNames<'version'>({ version: true });
+
+function checkOrSetData(orSetData: CreateOptions['orSetData']): void {
+  if (typeof orSetData !== 'object' || orSetData === null)
+    return checkFlag('create(path, options)', 'orSetData', orSetData);
+  checkOptions('orSetData', orSetData, OR_SET_DATA_OPTIONS);
+  checkVersion(orSetData.version, 'orSetData.version');
 }
 
 /**
@@ -138,9 +139,6 @@ async function createOnce(
   }
 }
 
-/** How often parents are made that somebody else deletes again while they are empty. */
-const PARENT_ATTEMPTS = 10;
-
 /** Parents are made only when the server has missed them. */
 async function createWithParents(
   scope: OperationScope,
@@ -160,16 +158,11 @@ async function createWithParents(
     } catch (error) {
       if (!hasCode(error, 'NO_NODE') || attempts-- === 0) throw error;
     }
-    try {
-      await createPath(zk, parent, {
-        containers: containers || isInNamespaceRoot ? scope.containers : undefined,
-        aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
-        signal,
-      });
-    } catch (error) {
-      // One of them was deleted while those below it were made.
-      if (!hasCode(error, 'NO_NODE')) throw error;
-    }
+    await createPath(zk, parent, {
+      containers: containers || isInNamespaceRoot ? scope.containers : undefined,
+      aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
+      signal,
+    });
   }
 }
 
@@ -186,8 +179,12 @@ async function useExisting(
   const { orSetData, idempotent, signal } = options;
   try {
     if (orSetData) {
-      const version = orSetData === true ? -1 : orSetData.version;
-      return { path, stat: await zk.setData(path, data, { version, signal }) };
+      const version = typeof orSetData === 'object' ? orSetData.version : -1;
+      const stat = await zk.setData(path, data, { version, signal });
+      if (stat.ephemeralOwner !== NO_SESSION && stat.ephemeralOwner !== zk.sessionId) {
+        warnOfMistake(`orSetData wrote to ${path}, an ephemeral znode of another session: it ends with its owner`);
+      }
+      return { path, stat };
     }
     if (idempotent) {
       const existing = await zk.getData(path, { signal });
@@ -258,76 +255,54 @@ async function createProtected(scope: OperationScope, path: string, request: Cre
 }
 
 /** Fluent form of {@link CreateOptions}; `forPath` does it. The order of the modifiers doesn't matter. */
-export class CreateBuilder<Result = string> {
+export class CreateBuilder<Result = string> extends CreateModifiers<CreateOptions> {
   readonly #scope: OperationScope;
   readonly #toResult: (created: CreatedZnode) => Result;
-  #options: CreateOptions;
 
   constructor(scope: OperationScope, toResult: (created: CreatedZnode) => Result, options: CreateOptions = {}) {
+    super(options);
     this.#scope = scope;
     this.#toResult = toResult;
-    this.#options = options;
-  }
-
-  withMode(mode: CreateMode | CreateModeName): this {
-    return this.#with({ mode });
   }
 
   /** @param applyToParents of those that are made on the way, too */
   withACL(acl: readonly Acl[], applyToParents = false): this {
-    return this.#with({ acl, applyAclToParents: applyToParents });
+    return this.with({ acl, applyAclToParents: applyToParents });
   }
 
   /** @param version of the data that may be replaced; any without it */
   orSetData(version?: number): this {
-    return this.#with({ orSetData: version === undefined ? true : { version } });
+    return this.with({ orSetData: version === undefined ? true : { version } });
   }
 
   idempotent(): this {
-    return this.#with({ idempotent: true });
-  }
-
-  compressed(): this {
-    return this.#with({ compressed: true });
-  }
-
-  uncompressed(): this {
-    return this.#with({ compressed: false });
-  }
-
-  withTtl(ttlMs: number): this {
-    return this.#with({ ttlMs });
+    return this.with({ idempotent: true });
   }
 
   withProtection(): this {
-    return this.#with({ protect: true });
+    return this.with({ protect: true });
   }
 
   creatingParentsIfNeeded(): this {
-    return this.#with({ parents: true });
+    return this.with({ parents: true });
   }
 
   creatingParentContainersIfNeeded(): this {
-    return this.#with({ containers: true });
+    return this.with({ containers: true });
   }
 
   withSignal(signal: AbortSignal): this {
-    return this.#with({ signal });
+    return this.with({ signal });
   }
 
   /** `forPath` then resolves to the path and the znode's `Stat`. */
   storingStat(): CreateBuilder<CreatedZnode> {
-    return new CreateBuilder(this.#scope, (created) => created, this.#options);
+    return new CreateBuilder(this.#scope, (created) => created, this.options);
   }
 
   /** Makes the znode; resolves to its path, as the server completed it. */
   async forPath(path: string, data?: Uint8Array | string): Promise<Result> {
-    const options = data === undefined ? this.#options : { ...this.#options, data };
+    const options = data === undefined ? this.options : { ...this.options, data };
     return this.#toResult(await createZnode(this.#scope, path, options));
-  }
-
-  #with(options: CreateOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
   }
 }

@@ -1,10 +1,13 @@
 /** delete: removes a znode (Curator's `DeleteBuilder`). */
+
 import { joinPath } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import { isRefused } from '../retry.ts';
+import type { SchemaViolationError } from '../schema/schema-set.ts';
 import type { ZooKeeper } from '../zookeeper.ts';
 import { checkVersion } from '../zookeeper-arguments.ts';
+import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to delete a znode. */
@@ -27,9 +30,9 @@ export interface DeleteOptions {
 
 const OPTIONS = optionNames<keyof DeleteOptions>({
   version: true,
-  children: true,
-  quietly: true,
-  guaranteed: true,
+  children: 'flag',
+  quietly: 'flag',
+  guaranteed: 'flag',
   signal: true,
 });
 
@@ -42,15 +45,16 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
   checkVersion(options.version);
   scope.schemaSet?.checkDelete(path);
   try {
-    await scope.retry((zk) => deleteOnce(zk, target, options, options.signal), options.signal);
+    await scope.retry((zk) => deleteOnce(scope, zk, target, options, options.signal), options.signal);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
-    if (options.guaranteed && !isRefused(error)) scope.guarantee((zk) => deleteLater(zk, target, options));
+    if (options.guaranteed && !isRefused(error)) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
     throw error;
   }
 }
 
 async function deleteOnce(
+  scope: OperationScope,
   zk: ZooKeeper,
   path: string,
   { version = -1, children = false }: DeleteOptions,
@@ -60,30 +64,61 @@ async function deleteOnce(
     await zk.delete(path, { signal, version });
   } catch (error) {
     if (!(children && hasCode(error, 'NOT_EMPTY'))) throw error;
-    await deleteTree(zk, path, version, signal);
+    if (scope.schemaSet?.schemas.some(({ canBeDeleted }) => canBeDeleted === false)) {
+      await checkTree(scope, zk, path, signal);
+    }
+    await deleteTree(scope, zk, path, version, signal);
   }
 }
 
 /** The same delete without its caller: the version still holds, and a znode that is gone is what was wanted. */
-async function deleteLater(zk: ZooKeeper, path: string, options: DeleteOptions): Promise<void> {
+async function deleteLater(scope: OperationScope, zk: ZooKeeper, path: string, options: DeleteOptions): Promise<void> {
   try {
-    await deleteOnce(zk, path, options, undefined);
+    await deleteOnce(scope, zk, path, options, undefined);
   } catch (error) {
     if (!hasCode(error, 'NO_NODE')) throw error;
   }
 }
 
+/** @throws SchemaViolationError if the tree holds a znode that must not be deleted */
+async function checkTree(
+  scope: OperationScope,
+  zk: ZooKeeper,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  checkUnprotected(scope, path);
+  try {
+    const { children } = await zk.getChildren(path, { signal });
+    for (const child of children) await checkTree(scope, zk, joinPath(path, child), signal);
+  } catch (error) {
+    if (!hasCode(error, 'NO_NODE')) throw error;
+  }
+}
+
+function checkUnprotected({ schemaSet, namespace }: OperationScope, path: string): void {
+  try {
+    schemaSet?.checkDelete(namespace.toUser(path));
+  } catch (error) {
+    // A znode without a schema is deleted with its parent, just as parents are created without one.
+    if (!hasCode<SchemaViolationError>(error, 'SCHEMA_VIOLATION') || error.schema !== undefined) throw error;
+  }
+}
+
 /** Deletes what is below a znode, then the znode; again while others keep adding children. Whatever is gone already is fine. */
 async function deleteTree(
+  scope: OperationScope,
   zk: ZooKeeper,
   path: string,
   version: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  // A protected znode may have been created since the tree was checked.
+  checkUnprotected(scope, path);
   for (;;) {
     try {
       const { children } = await zk.getChildren(path, { signal });
-      for (const child of children) await deleteTree(zk, joinPath(path, child), -1, signal);
+      for (const child of children) await deleteTree(scope, zk, joinPath(path, child), -1, signal);
       await zk.delete(path, { signal, version });
       return;
     } catch (error) {
@@ -94,20 +129,20 @@ async function deleteTree(
 }
 
 /** Fluent form of {@link DeleteOptions}; `forPath` does it. */
-export class DeleteBuilder {
+export class DeleteBuilder extends Modifiers<DeleteOptions> {
   readonly #scope: OperationScope;
-  #options: DeleteOptions = {};
 
   constructor(scope: OperationScope) {
+    super({});
     this.#scope = scope;
   }
 
   guaranteed(): this {
-    return this.#with({ guaranteed: true });
+    return this.with({ guaranteed: true });
   }
 
   quietly(): this {
-    return this.#with({ quietly: true });
+    return this.with({ quietly: true });
   }
 
   /** Another word for {@link quietly}, as in Curator. */
@@ -116,23 +151,18 @@ export class DeleteBuilder {
   }
 
   deletingChildrenIfNeeded(): this {
-    return this.#with({ children: true });
+    return this.with({ children: true });
   }
 
   withVersion(version: number): this {
-    return this.#with({ version });
+    return this.with({ version });
   }
 
   withSignal(signal: AbortSignal): this {
-    return this.#with({ signal });
+    return this.with({ signal });
   }
 
   forPath(path: string): Promise<void> {
-    return deleteZnode(this.#scope, path, this.#options);
-  }
-
-  #with(options: DeleteOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
+    return deleteZnode(this.#scope, path, this.options);
   }
 }

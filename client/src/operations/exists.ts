@@ -20,9 +20,9 @@ export interface ExistsOptions extends ReadOptions {
 
 const OPTIONS = optionNames<keyof ExistsOptions>({
   watcher: true,
-  watched: true,
-  parents: true,
-  containers: true,
+  watched: 'flag',
+  parents: 'flag',
+  containers: 'flag',
   acl: true,
   signal: true,
 });

@@ -14,8 +14,8 @@ export interface ZnodeChildren {
 
 const OPTIONS = optionNames<keyof ReadOptions | 'storingStat'>({
   watcher: true,
-  watched: true,
-  storingStat: true,
+  watched: 'flag',
+  storingStat: 'flag',
   signal: true,
 });
 

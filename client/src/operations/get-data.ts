@@ -22,7 +22,12 @@ export interface GetDataOptions extends ReadOptions {
   readonly decompressed?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof GetDataOptions>({ watcher: true, watched: true, decompressed: true, signal: true });
+const OPTIONS = optionNames<keyof GetDataOptions>({
+  watcher: true,
+  watched: 'flag',
+  decompressed: 'flag',
+  signal: true,
+});
 
 /** Rejects with `NoNodeError`, and sets no watch, if there is no such znode. */
 export async function getZnodeData(scope: OperationScope, path: string, options: GetDataOptions): Promise<ZnodeData> {

@@ -30,6 +30,8 @@ export interface OperationScope {
   readonly zookeeper: ZooKeeper;
   /** The client's retry loop; before each attempt it sees to it that the namespace's own znode has been made. */
   retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
+  /** Creates the namespace's own znode if it is missing. */
+  makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void>;
   /**
    * Goes on with something when its caller has been told that it failed: in the background, until it is done, refused (then
    * there is an `error` event) or the client is closed.

@@ -1,7 +1,9 @@
 /** setACL: replaces a znode's ACL (Curator's `SetACLBuilder`). */
+
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import { checkAcl, checkVersion } from '../zookeeper-arguments.ts';
+import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's ACL. */
@@ -31,12 +33,12 @@ export async function setZnodeAcl(
 }
 
 /** Fluent form of {@link SetAclOptions}; `forPath` does it. */
-export class SetAclBuilder {
+export class SetAclBuilder extends Modifiers<SetAclOptions> {
   readonly #scope: OperationScope;
   #acl: readonly Acl[] = OPEN_ACL;
-  #options: SetAclOptions = {};
 
   constructor(scope: OperationScope) {
+    super({});
     this.#scope = scope;
   }
 
@@ -47,17 +49,15 @@ export class SetAclBuilder {
   }
 
   withVersion(version: number): this {
-    this.#options = { ...this.#options, version };
-    return this;
+    return this.with({ version });
   }
 
   withSignal(signal: AbortSignal): this {
-    this.#options = { ...this.#options, signal };
-    return this;
+    return this.with({ signal });
   }
 
   /** Resolves to the znode's new `Stat`. */
   forPath(path: string): Promise<Stat> {
-    return setZnodeAcl(this.#scope, path, this.#acl, this.#options);
+    return setZnodeAcl(this.#scope, path, this.#acl, this.options);
   }
 }

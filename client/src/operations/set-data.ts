@@ -1,18 +1,16 @@
 /** setData: replaces a znode's data (Curator's `SetDataBuilder`). */
+
 import type { Stat } from 'zookeeper-protocol-ts';
 import { type BadVersionError, hasCode } from '../errors.ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import type { ZooKeeper } from '../zookeeper.ts';
 import { checkVersion } from '../zookeeper-arguments.ts';
 import { toGiven, toStored } from './compression.ts';
+import { type NewDataOptions, SetDataModifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's data. */
-export interface SetDataOptions {
-  /** The version that its data must have; −1, the default, for any. */
-  readonly version?: number | undefined;
-  /** Write it compressed. False by default, unless compression is enabled for the whole client. */
-  readonly compressed?: boolean | undefined;
+export interface SetDataOptions extends NewDataOptions {
   /**
    * That the znode has these data at the next version counts as success, so that an attempt after a lost answer doesn't fail because
    * of the one before. It says that the data are there, not who wrote them: somebody else may have written the same.
@@ -22,7 +20,12 @@ export interface SetDataOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof SetDataOptions>({ version: true, compressed: true, idempotent: true, signal: true });
+const OPTIONS = optionNames<keyof SetDataOptions>({
+  version: true,
+  compressed: 'flag',
+  idempotent: 'flag',
+  signal: true,
+});
 
 /**
  * Replaces a znode's data; never makes one. With a version, the retry after a lost answer may reject with `BadVersionError`
@@ -69,41 +72,24 @@ async function findWritten(
 }
 
 /** Fluent form of {@link SetDataOptions}; `forPath` does it. */
-export class SetDataBuilder {
+export class SetDataBuilder extends SetDataModifiers<SetDataOptions> {
   readonly #scope: OperationScope;
-  #options: SetDataOptions = {};
 
   constructor(scope: OperationScope) {
+    super({});
     this.#scope = scope;
   }
 
-  withVersion(version: number): this {
-    return this.#with({ version });
-  }
-
   idempotent(): this {
-    return this.#with({ idempotent: true });
-  }
-
-  compressed(): this {
-    return this.#with({ compressed: true });
-  }
-
-  uncompressed(): this {
-    return this.#with({ compressed: false });
+    return this.with({ idempotent: true });
   }
 
   withSignal(signal: AbortSignal): this {
-    return this.#with({ signal });
+    return this.with({ signal });
   }
 
   /** Resolves to the znode's new `Stat`. Without data, the client's default data is written. */
   forPath(path: string, data?: Uint8Array | string): Promise<Stat> {
-    return setZnodeData(this.#scope, path, data, this.#options);
-  }
-
-  #with(options: SetDataOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
+    return setZnodeData(this.#scope, path, data, this.options);
   }
 }

@@ -5,38 +5,36 @@
  * An attempt after a lost answer may be refused because of its own first attempt (`NodeExistsError`, `BadVersionError`,
  * `NoNodeError`). Who must know puts a create of a znode with a name of its own among the operations, and looks for it.
  */
-import { type Acl, type CreateMode, type CreateModeName, isSequential } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from '../errors.ts';
+
+import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
+import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../mistakes.ts';
+import type { ZooKeeper } from '../zookeeper.ts';
 import { checkAcl, checkTtl, checkVersion } from '../zookeeper-arguments.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper-multi.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
 import { toCreateMode } from './create.ts';
+import {
+  CreateModifiers,
+  Modifiers,
+  type NewDataOptions,
+  type NewZnodeOptions,
+  SetDataModifiers,
+} from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to make a znode in a transaction. Parents must be there, or be made by an earlier operation. */
-export interface TransactionCreateOptions {
-  /** PERSISTENT by default. */
-  readonly mode?: CreateMode | CreateModeName | undefined;
-  /** The client's default data when absent. */
-  readonly data?: Uint8Array | string | undefined;
-  /** By default what the client's ACL provider says. */
-  readonly acl?: readonly Acl[] | undefined;
-  /** For the modes with a time to live, ms. */
-  readonly ttlMs?: number | undefined;
-  /** Write the data compressed. */
-  readonly compressed?: boolean | undefined;
-}
+export interface TransactionCreateOptions extends NewZnodeOptions {}
 
 const CREATE_OPTIONS = optionNames<keyof TransactionCreateOptions>({
   mode: true,
   data: true,
   acl: true,
   ttlMs: true,
-  compressed: true,
+  compressed: 'flag',
 });
-const SET_DATA_OPTIONS = optionNames<'version' | 'compressed'>({ version: true, compressed: true });
+const SET_DATA_OPTIONS = optionNames<'version' | 'compressed'>({ version: true, compressed: 'flag' });
 const VERSION_OPTIONS = optionNames<'version'>({ version: true });
 
 /** On an operation that can't be right: why. Known to every copy of this package. */
@@ -76,11 +74,7 @@ export const transactionOp = {
     path,
   }),
   /** Without data, the client's default data is written. */
-  setData: (
-    path: string,
-    data?: Uint8Array | string,
-    options: { readonly version?: number | undefined; readonly compressed?: boolean | undefined } = {},
-  ): TransactionOp => ({
+  setData: (path: string, data?: Uint8Array | string, options: NewDataOptions = {}): TransactionOp => ({
     ...checked('setData(path, data, options)', options, SET_DATA_OPTIONS),
     kind: 'setData',
     path,
@@ -118,10 +112,27 @@ export async function runTransaction(
     const operation = toMultiOperation(scope, op, `ops[${index}]`);
     multi.push(operation instanceof Promise ? await operation : operation);
   }
-  const results = await scope.retry((zk) => zk.multi(multi, { signal }), signal);
+  const results = await scope.retry((zk) => multiInNamespace(scope, zk, multi, signal), signal);
   return results.map((result) =>
     result.kind === 'create' ? { ...result, path: scope.namespace.toUser(result.path) } : result,
   );
+}
+
+/** The server removes an empty namespace, and a create directly below it then fails: creates the namespace again. */
+async function multiInNamespace(
+  scope: OperationScope,
+  zk: ZooKeeper,
+  multi: readonly MultiOperation[],
+  signal: AbortSignal | undefined,
+): Promise<MultiResult[]> {
+  try {
+    return await zk.multi(multi, { signal });
+  } catch (error) {
+    const failed = hasCode(error, 'NO_NODE') ? multi[error.operationCodes?.indexOf('NO_NODE') ?? -1] : undefined;
+    if (failed?.kind !== 'create' || parentOf(failed.path) !== scope.namespace.root) throw error;
+    await scope.makeNamespace(zk, signal);
+    return await zk.multi(multi, { signal });
+  }
 }
 
 /** With the server's path and the bytes to be written. A promise only where something is compressed. */
@@ -206,10 +217,10 @@ export class TransactionBuilder {
   }
 
   /** Applies all of it or nothing. Once only. */
-  async commit({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<MultiResult[]> {
+  async commit(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<MultiResult[]> {
     this.#assertOpen();
     this.#committed = true;
-    return runTransaction(this.#scope, this.#ops, { signal });
+    return runTransaction(this.#scope, this.#ops, options);
   }
 
   #add(op: TransactionOp): this {
@@ -226,81 +237,53 @@ export class TransactionBuilder {
 type Add = (op: TransactionOp) => TransactionBuilder;
 
 /** A create in a transaction; `forPath` adds it. */
-export class TransactionCreateBuilder {
+export class TransactionCreateBuilder extends CreateModifiers<TransactionCreateOptions> {
   readonly #add: Add;
-  #options: TransactionCreateOptions = {};
 
   constructor(add: Add) {
+    super({});
     this.#add = add;
   }
 
-  withMode(mode: CreateMode | CreateModeName): this {
-    return this.#with({ mode });
-  }
-
   withACL(acl: readonly Acl[]): this {
-    return this.#with({ acl });
-  }
-
-  withTtl(ttlMs: number): this {
-    return this.#with({ ttlMs });
-  }
-
-  compressed(): this {
-    return this.#with({ compressed: true });
+    return this.with({ acl });
   }
 
   forPath(path: string, data?: Uint8Array | string): TransactionBuilder {
-    return this.#add(transactionOp.create(path, { ...this.#options, data }));
-  }
-
-  #with(options: TransactionCreateOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
+    return this.#add(transactionOp.create(path, { ...this.options, data }));
   }
 }
 
 /** A setData in a transaction; `forPath` adds it. */
-export class TransactionSetDataBuilder {
+export class TransactionSetDataBuilder extends SetDataModifiers<NewDataOptions> {
   readonly #add: Add;
-  #options: { readonly version?: number; readonly compressed?: boolean } = {};
 
   constructor(add: Add) {
+    super({});
     this.#add = add;
   }
 
-  withVersion(version: number): this {
-    this.#options = { ...this.#options, version };
-    return this;
-  }
-
-  compressed(): this {
-    this.#options = { ...this.#options, compressed: true };
-    return this;
-  }
-
   forPath(path: string, data?: Uint8Array | string): TransactionBuilder {
-    return this.#add(transactionOp.setData(path, data, this.#options));
+    return this.#add(transactionOp.setData(path, data, this.options));
   }
 }
 
 /** A delete or a check in a transaction; `forPath` adds it. */
-export class TransactionVersionBuilder {
+export class TransactionVersionBuilder extends Modifiers<{ readonly version?: number }> {
   readonly #kind: 'delete' | 'check';
   readonly #add: Add;
-  #options: { readonly version?: number } = {};
 
   constructor(kind: 'delete' | 'check', add: Add) {
+    super({});
     this.#kind = kind;
     this.#add = add;
   }
 
   withVersion(version: number): this {
-    this.#options = { version };
-    return this;
+    return this.with({ version });
   }
 
   forPath(path: string): TransactionBuilder {
-    return this.#add(transactionOp[this.#kind](path, this.#options));
+    return this.#add(transactionOp[this.#kind](path, this.options));
   }
 }

@@ -1,9 +1,11 @@
 /** Watches that stay, and taking watches away (Curator's `WatchesBuilder`, `AddWatchBuilder`, `RemoveWatchesBuilder`). */
+
 import { AddWatchMode, type WatcherType } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import type { Watcher } from '../watch/watch-registry.ts';
 import { checkWatcher } from '../zookeeper-arguments.ts';
+import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';
 
@@ -15,7 +17,7 @@ export interface AddWatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: true, signal: true });
+const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: true });
 
 /**
  * Leaves a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it does not tell what
@@ -55,7 +57,7 @@ const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
   watcher: true,
   type: true,
   local: true,
-  quietly: true,
+  quietly: 'flag',
   signal: true,
 });
 
@@ -90,7 +92,7 @@ export class WatchesBuilder {
   }
 
   remove(watcher: Watcher): RemoveWatchesBuilder {
-    return new RemoveWatchesBuilder(this.#scope, watcher);
+    return new RemoveWatchesBuilder(this.#scope, checkWatcher(watcher, { isRequired: true }));
   }
 
   removeAll(): RemoveWatchesBuilder {
@@ -99,12 +101,12 @@ export class WatchesBuilder {
 }
 
 /** Fluent form of {@link AddWatchOptions}. Recursive unless told otherwise, as in Curator. */
-export class AddWatchBuilder {
+export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
   readonly #scope: OperationScope;
   #watcher: Watcher | undefined;
-  #options: AddWatchOptions = { recursive: true };
 
   constructor(scope: OperationScope) {
+    super({ recursive: true });
     this.#scope = scope;
   }
 
@@ -113,8 +115,7 @@ export class AddWatchBuilder {
     if (value !== AddWatchMode.PERSISTENT && value !== AddWatchMode.PERSISTENT_RECURSIVE) {
       throw new InvalidArgumentError('mode', `${String(mode)} is not an AddWatchMode`);
     }
-    this.#options = { ...this.#options, recursive: value === AddWatchMode.PERSISTENT_RECURSIVE };
-    return this;
+    return this.with({ recursive: value === AddWatchMode.PERSISTENT_RECURSIVE });
   }
 
   /** Without it, the client's `watched` event tells. */
@@ -124,47 +125,40 @@ export class AddWatchBuilder {
   }
 
   withSignal(signal: AbortSignal): this {
-    this.#options = { ...this.#options, signal };
-    return this;
+    return this.with({ signal });
   }
 
   forPath(path: string): Promise<void> {
-    return addWatch(this.#scope, path, this.#watcher ?? this.#scope.defaultWatcher, this.#options);
+    return addWatch(this.#scope, path, this.#watcher ?? this.#scope.defaultWatcher, this.options);
   }
 }
 
 /** Fluent form of {@link RemoveWatchesOptions}; `forPath` does it. */
-export class RemoveWatchesBuilder {
+export class RemoveWatchesBuilder extends Modifiers<RemoveWatchesOptions> {
   readonly #scope: OperationScope;
-  #options: RemoveWatchesOptions;
 
   constructor(scope: OperationScope, watcher: Watcher | undefined) {
+    super({ watcher });
     this.#scope = scope;
-    this.#options = { watcher };
   }
 
   ofType(type: WatcherType): this {
-    return this.#with({ type });
+    return this.with({ type });
   }
 
   locally(): this {
-    return this.#with({ local: true });
+    return this.with({ local: true });
   }
 
   quietly(): this {
-    return this.#with({ quietly: true });
+    return this.with({ quietly: true });
   }
 
   withSignal(signal: AbortSignal): this {
-    return this.#with({ signal });
+    return this.with({ signal });
   }
 
   forPath(path: string): Promise<void> {
-    return removeWatches(this.#scope, path, this.#options);
-  }
-
-  #with(options: RemoveWatchesOptions): this {
-    this.#options = { ...this.#options, ...options };
-    return this;
+    return removeWatches(this.#scope, path, this.options);
   }
 }
