@@ -9,7 +9,7 @@
  * What fails, fails with a `ZooKeeperError`: refused by the server (`NoNodeError`, …), outcome unknown after all retries
  * (`ConnectionLossError`: names each host and why it could not be reached), or session over (`SessionExpiredError`).
  */
-import { type Acl, joinPath, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { type Acl, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { type ConnectionState, isErrorState } from './connection-state.ts';
 import { hasCode, OperationTimeoutError } from './errors.ts';
 import { checkOptionNames, checkState, checkWait } from './framework-arguments.ts';
@@ -68,7 +68,7 @@ import type { Watcher } from './watch/watch-registry.ts';
 import type { WatchScope } from './watch/watch-stream.ts';
 import type { TreeChange, ZnodeChange } from './watch/znode-change.ts';
 import type { ZooKeeper } from './zookeeper.ts';
-import { checkPath, checkSignal } from './zookeeper-arguments.ts';
+import { checkSignal } from './zookeeper-arguments.ts';
 import type { MultiResult } from './zookeeper-multi.ts';
 
 /**
@@ -465,8 +465,10 @@ export class CuratorFramework implements AsyncDisposable {
   /** Makes the path and all that is missing above it, as containers. */
   async createContainers(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
     const signal = checkSignalOption('createContainers(path, options)', options);
-    if (typeof path !== 'string') checkPath(path);
-    await existsZnode(this.#scope, joinPath(path, 'x'), { containers: true, signal });
+    const { namespace, containers, aclProvider } = this.#scope;
+    const target = namespace.toServer(path === '' ? '/' : path);
+    const aclOf = (znode: string) => aclFor(aclProvider, znode);
+    await this.#scope.retry((zk) => createPath(zk, target, { containers, aclOf, signal }), signal);
   }
 
   // Watches that stay.

@@ -87,7 +87,7 @@ describe('closing a client', () => {
     const outcome = await performed;
     server.resume();
     await closed;
-    if (name === 'blockUntilConnected') expect(outcome).toBeUndefined();
+    if (name === 'blockUntilConnected') expect(outcome).toBe(true);
     else expect(outcome).toBeInstanceOf(ClientClosedError);
   });
 
