@@ -3,11 +3,12 @@
  * says how one is run. Both read the same zoo.cfg and the same folders, so a member may change from one to the other.
  */
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePorts } from './free-ports.fixture.ts';
 import { GuardedProcess } from './guarded-process.fixture.ts';
 
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
@@ -291,22 +292,4 @@ async function comesTrue(condition: () => Promise<boolean>): Promise<boolean> {
   return true;
 }
 
-/** Below the ports that the system gives to whoever asks for any: they must be free again after a restart. */
-const PORTS = { first: 12_000, last: 32_000 } as const;
-
-/** Ports of the loopback that nobody listened on just now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const found: number[] = [];
-  while (found.length < count) {
-    const port = PORTS.first + Math.floor(Math.random() * (PORTS.last - PORTS.first));
-    if (!found.includes(port) && (await isFree(port))) found.push(port);
-  }
-  return found;
-}
-
-const isFree = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', () => resolve(false));
-    probe.listen(port, LOOPBACK, () => probe.close(() => resolve(true)));
-  });
+export { freePorts };

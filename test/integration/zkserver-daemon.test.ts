@@ -3,12 +3,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { freePort } from './free-ports.fixture.ts';
 import { RawConnection } from './raw-connection.ts';
 
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
@@ -32,15 +32,6 @@ afterEach(async () => {
   for (const pid of pids) if (isAlive(pid)) process.kill(pid, 'SIGKILL');
   await rm(folder, { recursive: true });
 });
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const address = probe.address();
-  probe.close();
-  await once(probe, 'close');
-  return typeof address === 'object' ? (address?.port ?? 0) : 0;
-}
 
 async function configure(name: string): Promise<Configured> {
   const port = await freePort();

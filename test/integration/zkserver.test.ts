@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
+import { freePort } from './free-ports.fixture.ts';
 import { RawConnection } from './raw-connection.ts';
 
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
@@ -85,16 +86,6 @@ async function adminUrlOf({ output }: Run): Promise<string> {
     if (url !== undefined) return `http://${url}`;
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const address = probe.address();
-  const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
-  probe.close();
-  await once(probe, 'close');
-  return port;
 }
 
 describe('zkserver start-foreground', () => {

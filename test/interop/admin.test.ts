@@ -3,15 +3,14 @@
  * compared as text, with only numbers, addresses and times taken out.
  */
 
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { AddWatchMode, CreateMode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { freePort } from '../integration/free-ports.fixture.ts';
 import { RawConnection } from '../integration/raw-connection.ts';
 import { type ApacheZooKeeper, HTTP_JARS, startApacheZooKeeper, whyNoApacheZooKeeper } from './apache-zookeeper.ts';
 
@@ -103,16 +102,6 @@ async function withRequests(port: number, adminPort: number): Promise<Subject> {
     connections: [first.connection, second.connection],
     sessions: [first.session.sessionId, second.session.sessionId],
   };
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const address = probe.address();
-  const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
-  probe.close();
-  await once(probe, 'close');
-  return port;
 }
 
 const ask = ({ port }: Subject, word: string | Buffer): Promise<string> => askPort(port, word);

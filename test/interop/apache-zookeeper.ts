@@ -9,12 +9,13 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../integration/free-ports.fixture.ts';
 
 const interopDir = process.env.INTEROP_DIR ?? fileURLToPath(new URL('../../../shared/interop', import.meta.url));
 const script = join(interopDir, 'zk-server.sh');
@@ -221,12 +222,4 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
 const lines = <T>(record: Readonly<Record<string, T>>, line: (entry: [string, T]) => string): string =>
   `${Object.entries(record).map(line).join('\n')}\n`;
 
-/** A port of the loopback that nobody listened on just now. */
-export async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  probe.close();
-  await once(probe, 'close');
-  return port;
-}
+export { freePort };

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { freePort } from '../../integration/free-ports.fixture.ts';
 
 const run = promisify(execFile);
 
@@ -72,19 +72,4 @@ export class JavaServer {
     const script = join(interopDir(), 'zk-server.sh');
     await run(script, [action, join(this.#dir, 'zoo.cfg'), ...args], { env: { ...process.env, MYID: '1' } });
   }
-}
-
-/** A port of the loopback interface that is free now. */
-function freePort(): Promise<number> {
-  return new Promise((resolvePort, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => {
-        if (address === null || typeof address === 'string') reject(new Error('no port'));
-        else resolvePort(address.port);
-      });
-    });
-  });
 }
