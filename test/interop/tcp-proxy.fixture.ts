@@ -140,6 +140,8 @@ class Route {
   readonly #timers = new Set<NodeJS.Timeout>();
   /** When the last bytes of a direction are due, so that a shorter delay overtakes no longer one. */
   readonly #dueAt: Record<Direction, number> = { request: 0, reply: 0 };
+  /** Oldest first. Node's timers of different lengths may fire in another order, and TCP keeps it. */
+  readonly #delayed: Record<Direction, (() => void)[]> = { request: [], reply: [] };
   #isGone = false;
 
   constructor(client: Socket, server: Socket, options: RouteOptions) {
@@ -194,10 +196,13 @@ class Route {
     const now = performance.now();
     const dueAt = Math.max(now + this.#options.delayMs[direction], this.#dueAt[direction]);
     this.#dueAt[direction] = dueAt;
-    if (dueAt <= now) return run();
+    const delayed = this.#delayed[direction];
+    if (dueAt <= now && delayed.length === 0) return run();
+    delayed.push(run);
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
-      if (!this.silent.has(direction)) run();
+      const oldest = delayed.shift();
+      if (!this.silent.has(direction)) oldest?.();
     }, dueAt - now);
     this.#timers.add(timer);
   }
