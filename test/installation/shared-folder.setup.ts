@@ -21,9 +21,14 @@ declare module 'vitest' {
 /** Tools of which there are two versions have a folder each: tests import them by their own names. */
 const WORKSPACES = { vitest3: { vitest: '3' }, vitest4: { vitest: '4' } };
 const TOOLS = {
+  '@nestjs/common': '11',
+  '@nestjs/core': '11',
+  '@nestjs/platform-express': '11',
+  '@types/express': '5',
   bun: '1',
   deno: '2',
   esbuild: '0',
+  express: '5',
   jest: '30',
   mocha: '11',
   tsx: '4',
