@@ -152,6 +152,17 @@ describe('authorization', () => {
     expect(server.clock.timers).toBe(0);
   });
 
+  it('that is refused is tried again after 5 s', async () => {
+    const server = new FakeServer();
+    const { client } = await started(server, new FixedEnsembleProvider('zk1:2181'), { authorization });
+    server.acceptsCredentials = true;
+    await server.clock.advance(4999);
+    expect(client.connected).toBe(false);
+    await server.clock.advance(1);
+    expect(client.connected).toBe(true);
+    await client.close();
+  });
+
   it('without a scheme is refused at once', () => {
     const builder = CuratorFramework.builder().connectString('zk1').retryPolicy(new RetryNTimes(0, 0));
     expect(() => builder.authorization('', 'x').build()).toThrow(InvalidArgumentError);

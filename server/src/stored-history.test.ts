@@ -19,6 +19,7 @@ class Machine {
   readonly snapshotDisk = this.#newDisk();
   readonly noteDisk = this.#newDisk();
   logDisk = this.#newDisk();
+  snapshotSizeFactor = 0.33;
   readonly failures: Error[] = [];
   readonly warnings: string[] = [];
 
@@ -49,7 +50,12 @@ class Machine {
     ];
     const history = new StoredHistory({
       ...{ logDisk, snapshotDisk, noteDisk, gzip: undefined, clock: new FakeClock(), runLog },
-      config: completeConfig({ dataDir: '/data', clientPort: 0, preallocateBytes: 0 }),
+      config: completeConfig({
+        dataDir: '/data',
+        clientPort: 0,
+        preallocateBytes: 0,
+        snapshotSizeFactor: this.snapshotSizeFactor,
+      }),
       metrics: new ServerMetrics(),
       onSynced: () => undefined,
       onSlowSync: () => undefined,
@@ -69,8 +75,8 @@ class Machine {
     return outcome;
   }
 
-  append(history: StoredHistory, zxid: bigint): void {
-    history.log.append(toZxid(zxid), recordOf(zxid));
+  append(history: StoredHistory, zxid: bigint, dataBytes?: number): void {
+    history.log.append(toZxid(zxid), recordOf(zxid, dataBytes));
     history.log.flush();
     this.settle();
   }
@@ -97,6 +103,19 @@ test('a server whose log is gone does not start, until somebody says that it may
   machine.noteDisk.remove(LOG_NOTE_NAME, () => undefined);
   machine.settle();
   expect(machine.started().database.lastZxid).toBe(ZERO_ZXID);
+});
+
+test('a learner is sent at most 256 MiB of log, whatever snapshotSizeFactor allows', { timeout: 120_000 }, () => {
+  const machine = new Machine();
+  machine.snapshotSizeFactor = 1e9;
+  const history = machine.started();
+  const dataBytes = 2 ** 20 - recordOf(1n, 0).length;
+  for (let zxid = 1n; zxid <= 258n; zxid++) machine.append(history, zxid, dataBytes);
+  const isSent: boolean[] = [];
+  for (const last of [2n, 1n]) {
+    history.feed().searchLog(toZxid(last), toZxid(258n), (place) => isSent.push(place !== undefined));
+  }
+  expect(isSent).toEqual([true, false]);
 });
 
 test('a log that an earlier version has written is noted at the start', () => {

@@ -1,5 +1,6 @@
 /** Each way to install the package, as each kind of user, in an empty folder: the README's program and the commands work there. */
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { nodeFolder } from './nodes.fixture.ts';
@@ -63,6 +64,18 @@ describe.each(users)('%s', (_, uid) => {
     expect(log).toContain('createContainer /master');
     expect(snapshot).toContain('/zookeeper/config');
   });
+});
+
+it('with --omit=optional, only curator-ts/rx lacks rxjs', async ({ onTestFinished }) => {
+  // Outside the shared folder, which has rxjs.
+  const cwd = await write(await mkdtemp(join(tmpdir(), 'curator-ts-')), { 'package.json': { private: true } });
+  onTestFinished(() => rm(cwd, { recursive: true }));
+  await run('npm', ['install', '--omit=optional', '--prefer-offline', '--no-audit', '--no-fund', inject('tarball')], {
+    cwd,
+  });
+  const load = (name: string) => run(process.execPath, ['-e', `require('${name}')`], { cwd });
+  await load('curator-ts');
+  await expect(load('curator-ts/rx')).rejects.toThrow('rxjs');
 });
 
 it('the four separate packages install together', async () => {

@@ -67,6 +67,12 @@ describe.skipIf(!hasBash)('in a script', () => {
     expect(await bash(command)).toMatchObject({ code: 1, err: complaint });
   });
 
+  it('the tools leave their input unchanged, also when they write a copy', async () => {
+    const tools = 'zktxnlog -r -y log.1 && zktxnlog -c -z 2 log.1 && zksnapshot snapshot.0';
+    const compare = 'cmp log.1 ../version-2/log.1 && cmp snapshot.0 ../version-2/snapshot.0';
+    expect(await bash(`cp -R . ../copy && cd ../copy && ${tools} && ${compare}`)).toMatchObject({ code: 0 });
+  });
+
   it.skipIf(!existsSync('/dev/full')).each([['zktxnlog log.1'], ['zksnapshot .']])(
     '%s fails with one line when the disk is full',
     async (command) => {

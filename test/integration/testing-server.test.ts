@@ -42,6 +42,12 @@ describe('a testing server', () => {
     expect(two.sessions).toEqual([]);
   });
 
+  it('grants session timeouts from 200 ms, which is two ticks', async () => {
+    await using server = await TestingServer.start();
+    const connection = await RawConnection.open(server.port);
+    expect((await connection.connect({ timeoutMs: 1 })).timeoutMs).toBe(200);
+  });
+
   it('restarts on the same port with the same data: clients are SUSPENDED, then RECONNECTED, in the same session', async () => {
     await using server = await TestingServer.start();
     await using client = await open(server);

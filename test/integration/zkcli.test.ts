@@ -146,6 +146,27 @@ describe('for scripts, zkcli', () => {
     expect(await bytes(Buffer.alloc(0), '--raw', 'get', '/value')).toEqual({ code: 0, out: data, err: '' });
   });
 
+  it('refuses a request above 1048575 bytes, but accepts a larger reply', async () => {
+    const refused = await bytes(Buffer.alloc(1_048_575), 'create', '/too-large', '-file', '-');
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('1048575') });
+    await using client = await connect(server.connectString);
+    for (const letter of 'abcd') await client.create(`/wide/${letter.repeat(500_000)}`, { parents: true });
+    expect((await zkcli('--raw', 'ls', '/wide')).out.length).toBeGreaterThan(2_000_000);
+    expect(await zkcli('deleteall', '/wide')).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    [1000, 1],
+    [1001, 2],
+  ])('deletes a tree of %i znodes in %i transactions', async (znodes, transactions) => {
+    await using own = await TestingServer.start();
+    await using client = await connect(own.connectString);
+    await client.transaction(Array.from({ length: znodes }, (_, i) => client.op.create(i === 0 ? '/t' : `/t/${i}`)));
+    const writes = own.every('write').delayAnswer(1);
+    expect(await start('-server', own.connectString, 'deleteall', '/t').ended).toBe(0);
+    expect(writes.count).toBe(transactions);
+  });
+
   it('takes commands in the encodings that editors and shells write', async () => {
     const lines = 'create /größe x\r\nget /größe';
     const marked = [Buffer.from(`\ufeff${lines}`), Buffer.from(`\ufeff${lines}`, 'utf16le')];

@@ -83,6 +83,17 @@ describe('packets between a leader and a learner', () => {
     expect(fromLearner.heard.messages).toMatchObject([{ kind: 'pong', touched: [] }]);
   });
 
+  it.each([
+    [256 * MIB, 0],
+    [256 * MIB + 1, 1],
+  ])('from a leader may have 256 MiB: a length of %i ends %i streams', (length, ends) => {
+    const { network, heard } = streamWith('leader');
+    const head = wireOf(PROPOSAL).subarray(0, 20);
+    head.writeInt32BE(length, 12);
+    network.receive(head);
+    expect(heard.ends).toHaveLength(ends);
+  });
+
   it('are heard no more once what they say has ended the stream', () => {
     const { network, heard } = streamWith('learner', (stream) => stream.close('said enough'));
     network.receive(wireOf(ACK, ACK, ACK));
