@@ -33,75 +33,72 @@ export interface FourLetterWord {
   readonly traceMask?: bigint;
 }
 
-/** All words of the original: any other four bytes are the length of a frame. */
-const KNOWN: ReadonlySet<string> = new Set([
-  ...['conf', 'cons', 'crst', 'dirs', 'dump', 'envi', 'gtmk', 'hash', 'isro'],
-  ...['mntr', 'ruok', 'srst', 'srvr', 'stat', 'stmk', 'wchc', 'wchp', 'wchs'],
+interface Word {
+  /** Answered also while the server doesn't serve. */
+  readonly isAlwaysAnswered?: true;
+  answer(view: ServerView, question: FourLetterWord): string;
+}
+
+/** All words. Any other four bytes are the length of a frame. */
+const WORDS = new Map<string, Word>([
+  ['conf', { answer: configuration }],
+  ['cons', { answer: connections }],
+  ['crst', { answer: resetConnections }],
+  ['dirs', { answer: directories }],
+  ['dump', { answer: dump }],
+  ['envi', { answer: environment, isAlwaysAnswered: true }],
+  ['gtmk', { answer: ({ statistics }) => String(statistics.traceMask), isAlwaysAnswered: true }],
+  ['hash', { answer: digests }],
+  ['isro', { answer: () => 'rw' }],
+  ['mntr', { answer: (view) => lines([...monitorValues(view)].map(([name, value]) => `zk_${name}\t${value}`)) }],
+  ['ruok', { answer: () => 'imok', isAlwaysAnswered: true }],
+  ['srst', { answer: resetServer }],
+  ['srvr', { answer: (view) => `Zookeeper version: ${FULL_VERSION}\n${figures(view)}` }],
+  ['stat', { answer: (view) => `Zookeeper version: ${FULL_VERSION}\n${clients(view)}${figures(view)}` }],
+  ['stmk', { answer: setTraceMask, isAlwaysAnswered: true }],
+  ['wchc', { answer: watchesBySession }],
+  ['wchp', { answer: watchesByPath }],
+  ['wchs', { answer: watchSummary }],
 ]);
 
 /** The word that a connection starts with, or undefined if these bytes are not, or not yet, one. */
 export function fourLetterWordIn(start: Buffer | undefined): string | undefined {
   const word = start?.toString('latin1');
-  return word !== undefined && KNOWN.has(word) ? word : undefined;
+  return word !== undefined && WORDS.has(word) ? word : undefined;
 }
 
 /** The answer to a known word, or the refusal of one that is not in the whitelist. */
-export function answerFourLetterWord({ word, traceMask }: FourLetterWord, view: ServerView): string {
-  if (!isEnabled(word, view.config.fourLetterWords)) {
-    return `${word} is not executed because it is not in the whitelist.\n`;
+export function answerFourLetterWord(question: FourLetterWord, view: ServerView): string {
+  const word = WORDS.get(question.word);
+  if (word === undefined || !isEnabled(question.word, view.config.fourLetterWords)) {
+    return `${question.word} is not executed because it is not in the whitelist.\n`;
   }
-  switch (word) {
-    case 'ruok':
-      return 'imok';
-    case 'envi':
-      return environment(view);
-    case 'gtmk':
-      return String(view.statistics.traceMask);
-    case 'stmk':
-      if (traceMask !== undefined) view.statistics.traceMask = traceMask;
-      return String(view.statistics.traceMask);
-  }
-  if (view.mode === undefined) return `${NOT_SERVING}\n`;
-  switch (word) {
-    case 'conf':
-      return configuration(view);
-    case 'cons':
-      return connections(view);
-    case 'crst':
-      for (const { statistics } of view.connections) statistics.reset();
-      return 'Connection stats reset.\n';
-    case 'dirs':
-      return directories(view);
-    case 'dump':
-      return dump(view);
-    case 'hash':
-      return view.database.digestLog
-        .map(({ zxid, digest }) => `${zxid.toString(16)}: ${BigInt.asIntN(64, digest)}\n`)
-        .join('');
-    case 'isro':
-      return 'rw';
-    case 'mntr':
-      return [...monitorValues(view)].map(([name, value]) => `zk_${name}\t${value}\n`).join('');
-    case 'srst':
-      view.statistics.reset();
-      view.metrics.reset();
-      return 'Server stats reset.\n';
-    case 'srvr':
-      return `Zookeeper version: ${FULL_VERSION}\n${figures(view)}`;
-    case 'stat':
-      return `Zookeeper version: ${FULL_VERSION}\n${clients(view)}${figures(view)}`;
-    case 'wchc':
-      return watchesBySession(view);
-    case 'wchp':
-      return watchesByPath(view);
-    default:
-      return watchSummary(view);
-  }
+  return view.mode !== undefined || word.isAlwaysAnswered ? word.answer(view, question) : `${NOT_SERVING}\n`;
 }
 
 /** `srvr` is always there: `zkServer.sh status` asks it. */
 const isEnabled = (word: string, whitelist: ReadonlySet<string>): boolean =>
   word === 'srvr' || whitelist.has(word) || whitelist.has('*');
+
+function setTraceMask({ statistics }: ServerView, { traceMask }: FourLetterWord): string {
+  if (traceMask !== undefined) statistics.traceMask = traceMask;
+  return String(statistics.traceMask);
+}
+
+function resetConnections(view: ServerView): string {
+  for (const { statistics } of view.connections) statistics.reset();
+  return 'Connection stats reset.\n';
+}
+
+function resetServer({ statistics, metrics }: ServerView): string {
+  statistics.reset();
+  metrics.reset();
+  return 'Server stats reset.\n';
+}
+
+function digests({ database }: ServerView): string {
+  return database.digestLog.map(({ zxid, digest }) => `${zxid.toString(16)}: ${BigInt.asIntN(64, digest)}\n`).join('');
+}
 
 function figures(view: ServerView): string {
   const { statistics, connections, outstanding, database, mode } = view;
@@ -123,8 +120,9 @@ function figures(view: ServerView): string {
 const clients = (view: ServerView): string =>
   `Clients:\n${[...view.connections].map((connection) => `${brief(connection)})\n`).join('')}\n`;
 
-const connections = (view: ServerView): string =>
-  `${[...view.connections].map((connection) => `${brief(connection)}${ofSession(connection)})\n`).join('')}\n`;
+function connections(view: ServerView): string {
+  return `${[...view.connections].map((connection) => `${brief(connection)}${ofSession(connection)})\n`).join('')}\n`;
+}
 
 const brief = (connection: ConnectionView): string => {
   const { remote, outstanding, statistics } = connection;
@@ -187,8 +185,9 @@ function directories(view: ServerView): string {
   return lines(`datadir_size: ${dataDirBytes}`, `logdir_size: ${dataLogBytes}`);
 }
 
-const environment = ({ machine }: ServerView): string =>
-  lines('Environment:', ...environmentOf(machine).map(([name, value]) => `${name}=${value}`));
+function environment({ machine }: ServerView): string {
+  return lines('Environment:', ...environmentOf(machine).map(([name, value]) => `${name}=${value}`));
+}
 
 function dump(view: ServerView): string {
   const { database, sessionDeadlines } = view;
@@ -198,19 +197,19 @@ function dump(view: ServerView): string {
   return lines(
     'SessionTracker dump:',
     `Session Sets (${sessionDeadlines.length})/(${sessionCount}):`,
-    ...sessionDeadlines.flatMap(([deadline, sessions]) => [
+    sessionDeadlines.flatMap(([deadline, sessions]) => [
       expiry(view, sessions.length, deadline),
       ...sessions.map((sessionId) => `\t${toHex(sessionId)}`),
     ]),
     'ephemeral nodes dump:',
     `Sessions with Ephemerals (${owners.length}):`,
-    ...owners.flatMap((sessionId) => [
+    owners.flatMap((sessionId) => [
       `${toHex(sessionId)}:`,
       ...database.tree.ephemeralsOf(sessionId).map((path) => `\t${path}`),
     ]),
     'Connections dump:',
     `Connections Sets (${byDeadline.length})/(${view.connections.size}):`,
-    ...byDeadline.flatMap(([deadline, at]) => [
+    byDeadline.flatMap(([deadline, at]) => [
       expiry(view, at.length, deadline),
       ...at.map(({ remote, sessionId }) => `\tip: ${remote} sessionId: ${toHex(sessionId)}`),
     ]),
@@ -241,16 +240,19 @@ function watchSummary({ watches }: ServerView): string {
   return lines(`${counts.connections} connections watching ${counts.paths} paths`, `Total watches:${counts.watches}`);
 }
 
-const watchesBySession = ({ watches }: ServerView): string =>
-  lines(
-    ...[...watches.bySession()].flatMap(([sessionId, paths]) => [
-      toHex(sessionId),
-      ...paths.map((path) => `\t${path}`),
-    ]),
+function watchesBySession({ watches }: ServerView): string {
+  return lines(
+    [...watches.bySession()].flatMap(([sessionId, paths]) => [toHex(sessionId), ...paths.map((path) => `\t${path}`)]),
     '',
   );
+}
 
-const watchesByPath = ({ watches }: ServerView): string =>
-  lines(...[...watches.byPath()].flatMap(([path, sessions]) => [path, ...sessions.map((id) => `\t${toHex(id)}`)]), '');
+function watchesByPath({ watches }: ServerView): string {
+  return lines(
+    [...watches.byPath()].flatMap(([path, sessions]) => [path, ...sessions.map((id) => `\t${toHex(id)}`)]),
+    '',
+  );
+}
 
-const lines = (...all: readonly string[]): string => `${all.join('\n')}\n`;
+/** Pass long lists as arrays: spreading 100,000 arguments overflows the stack. */
+const lines = (...all: readonly (string | readonly string[])[]): string => `${all.flat().join('\n')}\n`;
