@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
+import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { whenNotHeld } from './held-files.ts';
 import { nextTick, setImmediate } from './real-timers.ts';
 
@@ -22,7 +23,7 @@ export class FileDisk implements Disk {
     this.name = folder;
     this.#operations = new Operations(`the folder ${folder}`);
     try {
-      fs.mkdirSync(folder, { recursive: true });
+      fs.mkdirSync(folder, { recursive: true, mode: DATA_FOLDER_MODE });
       fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
     } catch (cause) {
       throw new StorageError('FOLDER_UNUSABLE', `the folder ${problemOf(cause)}`, { file: folder, cause });
@@ -167,7 +168,7 @@ class OpenFile implements DiskFile {
     this.#path = path;
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
-    this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
+    this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, DATA_FILE_MODE);
     this.#size = fs.fstatSync(this.#descriptor).size;
   }
 

@@ -2,6 +2,7 @@ import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
 import { codeOf, counterOf, epochOf, JuteReader, JuteWriter, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
 import { LOG_HEADER_BYTES, paddedSize, writeLogEntry, writeLogHeader } from '../storage/txn-log-format.ts';
 import { readDamagedLog } from './damaged-log.ts';
+import { DATA_FILE_MODE } from './file-modes.ts';
 import { openInput } from './tool-input.ts';
 import { ToolError, ToolExit, type ToolOutput } from './tool-output.ts';
 import { txnLine } from './txn-line.ts';
@@ -148,7 +149,7 @@ class LogCopy implements Disposable {
 
 function openCopy(path: string, isNew: boolean): number {
   try {
-    return openSync(path, isNew ? 'wx' : 'w');
+    return openSync(path, isNew ? 'wx' : 'w', DATA_FILE_MODE);
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
     throw new ToolError(`Recovery file ${path} already exists or not writable`);
