@@ -47,7 +47,7 @@ const serverAreas: Record<string, readonly string[]> = {
   'quorum-peer': ['invariant', 'ports', 'ensemble', 'election', 'zab'],
   tree: ['invariant'],
   session: ['invariant', 'ports'],
-  watch: ['invariant'],
+  watch: ['invariant', 'tree'],
   database: ['invariant', 'tree', 'session'],
   request: ['invariant', 'fifo', 'ports', 'database', 'tree', 'session', 'watch'],
   storage: ['invariant', 'ports', 'database', 'tree'],
@@ -57,16 +57,17 @@ const serverAreas: Record<string, readonly string[]> = {
   'zoo-cfg': ['config', 'config-draft', 'config-settings', 'ensemble', 'ensemble-lines', 'session'],
   'config-settings': [
     ...['config', 'config-draft', 'config-java-properties', 'config-keys', 'config-properties'],
-    ...['config-unsupported', 'config-values'],
+    ...['config-secrets', 'config-unsupported', 'config-values'],
   ],
   'config-java-properties': ['config', 'config-draft', 'config-values', 'storage'],
   'config-keys': ['config-draft', 'config-values', 'ports'],
   'config-draft': ['config', 'ensemble', 'session'],
   'config-unsupported': [],
   'config-properties': [],
+  'config-secrets': ['config-properties'],
   'config-text': [],
   'config-values': [],
-  admin: ['invariant', 'ports', 'ensemble', 'database', 'tree', 'config'],
+  admin: ['invariant', 'ports', 'ensemble', 'database', 'tree', 'config', 'config-secrets'],
   connection: ['invariant', 'ports', 'ensemble', 'request', 'admin', 'zab'],
 };
 

@@ -29,18 +29,42 @@ export class PropertySyntaxError extends Error {
  */
 export function readProperties(text: string): Property[] {
   const properties: Property[] = [];
-  const lines = text.split(/\r\n|\r|\n/);
-  for (let at = 0; at < lines.length; at++) {
-    const line = at + 1;
-    let logical = withoutIndent(lines[at] ?? '');
-    if (logical === '' || logical.startsWith('#') || logical.startsWith('!')) continue;
-    while (isContinued(logical)) logical = logical.slice(0, -1) + withoutIndent(lines[++at] ?? '');
-    if (logical === '') continue;
+  for (const { logical, line } of logicalLines(text)) {
+    if (logical === '' || isComment(logical)) continue;
     const { key, value } = split(logical);
     properties.push({ key: withoutEscapes(key, line).trim(), value: trimmed(withoutEscapes(value, line)), line });
   }
   return properties;
 }
+
+export interface LogicalLine {
+  /** Without indent and line end, joined with the lines that continue it. */
+  readonly logical: string;
+  /** As it stands in the text. */
+  readonly source: string;
+  /** The line that it starts on, from 1. */
+  readonly line: number;
+}
+
+/** The whole text, including comments and empty lines. */
+export function logicalLines(text: string): LogicalLine[] {
+  const sources = text.split(/(?<=\n|\r(?!\n))/);
+  const bare = (at: number): string => withoutIndent(sources[at] ?? '').replace(/[\r\n]+$/, '');
+  const lines: LogicalLine[] = [];
+  for (let at = 0; at < sources.length; at++) {
+    const first = at;
+    let logical = bare(at);
+    while (!isComment(logical) && isContinued(logical)) logical = logical.slice(0, -1) + bare(++at);
+    lines.push({ logical, source: sources.slice(first, at + 1).join(''), line: first + 1 });
+  }
+  return lines;
+}
+
+/** The key of a logical line. A malformed escape is no error here. */
+export const readKey = (logical: string): string =>
+  withoutEscapes(split(logical).key.replace(/\\+u(?![0-9a-fA-F]{4})/g, 'u'), 0).trim();
+
+const isComment = (line: string): boolean => line.startsWith('#') || line.startsWith('!');
 
 /** `String.trim` of Java. */
 const trimmed = (text: string): string => text.replace(/^[\0- ]+|[\0- ]+$/g, '');

@@ -3,6 +3,7 @@ import type { ConfigDraft } from './config-draft.ts';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './config-java-properties.ts';
 import { ZOO_CFG_KEYS } from './config-keys.ts';
 import { PropertySyntaxError, readProperties } from './config-properties.ts';
+import { maskedValue } from './config-secrets.ts';
 import { type ReadFrom, verdictOn } from './config-unsupported.ts';
 import { SettingError } from './config-values.ts';
 
@@ -125,4 +126,4 @@ function whyUnread({ key, value, isInFile }: Setting): string {
 }
 
 const atCommandLine = (name: string, value: string): string =>
-  `has no effect in zoo.cfg, as in the original: set it in JVMFLAGS, as -D${name}=${value}`;
+  `has no effect in zoo.cfg, as in the original: set it in JVMFLAGS, as -D${name}=${maskedValue(name, value)}`;

@@ -1,5 +1,6 @@
 import { counterOf, epochOf, toHex } from 'zookeeper-protocol-ts';
 import { ALL_ADDRESSES } from '../config.ts';
+import { maskedConfiguration, maskedValue } from '../config-secrets.ts';
 import type { MemberAddress } from '../ensemble.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import { shortNameOf } from './connection-statistics.ts';
@@ -110,7 +111,7 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['initial_configuration', 'icfg'],
-    run: ({ config }) => fields({ initial_configuration: config.initialConfiguration }),
+    run: ({ config }) => fields({ initial_configuration: maskedConfiguration(config.initialConfiguration) }),
   },
   { names: ['is_read_only', 'isro'], run: () => fields({ read_only: false }) },
   {
@@ -155,7 +156,13 @@ const COMMANDS: readonly Command[] = [
     names: ['system_properties', 'sysp'],
     isAlwaysAnswered: true,
     run: ({ config, machine }) =>
-      fields(Object.fromEntries([...machine.environment(), ...config.systemProperties].sort(byName))),
+      fields(
+        Object.fromEntries(
+          [...machine.environment(), ...config.systemProperties]
+            .sort(byName)
+            .map(([name, value]) => [name, maskedValue(name, value)]),
+        ),
+      ),
   },
   { names: ['voting_view'], run: (view) => fields({ current_config: votingView(view) }) },
   {

@@ -2,6 +2,7 @@ import { createServer, type Server as HttpServer, type IncomingMessage, type Ser
 import { shareClasses, toError } from 'zookeeper-protocol-ts';
 import { commandLinks, runCommand } from '../admin/commands.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
+import { whyNotReady } from '../admin/readiness.ts';
 import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config.ts';
 import type { Address } from '../ports.ts';
@@ -10,7 +11,7 @@ import type { Address } from '../ports.ts';
  * HTTP for administrators: the AdminServer's commands, and the metrics for Prometheus (the original's `JettyAdminServer` and
  * `PrometheusMetricsProvider`). Plain GET requests in, short answers out; what is said stands in `admin/`.
  *
- * It is as open as the original's: who can reach the port can ask, and reset statistics. It shows no data of znodes.
+ * It is as open as the original's: everybody who reaches the port can ask, and reset statistics. It shows no data of znodes.
  */
 
 /** The port of an administrator can't be had. */
@@ -35,6 +36,7 @@ export async function startAdminServer(config: AdminServerConfig, view: () => Se
     if (pathname === commandUrl || pathname === `${commandUrl}/`) {
       return { contentType: 'text/html; charset=utf-8', body: commandLinks(commandUrl) };
     }
+    if (pathname === READY_PATH) return readiness(view());
     if (!pathname.startsWith(`${commandUrl}/`)) return undefined;
     const name = pathname.slice(commandUrl.length + 1);
     return { contentType: 'application/json', body: runCommand(name, new Map(searchParams), view()) };
@@ -48,15 +50,26 @@ export async function startAdminServer(config: AdminServerConfig, view: () => Se
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
 export async function startPrometheus(config: PrometheusConfig, view: () => ServerView): Promise<HttpEndpoint> {
-  const route = ({ pathname }: URL): Answer | undefined =>
-    pathname === '/metrics'
-      ? { contentType: PROMETHEUS_CONTENT_TYPE, body: prometheusText(view(), config) }
-      : undefined;
+  const route = ({ pathname }: URL): Answer | undefined => {
+    if (pathname === READY_PATH) return readiness(view());
+    if (pathname !== '/metrics') return undefined;
+    return { contentType: PROMETHEUS_CONTENT_TYPE, body: prometheusText(view(), config) };
+  };
   try {
     return await HttpEndpoint.listen({ ...config, idleTimeoutMs: PROMETHEUS_IDLE_MS }, route);
   } catch (error) {
     throw new AdminServerError('metricsProvider.httpPort', `the metrics on ${config.host}:${config.port}`, error);
   }
+}
+
+const READY_PATH = '/ready';
+
+/** For load balancers and Kubernetes, which read only the status. The commands answer 200 even without a quorum. */
+function readiness(view: ServerView): Answer {
+  const reason = whyNotReady(view);
+  return reason === undefined
+    ? { contentType: 'text/plain', body: `ready: ${view.mode}\n` }
+    : { status: 503, contentType: 'text/plain', body: `not ready: ${reason}\n` };
 }
 
 const PROMETHEUS_IDLE_MS = 30_000;
@@ -65,6 +78,8 @@ const PROMETHEUS_IDLE_MS = 30_000;
 const CONNECTIONS_MAX = 100;
 
 interface Answer {
+  /** Default: 200. */
+  readonly status?: number;
   readonly contentType: string;
   readonly body: string;
 }
@@ -124,7 +139,7 @@ function respond(request: IncomingMessage, response: ServerResponse, route: Rout
   if (url === undefined) return end(response, 400, { contentType: 'text/plain', body: 'not a URL\n' });
   const answer = route(url);
   if (answer === undefined) return end(response, 404, { contentType: 'text/plain', body: 'nothing is here\n' });
-  end(response, 200, answer);
+  end(response, answer.status ?? 200, answer);
 }
 
 function end(response: ServerResponse, status: number, { contentType, body }: Answer): void {

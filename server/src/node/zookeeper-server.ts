@@ -25,6 +25,12 @@ export type ServerAddress = Address;
 
 const textOf = ({ host, port }: Address): string => `${host}:${port}`;
 
+const isLoopback = ({ host }: Address): boolean => /^((::ffff:)?127\.|::1$)/.test(host);
+
+const openAdminWarning = ({ port }: Address): string =>
+  `the AdminServer's port ${port} is open to other machines, without a login: it shows settings, sessions and paths. ` +
+  'Set admin.serverAddress=127.0.0.1 or admin.enableServer=false to close it';
+
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
@@ -121,6 +127,7 @@ export class ZooKeeperServer implements AsyncDisposable {
       try {
         this.#admin = await startAdminServer(admin, view);
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
+        if (!isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
         // An ensemble needs its member more than its AdminServer, whose port another member on this machine may have.
         if (ensemble === undefined || !(error instanceof AdminServerError)) throw error;
