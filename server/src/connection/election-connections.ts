@@ -7,6 +7,10 @@ import { Reachability } from './reachability.ts';
 import { Strangers } from './strangers.ts';
 
 const MESSAGE_BYTES_MAX = 512 * 1024;
+/** A connection with so many unread bytes is closed. A notification has some hundred. */
+const UNREAD_BYTES_MAX = 1024 * 1024;
+/** Of servers that are not in the list. Beyond it the oldest is dropped; a real server connects again. */
+const NON_MEMBERS_MAX = 256;
 /** The id that observers without one send. */
 const ANONYMOUS = 2n ** 63n - 1n;
 
@@ -27,7 +31,7 @@ export interface ElectionConnectionsOptions {
   readonly onUnreachable: (server: ServerId) => void;
 }
 
-/** Who was asked to connect to this server, and has not for so long, can't. */
+/** A server that has not called back within this time is reported as unable to. */
 const CALL_BACK_MS_MAX = 2000;
 
 /**
@@ -42,7 +46,7 @@ export class ElectionConnections {
   readonly #peers = new Map<ServerId, Peer>();
   readonly #strangers: Strangers<IncomingStream>;
   readonly #reachability: Reachability;
-  /** For who has no id. */
+  /** The next id for an observer without one. */
   #nextAnonymous = Number.MIN_SAFE_INTEGER;
   #isClosed = false;
 
@@ -197,10 +201,19 @@ export class ElectionConnections {
   #peer(id: ServerId): Peer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
+      if (this.#peers.size >= NON_MEMBERS_MAX) this.#dropOldestNonMember();
       peer = { stream: undefined, last: undefined, isDialling: false, askedAt: undefined };
       this.#peers.set(id, peer);
     }
     return peer;
+  }
+
+  #dropOldestNonMember(): void {
+    const nonMembers = [...this.#peers.keys()].filter((id) => this.#options.ensemble.member(id) === undefined);
+    const [oldest] = nonMembers;
+    if (oldest === undefined || nonMembers.length < NON_MEMBERS_MAX) return;
+    this.#peers.get(oldest)?.stream?.close();
+    this.#peers.delete(oldest);
   }
 }
 
@@ -240,6 +253,7 @@ abstract class ElectionStream implements StreamHandler {
     framed.writeInt32BE(message.length);
     framed.set(message, 4);
     this.stream.write(framed);
+    if (this.stream.queuedBytes > UNREAD_BYTES_MAX) this.close();
   }
 
   close(): void {
@@ -262,7 +276,7 @@ abstract class ElectionStream implements StreamHandler {
   }
 
   onDrain(): void {
-    // A server that doesn't read its few messages is one that is dropped with its connection.
+    // Nothing waits for it: `send` closes a connection that is not read.
   }
 
   onClose(error: Error | undefined): void {
