@@ -65,7 +65,7 @@ export type { SetDataRequest } from './operations/set-data.ts';
 export type { SetWatches2Request, SetWatchesRequest } from './operations/set-watches.ts';
 export type { SyncRequest } from './operations/sync.ts';
 export type { ClientInfo, WhoAmIResponse } from './operations/who-am-i.ts';
-export { type Operation, type OperationKind, operations } from './operations.ts';
+export { type Operation, type OperationKind, operationOf, operations, requestKindOf } from './operations.ts';
 export {
   InvalidPathError,
   joinPath,

@@ -32,6 +32,8 @@ export interface Operation<Request, Response> {
   readonly kind: OperationKind;
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+  /** Its name in the output of `cons`, if it has one. */
+  readonly shortName?: string | undefined;
 }
 
 const operation = <Request, Response>(
@@ -39,42 +41,55 @@ const operation = <Request, Response>(
   kind: OperationKind,
   request: Codec<Request>,
   response: Codec<Response>,
-): Operation<Request, Response> => ({ opCode, kind, request, response });
+  shortName?: string,
+): Operation<Request, Response> => ({ opCode, kind, request, response, shortName });
 
 /** Every operation that a client can ask for, by its name in the protocol. */
 export const operations = {
-  create: operation(OpCode.create, 'write', createRequest, createResponse),
-  create2: operation(OpCode.create2, 'write', createRequest, create2Response),
-  createContainer: operation(OpCode.createContainer, 'write', createRequest, create2Response),
-  createTTL: operation(OpCode.createTTL, 'write', createTtlRequest, create2Response),
-  delete: operation(OpCode.delete, 'write', deleteRequest, nothing),
-  exists: operation(OpCode.exists, 'read', existsRequest, statResponse),
-  getData: operation(OpCode.getData, 'read', getDataRequest, getDataResponse),
-  setData: operation(OpCode.setData, 'write', setDataRequest, statResponse),
-  getACL: operation(OpCode.getACL, 'read', getAclRequest, getAclResponse),
-  setACL: operation(OpCode.setACL, 'write', setAclRequest, statResponse),
-  getChildren: operation(OpCode.getChildren, 'read', getChildrenRequest, getChildrenResponse),
-  getChildren2: operation(OpCode.getChildren2, 'read', getChildrenRequest, getChildren2Response),
-  sync: operation(OpCode.sync, 'sync', syncRequest, syncResponse),
-  ping: operation(OpCode.ping, 'local', nothing, nothing),
-  check: operation(OpCode.check, 'write', checkVersionRequest, nothing),
-  multi: operation(OpCode.multi, 'write', multiRequest, multiResponse),
-  multiRead: operation(OpCode.multiRead, 'read', multiRequest, multiResponse),
-  reconfig: operation(OpCode.reconfig, 'write', reconfigRequest, getDataResponse),
-  checkWatches: operation(OpCode.checkWatches, 'local', watchesRequest, nothing),
-  removeWatches: operation(OpCode.removeWatches, 'local', watchesRequest, nothing),
+  create: operation(OpCode.create, 'write', createRequest, createResponse, 'CREA'),
+  create2: operation(OpCode.create2, 'write', createRequest, create2Response, 'CREA'),
+  createContainer: operation(OpCode.createContainer, 'write', createRequest, create2Response, 'CREA'),
+  createTTL: operation(OpCode.createTTL, 'write', createTtlRequest, create2Response, 'CREA'),
+  delete: operation(OpCode.delete, 'write', deleteRequest, nothing, 'DELE'),
+  exists: operation(OpCode.exists, 'read', existsRequest, statResponse, 'EXIS'),
+  getData: operation(OpCode.getData, 'read', getDataRequest, getDataResponse, 'GETD'),
+  setData: operation(OpCode.setData, 'write', setDataRequest, statResponse, 'SETD'),
+  getACL: operation(OpCode.getACL, 'read', getAclRequest, getAclResponse, 'GETA'),
+  setACL: operation(OpCode.setACL, 'write', setAclRequest, statResponse, 'SETA'),
+  getChildren: operation(OpCode.getChildren, 'read', getChildrenRequest, getChildrenResponse, 'GETC'),
+  getChildren2: operation(OpCode.getChildren2, 'read', getChildrenRequest, getChildren2Response, 'GETC'),
+  sync: operation(OpCode.sync, 'sync', syncRequest, syncResponse, 'SYNC'),
+  ping: operation(OpCode.ping, 'local', nothing, nothing, 'PING'),
+  check: operation(OpCode.check, 'write', checkVersionRequest, nothing, 'CHEC'),
+  multi: operation(OpCode.multi, 'write', multiRequest, multiResponse, 'MULT'),
+  multiRead: operation(OpCode.multiRead, 'read', multiRequest, multiResponse, 'MLTR'),
+  reconfig: operation(OpCode.reconfig, 'write', reconfigRequest, getDataResponse, 'RECO'),
+  checkWatches: operation(OpCode.checkWatches, 'local', watchesRequest, nothing, 'CHKW'),
+  removeWatches: operation(OpCode.removeWatches, 'local', watchesRequest, nothing, 'REMW'),
   auth: operation(OpCode.auth, 'local', authPacket, nothing),
-  setWatches: operation(OpCode.setWatches, 'local', setWatchesRequest, nothing),
-  setWatches2: operation(OpCode.setWatches2, 'local', setWatches2Request, nothing),
+  setWatches: operation(OpCode.setWatches, 'local', setWatchesRequest, nothing, 'SETW'),
+  setWatches2: operation(OpCode.setWatches2, 'local', setWatches2Request, nothing, 'STW2'),
   sasl: operation(OpCode.sasl, 'local', saslToken, saslToken),
-  getEphemerals: operation(OpCode.getEphemerals, 'read', getEphemeralsRequest, getEphemeralsResponse),
+  getEphemerals: operation(OpCode.getEphemerals, 'read', getEphemeralsRequest, getEphemeralsResponse, 'GETE'),
   getAllChildrenNumber: operation(
     OpCode.getAllChildrenNumber,
     'read',
     getAllChildrenNumberRequest,
     getAllChildrenNumberResponse,
+    'GETACN',
   ),
-  addWatch: operation(OpCode.addWatch, 'local', addWatchRequest, errorResponse),
-  whoAmI: operation(OpCode.whoAmI, 'local', nothing, whoAmIResponse),
-  closeSession: operation(OpCode.closeSession, 'write', nothing, nothing),
+  addWatch: operation(OpCode.addWatch, 'local', addWatchRequest, errorResponse, 'ADDW'),
+  whoAmI: operation(OpCode.whoAmI, 'local', nothing, whoAmIResponse, 'HOMI'),
+  closeSession: operation(OpCode.closeSession, 'write', nothing, nothing, 'CLOS'),
 } as const;
+
+type AnyOperation = (typeof operations)[keyof typeof operations];
+
+const BY_OP_CODE = new Map<number, AnyOperation>(Object.values(operations).map((each) => [each.opCode, each]));
+
+/** The operation with this code; undefined if clients have none. */
+export const operationOf = (opCode: number): AnyOperation | undefined => BY_OP_CODE.get(opCode);
+
+/** How a server handles a request. Undefined for an unknown code, and for `check`, which is valid only inside a multi. */
+export const requestKindOf = (opCode: number): OperationKind | undefined =>
+  opCode === OpCode.check ? undefined : BY_OP_CODE.get(opCode)?.kind;

@@ -7,6 +7,7 @@ import {
   OpCode,
   opCodeName,
   operations,
+  requestKindOf,
   toHex,
   toZxid,
   ZERO_ZXID,
@@ -14,6 +15,7 @@ import {
 import type { ServerMetrics, Summary } from './admin/metrics.ts';
 import type { ServerStatistics } from './admin/server-statistics.ts';
 import type { ClientConnection } from './connection/client-connection.ts';
+import { Refusals } from './connection/refusals.ts';
 import type { Applied, Database } from './database.ts';
 import type { Clock, Hash, RunLog } from './ports.ts';
 import { authenticate } from './request/authenticate.ts';
@@ -21,7 +23,7 @@ import { read } from './request/read.ts';
 import { writeReplyBody } from './request/reply.ts';
 import type { ClientRequest, Request } from './request/request.ts';
 import { setWatches } from './request/set-watches.ts';
-import type { WatchTable } from './watch/watch-table.ts';
+import type { WatchRefusal, WatchTable } from './watch/watch-table.ts';
 
 export interface AnswersOptions {
   readonly clock: Clock;
@@ -43,6 +45,7 @@ export interface AnswersOptions {
 export class Answers {
   readonly #clock: Clock;
   readonly #runLog: RunLog;
+  readonly #refusals: Refusals;
   readonly #hash: Hash;
   readonly #superDigest: string | undefined;
   readonly #statistics: ServerStatistics;
@@ -53,6 +56,7 @@ export class Answers {
   constructor(options: AnswersOptions) {
     this.#clock = options.clock;
     this.#runLog = options.runLog;
+    this.#refusals = new Refusals(options.runLog);
     this.#hash = options.hash;
     this.#superDigest = options.superDigest;
     this.#statistics = options.statistics;
@@ -65,7 +69,14 @@ export class Answers {
   execute(request: ClientRequest<ClientConnection>): void {
     if (request.origin.cutOffIfOverrun()) return;
     this.#executeAndAnswer(request);
-    this.#watches.takeExcessive()?.close('it watches too much (watchBytesMax, connectionWatchBytesMax)');
+    const refusal = this.#watches.takeRefusal();
+    if (refusal !== undefined) this.#logRefusedWatch(request, refusal);
+  }
+
+  #logRefusedWatch({ sessionId }: Request, refusal: WatchRefusal): void {
+    const [session, path] = [toHex(sessionId), excerpt(refusal.path)];
+    const line = `session ${session}: the watch on ${path} is refused, because it would exceed ${refusal.limit}`;
+    this.#refusals.refused(refusal.limit, line, this.#clock.now());
   }
 
   #executeAndAnswer(request: ClientRequest<ClientConnection>): void {
@@ -77,7 +88,7 @@ export class Answers {
       case OpCode.setWatches2:
         return this.#setWatches(request);
     }
-    if (!READS.has(type)) return this.#refuse(request);
+    if (requestKindOf(type) === undefined) return this.#refuse(request);
     const writer = connection.startReply(xid, this.#database.lastZxid);
     connection.endReply(read(request, this.#database.tree, this.#watches, writer));
     this.record(request, connection, this.#metrics.summaries.readlatency);
@@ -104,6 +115,7 @@ export class Answers {
   answerSync(request: ClientRequest<ClientConnection>): void {
     this.#answer(request, (writer) => {
       operations.sync.response.write(writer, operations.sync.request.read(request.body));
+      return ErrorCode.OK;
     });
   }
 
@@ -117,16 +129,18 @@ export class Answers {
     if (connection.isClosed) return;
     const packet = readOrUndefined(operations.auth.request, body);
     if (packet === undefined) return connection.close('unreadable credentials');
-    const { scheme } = packet;
+    const scheme = excerpt(String(packet.scheme));
+    const { identities } = connection;
     const sha1 = (bytes: Uint8Array) => this.#hash.sha1(bytes);
     const proved = authenticate(packet, { address: connection.remoteHost, superDigest: this.#superDigest, sha1 });
     const succeeded = proved !== undefined && connection.addIdentities(proved);
     connection.startReply(xid, ZERO_ZXID);
     connection.endReply(succeeded ? ErrorCode.OK : ErrorCode.AUTH_FAILED);
-    if (succeeded) {
-      const session = toHex(connection.sessionId);
-      this.#runLog.info(`session ${session}: authentication by ${scheme} succeeded for ${connection.remote}`);
-    } else connection.close(`authentication by ${scheme} failed`);
+    if (!succeeded) return connection.close(`authentication by ${scheme} failed`);
+    // Repeated credentials must not fill the run log.
+    if (connection.identities === identities) return;
+    const session = toHex(connection.sessionId);
+    this.#runLog.info(`session ${session}: authentication by ${scheme} succeeded for ${connection.remote}`);
   }
 
   /** There is no SASL: like a server without a JAAS section, it answers that all is well and proves nothing. */
@@ -159,14 +173,14 @@ export class Answers {
     const operation = request.type === OpCode.setWatches ? operations.setWatches : operations.setWatches2;
     this.#answer(request, () => {
       const wanted = operation.request.read(request.body);
-      setWatches(wanted, this.#database.tree, this.#watches, request.origin, (watcher, type, path) =>
+      return setWatches(wanted, this.#database.tree, this.#watches, request.origin, (watcher, type, path) =>
         watcher.notify(type, path),
       );
     });
   }
 
   /** Answers what concerns only the connection; a malformed body is answered with the protocol's code for it. */
-  #answer(request: ClientRequest<ClientConnection>, act?: (writer: JuteWriter) => void): void {
+  #answer(request: ClientRequest<ClientConnection>, act?: (writer: JuteWriter) => ErrorCode): void {
     const { origin: connection, xid } = request;
     if (connection.isClosed) return this.#countStale();
     // A ping, of which there are many, has no body.
@@ -174,7 +188,7 @@ export class Answers {
     let error: ErrorCode = ErrorCode.OK;
     try {
       // First the act, for what it tells the connection comes before the reply.
-      if (body !== undefined) act?.(body);
+      if (act !== undefined && body !== undefined) error = act(body);
     } catch (failure) {
       if (!(failure instanceof MarshallingError)) throw failure;
       error = ErrorCode.MARSHALLING_ERROR;
@@ -191,21 +205,8 @@ export class Answers {
   }
 }
 
-/** What `request/read.ts` answers. */
-const READS: ReadonlySet<number> = new Set([
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.getACL,
-  OpCode.multiRead,
-  OpCode.getEphemerals,
-  OpCode.getAllChildrenNumber,
-  OpCode.whoAmI,
-  OpCode.addWatch,
-  OpCode.checkWatches,
-  OpCode.removeWatches,
-]);
+/** A client's text for the run log: it may have a megabyte. */
+const excerpt = (text: string): string => (text.length > 200 ? `${text.slice(0, 200)}…` : text);
 
 /** What the original answers with to an operation that it doesn't know. */
 const UNIMPLEMENTED_ZXID = toZxid(-1n);

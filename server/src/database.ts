@@ -17,6 +17,7 @@ import { endsSession } from './session/session-end.ts';
 import { DataTree } from './tree/data-tree.ts';
 import { CONTAINER_OWNER, NO_OWNER, ttlOwner } from './tree/owner.ts';
 import { Quotas } from './tree/quota.ts';
+import { quotaAclOf } from './tree/read-access.ts';
 import { DIGEST_VERSION } from './tree/tree-digest.ts';
 import type { Znode } from './tree/znode.ts';
 
@@ -180,6 +181,7 @@ export class Database {
       type: EventType.NodeCreated,
       path,
       acl: this.tree.aclOf(node),
+      quotaAcl: quotaAclOf(this.tree, path),
       parentAcl: this.tree.parentAclOf(node),
     });
     return { error: ErrorCode.OK, node };
@@ -192,6 +194,7 @@ export class Database {
       type: EventType.NodeDeleted,
       path,
       acl: this.tree.aclOf(node),
+      quotaAcl: quotaAclOf(this.tree, path),
       parentAcl: this.tree.parentAclOf(node),
     });
     const bytes = this.tree.dataLength(node);
@@ -206,7 +209,12 @@ export class Database {
     const formerBytes = this.tree.dataLength(node);
     this.tree.setData(node, body.data, body.version, header.zxid, header.time);
     this.quotas.onDataChanged(body.path, this.tree.dataLength(node) - formerBytes);
-    changes.push({ type: EventType.NodeDataChanged, path: body.path, acl: this.tree.aclOf(node) });
+    changes.push({
+      type: EventType.NodeDataChanged,
+      path: body.path,
+      acl: this.tree.aclOf(node),
+      quotaAcl: quotaAclOf(this.tree, body.path),
+    });
     return { error: ErrorCode.OK, node };
   }
 
@@ -266,16 +274,20 @@ export interface AppliedPart {
   readonly stat: Stat | undefined;
 }
 
-/** Something that happened to one znode. The ACLs say who may be told, and are those of that moment. */
-export type Change =
+/** Something that happened to one znode. The ACLs of that moment decide who is notified. */
+export type Change = {
+  readonly path: string;
+  readonly acl: readonly Acl[];
+  /** For the znodes of a quota: the ACL of the limited znode. */
+  readonly quotaAcl?: readonly Acl[] | undefined;
+} & (
   | {
       readonly type: typeof EventType.NodeCreated | typeof EventType.NodeDeleted;
-      readonly path: string;
-      readonly acl: readonly Acl[];
       /** For the NodeChildrenChanged of the parent that comes with it. */
       readonly parentAcl: readonly Acl[];
     }
-  | { readonly type: typeof EventType.NodeDataChanged; readonly path: string; readonly acl: readonly Acl[] };
+  | { readonly type: typeof EventType.NodeDataChanged }
+);
 
 interface Outcome {
   readonly error: number;

@@ -1,4 +1,4 @@
-import { JuteReader, JuteWriter, OpCode, type SessionId, toHex, toXid } from 'zookeeper-protocol-ts';
+import { JuteReader, JuteWriter, OpCode, requestKindOf, type SessionId, toHex, toXid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from './admin/metrics.ts';
 import type { Answers } from './answers.ts';
 import type { ClientSessions } from './client-sessions.ts';
@@ -181,7 +181,7 @@ export class Pipeline {
       return;
     }
     // Behind the session's own end everything is refused, in its order, as a write is.
-    const isWrite = WRITES.has(type) || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
+    const isWrite = requestKindOf(type) === 'write' || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
     const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync);
     if (isWrite) this.#submit(request);
     else if (type === OpCode.sync) this.#sync(request);
@@ -256,18 +256,5 @@ const HALF_MIN = 16;
 
 const isFromClient = (request: PipelineRequest): request is ClientRequest<ClientConnection> =>
   request.origin !== undefined && !(request.origin instanceof ForwardedOrigin);
-
-const WRITES: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.multi,
-  OpCode.reconfig,
-  OpCode.closeSession,
-]);
 
 const nothingToWrite = (): void => undefined;

@@ -35,10 +35,7 @@ export class WatchNotifier {
   readonly #tellWatcher = (watcher: ClientConnection, type: EventType, path: string): void => {
     if (type === EventType.NodeChildrenChanged) this.#toldOfChildren++;
     else this.#told++;
-    const change = this.#change;
-    const acl =
-      type === EventType.NodeChildrenChanged && change && 'parentAcl' in change ? change.parentAcl : change?.acl;
-    if (acl !== undefined && isAllowed(acl, Permission.READ, watcher)) watcher.notify(type, path, this.#zxid);
+    if (this.#change !== undefined && maySee(this.#change, type, watcher)) watcher.notify(type, path, this.#zxid);
   };
 
   #count(type: Change['type']): void {
@@ -52,4 +49,12 @@ export class WatchNotifier {
     this.#told = 0;
     this.#toldOfChildren = 0;
   }
+}
+
+function maySee(change: Change, type: EventType, watcher: ClientConnection): boolean {
+  const { READ } = Permission;
+  if (type === EventType.NodeChildrenChanged && 'parentAcl' in change)
+    return isAllowed(change.parentAcl, READ, watcher);
+  const { acl, quotaAcl } = change;
+  return isAllowed(acl, READ, watcher) && (quotaAcl === undefined || isAllowed(quotaAcl, READ, watcher));
 }

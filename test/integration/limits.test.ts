@@ -1,8 +1,7 @@
 /** What the server does at each of its limits: who is stopped, who goes on, and what it keeps in memory meanwhile. */
 import { describe, expect, it } from 'vitest';
-import { ErrorCode, OPEN_ACL, operations, type ReplyHeader, toZxid } from 'zookeeper-protocol-ts';
+import { ErrorCode, OPEN_ACL, operations, type ReplyHeader } from 'zookeeper-protocol-ts';
 import { CONNECTION_THROTTLE_DEFAULTS } from '../../server/src/session/connection-throttle.ts';
-import { WATCHED_PATH_BYTES } from '../../server/src/watch/watch-table.ts';
 import { type MemoryClient, MemoryMachine } from './memory-machine.ts';
 
 const MIB = 1024 * 1024;
@@ -372,45 +371,6 @@ describe('sessionsMax', () => {
     again.ask(operations.closeSession, undefined);
     machine.run();
     expect(machine.join().isClosed).toBe(false);
-  });
-});
-
-describe('watchBytesMax and connectionWatchBytesMax', () => {
-  const watch = (client: MemoryClient, path: string): void => client.ask(operations.exists, { path, watch: true });
-
-  it('end the connection that brings more watches than it may have, and take all of them with it', () => {
-    const machine = new MemoryMachine({ connectionWatchBytesMax: 10 * (WATCHED_PATH_BYTES + 4) });
-    const [hostile, neighbour] = [machine.join(), machine.join()];
-    watch(neighbour, '/n00');
-    for (let i = 10; i < 20; i++) watch(hostile, `/n${i}`);
-    // The same path again takes nothing.
-    watch(hostile, '/n10');
-    machine.run();
-    expect([hostile.isClosed, machine.server.view().watches.total]).toEqual([false, 11]);
-    watch(hostile, '/n20');
-    machine.run();
-    expect([hostile.isClosed, neighbour.isClosed]).toEqual([true, false]);
-    expect(machine.server.view().watches.total).toBe(1);
-    expect(machine.lines.at(-1)).toContain('connectionWatchBytesMax');
-    create(neighbour, '/n00');
-    machine.run();
-    expect(neighbour.events).toBe(1);
-  });
-
-  it('hold for long paths, for watches set again in one request, and for all connections together', () => {
-    const machine = new MemoryMachine({ watchBytesMax: 1_000_000 });
-    const [first, second, third] = [machine.join(), machine.join(), machine.join()];
-    watch(first, `/${'x'.repeat(600_000)}`);
-    machine.run();
-    watch(second, `/${'y'.repeat(600_000)}`);
-    machine.run();
-    expect([first.isClosed, second.isClosed]).toEqual([false, true]);
-    const existWatches = Array.from({ length: 2000 }, (_, i) => `/n${i}`);
-    const none = { dataWatches: [], childWatches: [] };
-    third.ask(operations.setWatches, { relativeZxid: toZxid(0n), existWatches, ...none }, { xid: -8 });
-    machine.run();
-    expect([first.isClosed, third.isClosed]).toEqual([false, true]);
-    expect(machine.server.view().watches.total).toBe(1);
   });
 });
 

@@ -1,4 +1,4 @@
-import { OpCode, type Zxid } from 'zookeeper-protocol-ts';
+import { OpCode, operationOf, type Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 
 /**
@@ -68,38 +68,7 @@ export class ConnectionStatistics {
 }
 
 /** The original's short name of an operation, `NA` for none. */
-export const shortNameOf = (operation: number | undefined): string =>
-  (operation === undefined ? undefined : SHORT_NAMES.get(operation)) ?? 'NA';
-
-/** As `FinalRequestProcessor` sets them. */
-const SHORT_NAMES: ReadonlyMap<number, string> = new Map<number, string>([
-  [OpCode.ping, 'PING'],
-  [OpCode.createSession, 'SESS'],
-  [OpCode.multi, 'MULT'],
-  [OpCode.multiRead, 'MLTR'],
-  [OpCode.create, 'CREA'],
-  [OpCode.create2, 'CREA'],
-  [OpCode.createTTL, 'CREA'],
-  [OpCode.createContainer, 'CREA'],
-  [OpCode.delete, 'DELE'],
-  [OpCode.deleteContainer, 'DELE'],
-  [OpCode.setData, 'SETD'],
-  [OpCode.reconfig, 'RECO'],
-  [OpCode.setACL, 'SETA'],
-  [OpCode.closeSession, 'CLOS'],
-  [OpCode.sync, 'SYNC'],
-  [OpCode.check, 'CHEC'],
-  [OpCode.exists, 'EXIS'],
-  [OpCode.getData, 'GETD'],
-  [OpCode.setWatches, 'SETW'],
-  [OpCode.setWatches2, 'STW2'],
-  [OpCode.addWatch, 'ADDW'],
-  [OpCode.getACL, 'GETA'],
-  [OpCode.getChildren, 'GETC'],
-  [OpCode.getChildren2, 'GETC'],
-  [OpCode.getAllChildrenNumber, 'GETACN'],
-  [OpCode.checkWatches, 'CHKW'],
-  [OpCode.removeWatches, 'REMW'],
-  [OpCode.whoAmI, 'HOMI'],
-  [OpCode.getEphemerals, 'GETE'],
-]);
+export function shortNameOf(opCode: number | undefined): string {
+  if (opCode === OpCode.createSession) return 'SESS';
+  return (opCode === undefined ? undefined : operationOf(opCode)?.shortName) ?? 'NA';
+}

@@ -11,6 +11,7 @@ import {
   KeeperState,
   MarshallingError,
   NO_SESSION,
+  OpCode,
   PASSWORD_BYTES,
   type SessionId,
   SpecialXid,
@@ -153,6 +154,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     const added = ids.filter(
       ({ scheme, id }) => !this.#identities.some((one) => one.scheme === scheme && one.id === id),
     );
+    if (added.length === 0) return true;
     const identities = [...this.#identities, ...added];
     if (identities.reduce((sum, { id }) => sum + (id?.length ?? 0), 0) > IDENTITIES_LENGTH_MAX) return false;
     this.#identities = identities;
@@ -425,7 +427,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     }
     this.#owner.onRequest({ origin: this, sessionId, xid, type, body, arrivedAt });
     // As in the original, one request of each connection is always taken.
-    if (this.#owner.isOverloaded) this.#held = true;
+    if (this.#owner.isOverloaded || endsBatch(type)) this.#held = true;
   }
 
   /** Those up to the one of this number are being served no more. */
@@ -499,6 +501,12 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#endFrame(writer, frame);
   }
 }
+
+/**
+ * These two can take long and still have a short reply, so a slow reader's limit doesn't restrain them. The connection is not read
+ * again before its next flush, and other clients get a turn in between.
+ */
+const endsBatch = (type: number): boolean => type === OpCode.getEphemerals || type === OpCode.multiRead;
 
 function writeHeader(writer: JuteWriter, xid: Xid, zxid: Zxid, error: ErrorCode): void {
   writer.writeInt(xid);

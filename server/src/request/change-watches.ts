@@ -14,6 +14,9 @@ import type { ClientRequest, Origin } from './request.ts';
  * checked when they are told, and the znode need not exist.
  */
 
+/** The reply to a request whose watch exceeds a memory limit. Clients don't retry this code. */
+export const WATCH_REFUSED = ErrorCode.QUOTA_EXCEEDED;
+
 /** A watch that stays when it fires. */
 export function addWatch<O extends Origin>(
   request: ClientRequest<O>,
@@ -24,7 +27,7 @@ export function addWatch<O extends Origin>(
   if (mode !== AddWatchMode.PERSISTENT && mode !== AddWatchMode.PERSISTENT_RECURSIVE) {
     throw new MarshallingError(`${mode} is not a mode of addWatch`);
   }
-  watches.addPersistent(path, mode, request.origin);
+  if (!watches.addPersistent(path, mode, request.origin)) return WATCH_REFUSED;
   operations.addWatch.response.write(writer, { err: ErrorCode.OK });
   return ErrorCode.OK;
 }

@@ -1,13 +1,7 @@
-import {
-  ErrorCode,
-  MarshallingError,
-  type MultiOperation,
-  type MultiResult,
-  OpCode,
-  Permission,
-} from 'zookeeper-protocol-ts';
+import { ErrorCode, MarshallingError, type MultiOperation, type MultiResult, OpCode } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
-import { isAllowed, type Principal } from '../tree/permissions.ts';
+import type { Principal } from '../tree/permissions.ts';
+import { mayRead } from '../tree/read-access.ts';
 
 /** Beyond so many bytes of data and names a multiRead is refused: a small request could ask for any amount of memory. */
 const RESULT_BYTES_MAX = 64 * 1024 * 1024;
@@ -33,7 +27,7 @@ function readOne({ type, request }: MultiOperation, tree: DataTree, principal: P
   }
   const node = tree.find(request.path);
   if (node === undefined) return { type: OpCode.error, err: ErrorCode.NO_NODE };
-  if (!isAllowed(tree.aclOf(node), Permission.READ, principal)) return { type: OpCode.error, err: ErrorCode.NO_AUTH };
+  if (!mayRead(tree, node, principal)) return { type: OpCode.error, err: ErrorCode.NO_AUTH };
   if (type === OpCode.getChildren) return { type, children: tree.children(node) };
   return { type, data: viewOf(tree.data(node)), stat: tree.stat(node) };
 }
@@ -41,12 +35,15 @@ function readOne({ type, request }: MultiOperation, tree: DataTree, principal: P
 const viewOf = (data: Uint8Array | null): Buffer | null =>
   data === null ? null : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 
+/** In front of each name. */
+const LENGTH_BYTES = 4;
+
 function bytesOf(result: MultiResult): number {
   switch (result.type) {
     case OpCode.getData:
       return result.data?.length ?? 0;
     case OpCode.getChildren:
-      return result.children.reduce((sum, name) => sum + name.length, 0);
+      return result.children.reduce((sum, name) => sum + LENGTH_BYTES + name.length, 0);
     default:
       return 0;
   }

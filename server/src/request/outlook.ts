@@ -1,6 +1,6 @@
-import type { ErrorCode, SessionId, Zxid } from 'zookeeper-protocol-ts';
+import { type ErrorCode, Permission, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import { isAllowed, type Principal } from '../tree/permissions.ts';
-import type { Quotas } from '../tree/quota.ts';
+import { type Quotas, quotaGuardOf } from '../tree/quota.ts';
 import type { OutstandingChanges, ZnodeOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
@@ -46,6 +46,18 @@ const NOBODY: Principal = { identities: [], isSuperuser: false };
 /** In whose name a write is asked for. */
 export const principalOf = (request: Request): Principal => request.origin ?? NOBODY;
 
-/** Whether who asks has a permission on a znode as it will be. */
-export const mayDo = (request: Request, node: ZnodeOutlook, permission: number): boolean =>
-  isAllowed(node.acl, permission, principalOf(request));
+/** Whether the sender has a permission on a znode as it will be. */
+export const mayDo = (request: Request, node: ZnodeOutlook, permission: number, changes: OutstandingChanges): boolean =>
+  isAllowed(node.acl, permission, principalOf(request)) && passesQuotaGuard(request, node.path, permission, changes);
+
+/** Reading the znodes of a quota needs READ on the limited znode; everything else needs ADMIN. Other paths pass. */
+export function passesQuotaGuard(
+  request: Request,
+  path: string,
+  permission: number,
+  changes: OutstandingChanges,
+): boolean {
+  const guard = quotaGuardOf(path, { find: (at) => changes.get(at) });
+  const needed = permission === Permission.READ ? Permission.READ : Permission.ADMIN;
+  return guard === undefined || isAllowed(guard.acl, needed, principalOf(request));
+}

@@ -24,6 +24,8 @@ export interface ZnodeOutlook {
 interface ProposedOutlook {
   readonly zxid: Zxid;
   readonly outlook: ZnodeOutlook;
+  /** The entry of the same path that this one hides, for a rollback. Cleared when this one is applied. */
+  hidden: ProposedOutlook | undefined;
 }
 
 /**
@@ -67,7 +69,7 @@ export class OutstandingChanges {
   }
 
   put(zxid: Zxid, outlook: ZnodeOutlook): void {
-    const proposed = { zxid, outlook };
+    const proposed = { zxid, outlook, hidden: this.#latest.get(outlook.path) };
     this.#latest.set(outlook.path, proposed);
     this.#queue.push(proposed);
   }
@@ -102,25 +104,22 @@ export class OutstandingChanges {
   rollBack(mark: number): void {
     // Most that is refused has put nothing yet.
     if (this.#queue.length === mark) return;
-    const dropped = this.#queue.cut(mark);
-    for (const { outlook } of dropped) this.#latest.delete(outlook.path);
-    // What earlier proposals will make of the same paths counts again.
-    this.#addToLatest(this.#queue);
+    for (const { outlook, hidden } of this.#queue.cut(mark).reverse()) {
+      if (hidden === undefined) this.#latest.delete(outlook.path);
+      else this.#latest.set(outlook.path, hidden);
+    }
   }
 
   /** Everything up to `zxid` is in the tree now. */
   applied(zxid: Zxid): void {
     this.#applied = zxid;
     for (let first = this.#queue.peek(); first !== undefined && first.zxid <= zxid; first = this.#queue.peek()) {
+      first.hidden = undefined;
       this.#queue.shift();
     }
     if (this.#latest.size <= 2 * this.#queue.length + APPLIED_KEPT_MAX) return;
     this.#latest = new Map();
-    this.#addToLatest(this.#queue);
-  }
-
-  #addToLatest(inOrder: Iterable<ProposedOutlook>): void {
-    for (const proposed of inOrder) this.#latest.set(proposed.outlook.path, proposed);
+    for (const proposed of this.#queue) this.#latest.set(proposed.outlook.path, proposed);
   }
 }
 

@@ -8,7 +8,7 @@ import {
   type SetDataRequest,
   type TxnBody,
 } from 'zookeeper-protocol-ts';
-import { fixupAcl } from '../tree/permissions.ts';
+import { expandAcl, validAcl } from '../tree/permissions.ts';
 import { ANY_VERSION, mayDo, type Outlook, principalOf, type Refusal } from './outlook.ts';
 import { changed } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
@@ -24,7 +24,7 @@ export function prepareSetData(
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
-  if (!mayDo(request, node, Permission.WRITE)) return { refused: ErrorCode.NO_AUTH };
+  if (!mayDo(request, node, Permission.WRITE, changes)) return { refused: ErrorCode.NO_AUTH };
   const dataLength = data?.length ?? 0;
   if (!quotas.isEmpty) {
     const added = { bytes: dataLength - node.dataLength, count: 0 };
@@ -45,12 +45,13 @@ export function prepareSetAcl(
 ): TxnBody | Refusal {
   if (!isOpen(request.sessionId)) return { refused: ErrorCode.SESSION_EXPIRED };
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
-  const fixed = fixupAcl(acl, principalOf(request).identities);
-  if (fixed === undefined) return { refused: ErrorCode.INVALID_ACL };
+  const valid = validAcl(acl, principalOf(request).identities);
+  if (valid === undefined) return { refused: ErrorCode.INVALID_ACL };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
-  if (!mayDo(request, node, Permission.ADMIN)) return { refused: ErrorCode.NO_AUTH };
+  if (!mayDo(request, node, Permission.ADMIN, changes)) return { refused: ErrorCode.NO_AUTH };
   if (version !== ANY_VERSION && version !== node.aversion) return { refused: ErrorCode.BAD_VERSION };
+  const fixed = expandAcl(valid, principalOf(request).identities);
   const next = (node.aversion + 1) | 0;
   changes.put(zxid, changed(node, { acl: fixed, aversion: next }));
   return { type: OpCode.setACL, path, acl: fixed, version: next };
@@ -68,7 +69,7 @@ export function prepareCheck(
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
-  if (!mayDo(request, node, Permission.READ)) return { refused: ErrorCode.NO_AUTH };
+  if (!mayDo(request, node, Permission.READ, changes)) return { refused: ErrorCode.NO_AUTH };
   if (version !== ANY_VERSION && version !== node.version) return { refused: ErrorCode.BAD_VERSION };
   // Like a version afterwards, which is what the original's log has here.
   return { type: OpCode.check, path, version: (node.version + 1) | 0 };

@@ -15,8 +15,8 @@ import {
   type TxnBody,
 } from 'zookeeper-protocol-ts';
 import { CONTAINER_OWNER, NO_OWNER, TTL_MS_MAX, ttlOwner } from '../tree/owner.ts';
-import { fixupAcl } from '../tree/permissions.ts';
-import { mayDo, type Outlook, principalOf, type Refusal } from './outlook.ts';
+import { expandAcl, validAcl } from '../tree/permissions.ts';
+import { mayDo, type Outlook, passesQuotaGuard, principalOf, type Refusal } from './outlook.ts';
 import { changed, created, isEphemeralOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
@@ -41,13 +41,14 @@ export function prepareCreate(
   if (!isTtlValid(flags, ttlMs)) return { refused: ErrorCode.BAD_ARGUMENTS };
   if (!isOpen(request.sessionId)) return { refused: ErrorCode.SESSION_EXPIRED };
   if (!create.path.includes('/') || create.path.includes('\0')) return { refused: ErrorCode.BAD_ARGUMENTS };
-  const acl = fixupAcl(create.acl, principalOf(request).identities);
-  if (acl === undefined) return { refused: ErrorCode.INVALID_ACL };
+  const valid = validAcl(create.acl, principalOf(request).identities);
+  if (valid === undefined) return { refused: ErrorCode.INVALID_ACL };
   const parent = changes.get(parentOf(create.path));
   if (parent === undefined) return { refused: ErrorCode.NO_NODE };
-  if (!mayDo(request, parent, Permission.CREATE)) return { refused: ErrorCode.NO_AUTH };
+  if (!mayDo(request, parent, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };
   const path = isSequential(flags) ? create.path + sequenceSuffix(parent.cversion) : create.path;
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
+  if (!passesQuotaGuard(request, path, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };
   if (changes.get(path) !== undefined) return { refused: ErrorCode.NODE_EXISTS };
   if (isEphemeralOutlook(parent)) return { refused: ErrorCode.NO_CHILDREN_FOR_EPHEMERALS };
   const bytes = data?.length ?? 0;
@@ -56,6 +57,7 @@ export function prepareCreate(
     if (verdict !== ErrorCode.OK) return { refused: verdict };
   }
 
+  const acl = expandAcl(valid, principalOf(request).identities);
   const parentCversion = (parent.cversion + 1) | 0;
   const added = { path, data, acl, parentCversion };
   const ephemeral = isEphemeral(flags) && type !== OpCode.createContainer;

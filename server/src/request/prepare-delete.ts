@@ -9,7 +9,7 @@ import {
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import { CONTAINER_OWNER, ttlOf } from '../tree/owner.ts';
-import { ANY_VERSION, mayDo, type Outlook, type Refusal } from './outlook.ts';
+import { ANY_VERSION, mayDo, type Outlook, passesQuotaGuard, type Refusal } from './outlook.ts';
 import { changed, type OutstandingChanges, type ZnodeOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
@@ -26,9 +26,10 @@ export function prepareDelete(
   if (!path.includes('/') || path.includes('\0') || PERMANENT.has(path)) return { refused: ErrorCode.BAD_ARGUMENTS };
   const parent = changes.get(parentOf(path));
   if (parent === undefined) return { refused: ErrorCode.NO_NODE };
-  if (!mayDo(request, parent, Permission.DELETE)) return { refused: ErrorCode.NO_AUTH };
+  if (!mayDo(request, parent, Permission.DELETE, changes)) return { refused: ErrorCode.NO_AUTH };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
+  if (!passesQuotaGuard(request, path, Permission.DELETE, changes)) return { refused: ErrorCode.NO_AUTH };
   if (version !== ANY_VERSION && version !== node.version) return { refused: ErrorCode.BAD_VERSION };
   if (node.numChildren > 0) return { refused: ErrorCode.NOT_EMPTY };
   putDeleted(zxid, parent, node, changes);

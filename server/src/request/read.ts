@@ -9,9 +9,9 @@ import {
 } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { isAllowed, userOf, withoutHashes } from '../tree/permissions.ts';
-import type { Znode } from '../tree/znode.ts';
+import { mayRead } from '../tree/read-access.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
-import { addWatch, checkWatches, removeWatches } from './change-watches.ts';
+import { addWatch, checkWatches, removeWatches, WATCH_REFUSED } from './change-watches.ts';
 import { multiRead } from './multi-read.ts';
 import type { ClientRequest, Origin } from './request.ts';
 
@@ -74,7 +74,7 @@ function exists<O extends Origin>(
   if (path.includes('\0')) return ErrorCode.BAD_ARGUMENTS;
   const node = tree.find(path);
   if (node !== undefined && !mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch) watches.addData(path, request.origin);
+  if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
   if (node === undefined) return ErrorCode.NO_NODE;
   tree.writeStat(node, writer);
   return ErrorCode.OK;
@@ -90,7 +90,7 @@ function getData<O extends Origin>(
   const node = tree.find(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch) watches.addData(path, request.origin);
+  if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
   writer.writeBuffer(tree.data(node));
   tree.writeStat(node, writer);
   return ErrorCode.OK;
@@ -106,7 +106,7 @@ function getChildren<O extends Origin>(
   const node = tree.find(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch) watches.addChild(path, request.origin);
+  if (watch && !watches.addChild(path, request.origin)) return WATCH_REFUSED;
   writer.writeVector(tree.children(node), writeName);
   if (request.type === OpCode.getChildren2) tree.writeStat(node, writer);
   return ErrorCode.OK;
@@ -121,7 +121,7 @@ function getAcl(request: ClientRequest<Origin>, tree: DataTree, writer: JuteWrit
   if (node === undefined) return ErrorCode.NO_NODE;
   const acl = tree.aclOf(node);
   const isAdmin = isAllowed(acl, Permission.ADMIN, request.origin);
-  if (!isAdmin && !isAllowed(acl, Permission.READ, request.origin)) return ErrorCode.NO_AUTH;
+  if (!mayRead(tree, node, request.origin, Permission.READ | Permission.ADMIN)) return ErrorCode.NO_AUTH;
   operations.getACL.response.write(writer, { acl: isAdmin ? acl : withoutHashes(acl), stat: tree.stat(node) });
   return ErrorCode.OK;
 }
@@ -154,6 +154,3 @@ function whoAmI({ origin }: ClientRequest<Origin>, writer: JuteWriter): ErrorCod
   operations.whoAmI.response.write(writer, { clientInfo });
   return ErrorCode.OK;
 }
-
-const mayRead = (tree: DataTree, node: Znode, origin: Origin): boolean =>
-  isAllowed(tree.aclOf(node), Permission.READ, origin);

@@ -1,20 +1,25 @@
 import {
   AddWatchMode,
+  ErrorCode,
   EventType,
-  Permission,
   type SetWatches2Request,
   type SetWatchesRequest,
 } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
-import { isAllowed, type Principal } from '../tree/permissions.ts';
-import type { Znode } from '../tree/znode.ts';
+import type { Principal } from '../tree/permissions.ts';
+import { mayRead } from '../tree/read-access.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
+import { WATCH_REFUSED } from './change-watches.ts';
 
 /**
  * Takes over the watches of a client that has reconnected: what changed since the last zxid that it saw is told now, the rest
  * is watched again (the original's `DataTree.setWatches`). Persistent watches are not caught up.
  *
  * Of a znode that the client may not read it is told nothing, as by any other event: else it could ask which znodes there are.
+ *
+ * A one-shot watch that exceeds a memory limit fires now, so that its owner reads again and gets the error. Java's client ignores
+ * the reply to this request, and would otherwise wait for ever.
+ * @returns an error if a persistent watch exceeds a limit; all watches that fit are set
  */
 export function setWatches<W extends Principal>(
   { relativeZxid, dataWatches, existWatches, childWatches, ...persistent }: SetWatchesRequest | SetWatches2Request,
@@ -22,28 +27,30 @@ export function setWatches<W extends Principal>(
   watches: WatchTable<W>,
   watcher: W,
   notify: (watcher: W, type: EventType, path: string) => void,
-): void {
-  const mayRead = (node: Znode): boolean => isAllowed(tree.aclOf(node), Permission.READ, watcher);
+): ErrorCode {
   for (const path of dataWatches) {
     const node = tree.find(path);
-    if (node === undefined) notify(watcher, EventType.NodeDeleted, path);
-    else if (tree.mzxid(node) > relativeZxid && mayRead(node)) notify(watcher, EventType.NodeDataChanged, path);
-    else watches.addData(path, watcher);
+    const isDue = node === undefined || (tree.mzxid(node) > relativeZxid && mayRead(tree, node, watcher));
+    if (!isDue && watches.addData(path, watcher)) continue;
+    notify(watcher, node === undefined ? EventType.NodeDeleted : EventType.NodeDataChanged, path);
   }
   for (const path of existWatches) {
     const node = tree.find(path);
-    if (node !== undefined && mayRead(node)) notify(watcher, EventType.NodeCreated, path);
-    else watches.addData(path, watcher);
+    const isDue = node !== undefined && mayRead(tree, node, watcher);
+    if (!isDue && watches.addData(path, watcher)) continue;
+    notify(watcher, isDue ? EventType.NodeCreated : EventType.NodeDeleted, path);
   }
   for (const path of childWatches) {
     const node = tree.find(path);
-    if (node === undefined) notify(watcher, EventType.NodeDeleted, path);
-    else if (tree.pzxid(node) > relativeZxid && mayRead(node)) notify(watcher, EventType.NodeChildrenChanged, path);
-    else watches.addChild(path, watcher);
+    const isDue = node === undefined || (tree.pzxid(node) > relativeZxid && mayRead(tree, node, watcher));
+    if (!isDue && watches.addChild(path, watcher)) continue;
+    notify(watcher, node === undefined ? EventType.NodeDeleted : EventType.NodeChildrenChanged, path);
   }
-  if (!('persistentWatches' in persistent)) return;
-  for (const path of persistent.persistentWatches) watches.addPersistent(path, AddWatchMode.PERSISTENT, watcher);
-  for (const path of persistent.persistentRecursiveWatches) {
-    watches.addPersistent(path, AddWatchMode.PERSISTENT_RECURSIVE, watcher);
-  }
+  if (!('persistentWatches' in persistent)) return ErrorCode.OK;
+  const { PERSISTENT, PERSISTENT_RECURSIVE } = AddWatchMode;
+  const added = [
+    ...persistent.persistentWatches.map((path) => watches.addPersistent(path, PERSISTENT, watcher)),
+    ...persistent.persistentRecursiveWatches.map((path) => watches.addPersistent(path, PERSISTENT_RECURSIVE, watcher)),
+  ];
+  return added.includes(false) ? WATCH_REFUSED : ErrorCode.OK;
 }

@@ -1,5 +1,6 @@
 import { type Acl, OPEN_ACL } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
+import { crc32 } from './crc32.ts';
 
 /**
  * Each distinct ACL once, under a number that znodes and snapshots refer to (the original's `ReferenceCountedACLCache`): a
@@ -10,6 +11,8 @@ export class AclTable {
   readonly #entries = new Map<number, Entry>();
   readonly #ids = new Map<string, number>();
   #lastId = 0;
+  /** The creates of one connection often share one list. */
+  #last: { readonly acl: readonly Acl[]; readonly key: string } | undefined;
   /** Until {@link purgeUnused}: a znode that is still to come may have an ACL that none has now. */
   #isLoading: boolean;
 
@@ -27,7 +30,7 @@ export class AclTable {
   /** The number of an ACL, with one user more. */
   acquire(acl: readonly Acl[] | null): number {
     if (acl === null) return OPEN_ACL_ID;
-    const key = acl === OPEN_ACL ? OPEN_ACL_KEY : keyOf(acl);
+    const key = acl === OPEN_ACL ? OPEN_ACL_KEY : this.#keyOf(acl);
     const known = this.#ids.get(key);
     const entry = known === undefined ? undefined : this.#entries.get(known);
     if (known !== undefined && entry !== undefined) {
@@ -80,6 +83,11 @@ export class AclTable {
     for (const [id, entry] of this.#entries) if (entry.users === 0) this.#remove(id, entry);
   }
 
+  #keyOf(acl: readonly Acl[]): string {
+    if (this.#last?.acl !== acl) this.#last = { acl, key: keyOf(acl) };
+    return this.#last.key;
+  }
+
   #entryOf(id: number): Entry {
     const entry = this.#entries.get(id);
     assert(entry !== undefined, 'TREE-6: a znode has an ACL that the table lacks');
@@ -107,10 +115,13 @@ const NOBODY_ACL: readonly Acl[] = [{ perms: 0, id: { scheme: 'world', id: 'anyo
 
 /** Equal for equal lists only: lengths in front keep apart what separators in an id would blur. */
 function keyOf(acl: readonly Acl[]): string {
-  let key = '';
-  for (const { perms, id } of acl) key += `${perms}:${keyPart(id.scheme)}${keyPart(id.id)}`;
-  return key;
+  const key = acl.map(({ perms, id }) => `${perms}:${keyPart(id.scheme)}${keyPart(id.id)}`).join('');
+  // A map compares long keys of equal length one by one. With a checksum in front, each comparison ends early.
+  return key.length > HASHED_LENGTH_MAX ? `${crc32(Buffer.from(key))}#${key}` : key;
 }
+
+/** V8 hashes longer strings by their length alone. */
+const HASHED_LENGTH_MAX = 16_383;
 
 const keyPart = (text: string | null): string => (text === null ? '-' : `${text.length}:${text}`);
 

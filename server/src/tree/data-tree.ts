@@ -272,29 +272,16 @@ export class DataTree {
     return this.#ttlZnodes.values();
   }
 
-  /** How many znodes are below a path; 0 for a missing one. Takes as long as it has descendants. */
+  /** How many znodes are below a path; 0 for a missing one. */
   allChildrenNumber(path: string): number {
-    if (path === '/') return this.#slots.size - 1;
-    const top = this.#slots.get(path);
-    if (top === undefined) return 0;
-    let count = 0;
-    for (let node = this.#nextInSubtree(top, top); node !== top; node = this.#nextInSubtree(node, top)) count++;
-    return count;
+    return Math.max(0, this.usageOf(path).count - 1);
   }
 
-  /** Znodes at and below a path, and the bytes of their data; nothing of a missing one. Takes as long as there are. */
+  /** Znodes at and below a path, and the bytes of their data; zeros for a missing one. */
   usageOf(path: string): { readonly count: number; readonly bytes: number } {
     const top = this.#slots.get(path);
     if (top === undefined) return { count: 0, bytes: 0 };
-    let count = 0;
-    let bytes = 0;
-    let node = top;
-    do {
-      count++;
-      bytes += this.#columns.int(node, StatField.dataLength);
-      node = this.#nextInSubtree(node, top);
-    } while (node !== top);
-    return { count, bytes };
+    return { count: this.#columns.subtreeCount(top), bytes: this.#columns.subtreeBytes(top) };
   }
 
   // Snapshots.
@@ -396,12 +383,17 @@ export class DataTree {
     for (const [path, node] of this.#slots.entries()) {
       assert(this.pathOf(node) === path, 'TREE-1: a path leads to the slot of another', { path });
       let children = 0;
+      let count = this.#columns.subtreeCount(node);
+      let bytes = this.#columns.subtreeBytes(node);
       for (let child = this.#columns.firstChildOf(node); child !== ROOT; child = this.#columns.nextSiblingOf(child)) {
         const childPath = this.pathOf(child);
         assert(this.#slots.get(childPath) === child, 'TREE-1: a child that no path leads to', { childPath });
         assert(parentOf(childPath) === path, 'TREE-1: a child of another', { childPath, path });
         children++;
+        count -= this.#columns.subtreeCount(child);
+        bytes -= this.#columns.subtreeBytes(child);
       }
+      assert(count === 1 && bytes === this.dataLength(node), 'TREE-1: the totals of a subtree are wrong', { path });
       assert(children === this.numChildren(node), 'TREE-1: numChildren is wrong', { path, children });
       linked += children;
       const owner = this.owner(node);

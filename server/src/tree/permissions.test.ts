@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Acl, CREATOR_ALL_ACL, type Id, OPEN_ACL, Permission, READ_ACL } from 'zookeeper-protocol-ts';
-import { fixupAcl, isAllowed, type Principal, userOf, withoutHashes } from './permissions.ts';
+import { expandAcl, isAllowed, type Principal, userOf, validAcl, withoutHashes } from './permissions.ts';
 
 const acl = (scheme: string | null, id: string | null, perms: number = Permission.ALL): Acl => ({
   perms,
@@ -12,6 +12,11 @@ const ANN: Id = { scheme: 'digest', id: 'ann:hash' };
 const ADDRESS = from('10.1.2.3');
 /** Somebody with these identities, and no privilege. */
 const as = (identities: readonly Id[]): Principal => ({ identities, isSuperuser: false });
+
+function fixupAcl(...[acl, identities]: Parameters<typeof validAcl>) {
+  const valid = validAcl(acl, identities);
+  return valid && expandAcl(valid, identities);
+}
 
 describe('isAllowed', () => {
   it('passes everybody where there is no ACL, and the world where it has the permission', () => {

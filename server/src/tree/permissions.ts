@@ -1,4 +1,6 @@
 import { type Acl, type Id, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
+import { AclIndex, isWorld } from './acl-index.ts';
+import { parseNetwork } from './ip-network.ts';
 
 /**
  * Who may do what (the original's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper access control using ACLs").
@@ -6,7 +8,7 @@ import { type Acl, type Id, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
  * gives permission bits to one identity, or to a range of addresses, or to the world.
  */
 
-/** Who asks, or is to be told. */
+/** The sender of a request, or the receiver of an event. */
 export interface Principal {
   /** Never changed in place: a connection that authenticates gets a new list. */
   readonly identities: readonly Id[];
@@ -20,54 +22,95 @@ export interface Principal {
  */
 export function isAllowed(acl: readonly Acl[], wanted: number, { identities, isSuperuser }: Principal): boolean {
   if (acl.length === 0 || isSuperuser) return true;
+  if (acl.length * identities.length > COMPARISONS_MAX) return isInIndex(acl, wanted, identities);
   for (const { perms, id } of acl) {
-    if ((perms & wanted) === 0) continue;
+    if ((perms & wanted) === 0 || id.id === null) continue;
     if (isWorld(id)) return true;
-    for (const identity of identities) if (names(id, identity)) return true;
+    if (id.scheme === 'ip') return isInIndex(acl, wanted, identities);
+    for (const identity of identities) if (id.scheme === identity.scheme && id.id === identity.id) return true;
   }
   return false;
 }
 
-/** What somebody without ADMIN is shown of an ACL: of digests the user only, for the hash may be guessed from. */
+/** Up to so many comparisons of names, an index isn't worth its memory. */
+const COMPARISONS_MAX = 32;
+
+const isInIndex = (acl: readonly Acl[], wanted: number, identities: readonly Id[]): boolean =>
+  (AclIndex.of(acl).permissionsOf(identities) & wanted) !== 0;
+
+/** An ACL for a reader without ADMIN: digests show only the user, because a hash helps to guess the password. */
 export const withoutHashes = (acl: readonly Acl[]): readonly Acl[] =>
   acl.map((entry) => {
     const { scheme, id } = entry.id;
-    return scheme === 'digest' && id !== null
-      ? { perms: entry.perms, id: { scheme, id: id.replace(/:.*/g, ':x') } }
+    return scheme === 'digest' && id?.includes(':')
+      ? { perms: entry.perms, id: { scheme, id: `${userOf(entry.id)}:x` } }
       : entry;
   });
 
 /** The user that whoAmI shows for an identity: of a digest the part in front of the hash, none of the superuser. */
 export function userOf({ scheme, id }: Id): string {
   if (id === null || scheme === 'super') return '';
-  return scheme === 'digest' ? id.replace(/:.*/s, '') : id;
+  const colon = scheme === 'digest' ? id.indexOf(':') : -1;
+  return colon < 0 ? id : id.slice(0, colon);
 }
 
 /**
- * The ACL that is stored for one that a client sent, or undefined if it is refused as INVALID_ACL: empty, without a scheme or
- * id, of an unknown scheme, with an id that its scheme doesn't allow, or `auth` from a connection that didn't authenticate.
- * Repeated entries are dropped; `auth` becomes one entry for each authenticated identity.
+ * A client's ACL without repeated entries, or undefined if it is refused as INVALID_ACL: empty, without a scheme or id, of an
+ * unknown scheme, with an id that its scheme doesn't allow, or `auth` from a connection that didn't authenticate.
  */
-export function fixupAcl(acl: readonly Acl[] | null, identities: readonly Id[]): readonly Acl[] | undefined {
+export function validAcl(acl: readonly Acl[] | null, identities: readonly Id[]): readonly Acl[] | undefined {
   if (acl === null || acl.length === 0) return undefined;
   // Most are this one: then nothing of the request is kept for it.
   if (isOpenToAll(acl)) return OPEN_ACL;
-  const fixed: Acl[] = [];
-  const authenticated = identities.filter(isAuthenticated);
-  const length = authenticated.reduce((sum, { id }) => sum + (id?.length ?? 0), 0);
-  let addedLength = 0;
-  for (const entry of withoutRepetitions(acl)) {
-    if (entry.id.scheme === 'auth' && entry.id.id !== null) {
-      addedLength += length;
-      if (authenticated.length === 0 || fixed.length + authenticated.length > ENTRIES_MAX) return undefined;
-      if (addedLength > ADDED_LENGTH_MAX) return undefined;
-      for (const id of authenticated) fixed.push({ perms: entry.perms, id });
-    } else {
-      if (!isValid(entry.id)) return undefined;
-      fixed.push(entry);
-    }
+  const entries = withoutRepetitions(acl);
+  if (!entries.every((entry) => isAuthEntry(entry) || isValid(entry.id))) return undefined;
+  const authEntries = entries.filter(isAuthEntry).length;
+  if (authEntries === 0) return entries;
+  const { ids, length } = authenticatedOf(identities);
+  const fits =
+    entries.length + authEntries * (ids.length - 1) <= ENTRIES_MAX && authEntries * length <= ADDED_LENGTH_MAX;
+  return ids.length > 0 && fits ? entries : undefined;
+}
+
+/**
+ * The ACL to store for a {@link validAcl}: `auth` becomes one entry for each authenticated identity. The result can be hundreds of
+ * times larger than the request, so call this after all checks that may refuse the write.
+ */
+export function expandAcl(acl: readonly Acl[], identities: readonly Id[]): readonly Acl[] {
+  if (acl === OPEN_ACL || !acl.some(isAuthEntry)) return acl;
+  const authenticated = authenticatedOf(identities);
+  const only = acl.length === 1 ? acl[0] : undefined;
+  if (only !== undefined && authenticated.lastAcl?.[0]?.perms === only.perms) return authenticated.lastAcl;
+  const expanded: Acl[] = [];
+  for (const entry of acl) {
+    if (isAuthEntry(entry)) for (const id of authenticated.ids) expanded.push({ perms: entry.perms, id });
+    else expanded.push(entry);
   }
-  return fixed;
+  if (only !== undefined) authenticated.lastAcl = expanded;
+  return expanded;
+}
+
+const isAuthEntry = ({ id }: Acl): boolean => id.scheme === 'auth' && id.id !== null;
+
+/** What `auth` stands for on one connection. */
+interface Authenticated {
+  readonly ids: readonly Id[];
+  /** Of all ids, in UTF-16 units. */
+  readonly length: number;
+  /** The last expansion of a lone `auth` entry, such as `CREATOR_ALL_ACL`: the connection's creates share it. */
+  lastAcl?: readonly Acl[];
+}
+
+const authenticatedByIdentities = new WeakMap<readonly Id[], Authenticated>();
+
+function authenticatedOf(identities: readonly Id[]): Authenticated {
+  let authenticated = authenticatedByIdentities.get(identities);
+  if (authenticated === undefined) {
+    const ids = identities.filter(isAuthenticated);
+    authenticated = { ids, length: ids.reduce((sum, { id }) => sum + (id?.length ?? 0), 0) };
+    authenticatedByIdentities.set(identities, authenticated);
+  }
+  return authenticated;
 }
 
 /** `auth` may stand for many: what a small request could become is bounded. A list without it fits any frame. */
@@ -87,16 +130,8 @@ const keyOf = ({ perms, id: { scheme, id } }: Acl): string => `${perms} ${scheme
 const isOpenToAll = (acl: readonly Acl[]): boolean =>
   acl.length === 1 && acl[0]?.perms === Permission.ALL && isWorld(acl[0].id);
 
-const isWorld = (id: Id): boolean => id.scheme === 'world' && id.id === 'anyone';
-
 /** An address is where a connection comes from, not who it is. */
 const isAuthenticated = (id: Id): boolean => id.scheme !== 'ip' && id.scheme !== 'world' && id.scheme !== 'super';
-
-/** Whether the id of an ACL entry means the identity of a connection. */
-function names(entry: Id, identity: Id): boolean {
-  if (entry.scheme !== identity.scheme || entry.id === null || identity.id === null) return false;
-  return entry.scheme === 'ip' ? isInNetwork(entry.id, identity.id) : entry.id === identity.id;
-}
 
 /** Whether a client may store such an id. Entries of other schemes come from foreign snapshots only; they match by equality. */
 function isValid({ scheme, id }: Id): boolean {
@@ -112,80 +147,4 @@ function isValid({ scheme, id }: Id): boolean {
     default:
       return false;
   }
-}
-
-/** Whether an address is in a network, `10.0.0.0/8`, or is that one address. IPv4 is never in a network of IPv6. */
-function isInNetwork(network: string, address: string): boolean {
-  const parsed = parseNetwork(network);
-  const bytes = parseAddress(address);
-  if (parsed === undefined || bytes === undefined || bytes.length !== parsed.bytes.length) return false;
-  return parsed.bytes.every((byte, i) => {
-    const bitsHere = Math.min(Math.max(parsed.bits - i * 8, 0), 8);
-    const mask = (0xff << (8 - bitsHere)) & 0xff;
-    return ((byte ^ (bytes[i] ?? 0)) & mask) === 0;
-  });
-}
-
-interface Network {
-  /** 4 or 16. */
-  readonly bytes: readonly number[];
-  /** How many leading bits count. */
-  readonly bits: number;
-}
-
-/** An address, or an address, a slash and a number of bits. */
-function parseNetwork(text: string): Network | undefined {
-  const slash = text.indexOf('/');
-  const bytes = parseAddress(slash < 0 ? text : text.slice(0, slash));
-  if (bytes === undefined) return undefined;
-  if (slash < 0) return { bytes, bits: bytes.length * 8 };
-  const bits = text.slice(slash + 1);
-  return /^\d{1,3}$/.test(bits) && Number(bits) <= bytes.length * 8 ? { bytes, bits: Number(bits) } : undefined;
-}
-
-/**
- * The 4 or 16 bytes of a numeric address. An IPv4 address that a socket for both families shows as IPv6 (`::ffff:10.0.0.1`) is
- * taken for the IPv4 address that it is, and a zone (`fe80::1%eth0`) is left off.
- */
-function parseAddress(text: string): readonly number[] | undefined {
-  if (!text.includes(':')) return parseIpv4(text);
-  const zone = text.indexOf('%');
-  const bytes = parseIpv6(zone < 0 ? text : text.slice(0, zone));
-  const isMapped = bytes?.every((byte, i) => i >= 12 || byte === (i < 10 ? 0 : 0xff));
-  return isMapped ? bytes?.slice(12) : bytes;
-}
-
-function parseIpv4(text: string): number[] | undefined {
-  const parts = text.split('.');
-  const isValidPart = (part: string) => /^\d{1,3}$/.test(part) && Number(part) <= 255;
-  return parts.length === 4 && parts.every(isValidPart) ? parts.map(Number) : undefined;
-}
-
-function parseIpv6(text: string): number[] | undefined {
-  const halves = text.split('::');
-  if (halves.length > 2) return undefined;
-  const parsed = halves.map((half, i) => (half === '' ? [] : parseGroups(half, i === halves.length - 1)));
-  const [head, tail] = parsed;
-  if (head === undefined) return undefined;
-  if (halves.length === 1) return head.length === 16 ? head : undefined;
-  // "::" stands for at least one group of zeros.
-  if (tail === undefined || head.length + tail.length > 14) return undefined;
-  return [...head, ...new Array<number>(16 - head.length - tail.length).fill(0), ...tail];
-}
-
-/** Groups of four hex digits between colons; the last may be an IPv4 address in place of two. */
-function parseGroups(text: string, mayEndInIpv4: boolean): number[] | undefined {
-  const groups = text.split(':');
-  const bytes: number[] = [];
-  for (const [i, group] of groups.entries()) {
-    if (/^[0-9a-fA-F]{1,4}$/.test(group)) {
-      const value = Number.parseInt(group, 16);
-      bytes.push(value >> 8, value & 0xff);
-      continue;
-    }
-    const embedded = mayEndInIpv4 && i === groups.length - 1 ? parseIpv4(group) : undefined;
-    if (embedded === undefined) return undefined;
-    bytes.push(...embedded);
-  }
-  return bytes;
 }

@@ -1,4 +1,5 @@
-import { ErrorCode, joinPath, parentOf } from 'zookeeper-protocol-ts';
+import { ErrorCode, joinPath } from 'zookeeper-protocol-ts';
+import { AncestorFilter, nearestExisting } from './ancestors.ts';
 import type { DataTree } from './data-tree.ts';
 import type { Znode } from './znode.ts';
 
@@ -16,6 +17,7 @@ import type { Znode } from './znode.ts';
 export class Quotas {
   readonly #tree: DataTree;
   readonly #limited = new Set<string>();
+  readonly #filter = new AncestorFilter();
   /** By path, the limit that the last write checked was over: the operator has been told. */
   readonly #over = new Map<string, string>();
   #warnings: string[] = [];
@@ -27,7 +29,7 @@ export class Quotas {
     for (let path = paths.pop(); path !== undefined; path = paths.pop()) {
       const limited = limitedBy(path);
       if (limited !== undefined) {
-        this.#limited.add(limited);
+        this.#add(limited);
         this.#recount(limited);
       }
       const node = tree.find(path);
@@ -75,7 +77,7 @@ export class Quotas {
   /** A znode was created. */
   onCreated(path: string, bytes: number): void {
     const limited = limitedBy(path);
-    if (limited !== undefined) this.#limited.add(limited);
+    if (limited !== undefined) this.#add(limited);
     if (this.#limited.size === 0) return;
     const counted = countedIn(path);
     if (counted !== undefined) this.#recount(counted);
@@ -87,7 +89,7 @@ export class Quotas {
     if (this.#limited.size === 0) return;
     const limited = limitedBy(path);
     if (limited !== undefined) {
-      this.#limited.delete(limited);
+      if (this.#limited.delete(limited)) this.#filter.delete(limited);
       this.#over.delete(limited);
     }
     this.#use(path, { bytes: -bytes, count: -1 });
@@ -98,10 +100,14 @@ export class Quotas {
     if (this.#limited.size > 0) this.#use(path, { bytes, count: 0 });
   }
 
+  #add(limited: string): void {
+    if (!this.#limited.has(limited)) this.#filter.add(limited);
+    this.#limited.add(limited);
+  }
+
   /** The quota that counts for a path. None is kept for the root. */
   #nearest(path: string): string | undefined {
-    for (let at = path; at !== '/'; at = parentOf(at)) if (this.#limited.has(at)) return at;
-    return undefined;
+    return this.#limited.has(path) ? path : this.#filter.candidatesAbove(path).find((at) => this.#limited.has(at));
   }
 
   #use(path: string, { bytes, count }: Usage): void {
@@ -134,7 +140,7 @@ export class Quotas {
   #numbersAt(path: string): Map<string, number> | undefined {
     const node: Znode | undefined = this.#tree.find(path);
     const data = node === undefined ? null : this.#tree.data(node);
-    return data === null ? undefined : readQuotaText(Buffer.from(data).toString());
+    return data === null || data.length > TEXT_BYTES_MAX ? undefined : readQuotaText(Buffer.from(data).toString());
   }
 }
 
@@ -143,6 +149,9 @@ export interface Usage {
   readonly bytes: number;
   readonly count: number;
 }
+
+/** Longer data counts as unreadable, because each write parses it. All four numbers at their largest take 124 bytes. */
+const TEXT_BYTES_MAX = 256;
 
 const ROOT_OF_QUOTAS = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
@@ -156,6 +165,16 @@ const limitedBy = (path: string): string | undefined => quotaPath(path, LIMITS);
 
 /** The path that a znode counts the usage of. */
 export const countedIn = (path: string): string | undefined => quotaPath(path, STATS);
+
+/**
+ * For a `zookeeper_limits` or `zookeeper_stats` znode: the znode whose ACL protects it in addition to its own. That is the limited
+ * znode, or its nearest existing ancestor. Undefined for all other paths.
+ */
+export function quotaGuardOf<T>(path: string, znodes: { find(path: string): T | undefined }): T | undefined {
+  if (!path.startsWith(ROOT_OF_QUOTAS)) return undefined;
+  const limited = limitedBy(path) ?? countedIn(path);
+  return limited === undefined ? undefined : nearestExisting(limited, (at) => znodes.find(at));
+}
 
 function quotaPath(path: string, name: string): string | undefined {
   if (!path.endsWith(name) || !path.startsWith(`${ROOT_OF_QUOTAS}/`)) return undefined;

@@ -71,6 +71,9 @@ class Page {
   readonly firstChildren: Int32Array;
   readonly nextSiblings: Int32Array;
   readonly previousSiblings: Int32Array;
+  /** How many znodes are below each one, and the bytes of their data; 0 in a free slot. */
+  readonly descendants: Int32Array;
+  readonly descendantBytes: Float64Array;
 
   /** @param smaller takes over what that has: it is not to be used any more */
   constructor(slots: number, smaller?: Page) {
@@ -86,7 +89,11 @@ class Page {
     this.firstChildren = new Int32Array(slots);
     this.nextSiblings = new Int32Array(slots);
     this.previousSiblings = new Int32Array(slots);
+    this.descendants = new Int32Array(slots);
+    this.descendantBytes = new Float64Array(slots);
     if (smaller === undefined) return;
+    this.descendants.set(smaller.descendants);
+    this.descendantBytes.set(smaller.descendantBytes);
     this.statBytes.set(smaller.statBytes);
     this.dataPlaces.set(smaller.dataPlaces);
     this.digests.set(smaller.digests);
@@ -102,18 +109,27 @@ class Page {
 /** The place of data that is null: no value is there. */
 const NO_DATA = -0x8000_0000;
 
+/** The parent of the root, and of a znode that is in no list of children. */
+const NO_PARENT = -1;
+
+/** From so many bytes on, a znode's data is not checksummed again when only its stat changes. */
+const LARGE_DATA_BYTES = 4096;
+
 /** The columns, and which slots are free. Knows nothing of paths' meaning; `DataTree` does. */
 export class ZnodeColumns {
   readonly #pages: Page[] = [];
   #slotCount = 0;
   readonly #data = new DataSlabs();
   readonly #free: Znode[] = [];
+  /** The CRC-32 of path and data, for znodes with large data. */
+  readonly #contentCrcs = new Map<Znode, number>();
 
   /** Takes a slot, without children and in nobody's list. The other fields are anything until they are set. */
   allocate(path: string): Znode {
     const slot = this.#free.pop() ?? this.#newSlot();
     this.#page(slot).paths[slot & PLACE_MASK] = path;
     this.#page(slot).dataPlaces[slot & PLACE_MASK] = NO_DATA;
+    this.#page(slot).parents[slot & PLACE_MASK] = NO_PARENT;
     return slot;
   }
 
@@ -148,6 +164,7 @@ export class ZnodeColumns {
 
   /** Copies the bytes. */
   setData(node: Znode, data: Uint8Array | null): void {
+    this.#addToAncestors(node, 0, (data?.length ?? 0) - this.int(node, StatField.dataLength));
     this.#releaseData(node);
     if (data !== null) this.#page(node).dataPlaces[node & PLACE_MASK] = this.#data.store(data);
     this.setInt(node, StatField.dataLength, data === null ? 0 : data.length);
@@ -156,7 +173,9 @@ export class ZnodeColumns {
   #releaseData(node: Znode): void {
     const place = this.#page(node).dataPlaces[node & PLACE_MASK] ?? NO_DATA;
     if (place === NO_DATA) return;
-    this.#data.release(place, this.int(node, StatField.dataLength));
+    const length = this.int(node, StatField.dataLength);
+    if (length >= LARGE_DATA_BYTES) this.#contentCrcs.delete(node);
+    this.#data.release(place, length);
     this.#page(node).dataPlaces[node & PLACE_MASK] = NO_DATA;
   }
 
@@ -186,14 +205,21 @@ export class ZnodeColumns {
 
   /** The CRC-32, unsigned, of path, data and the 60 bytes of the stat that last, in the order of `DigestCalculator`. */
   crcOf(node: Znode, path: string): number {
-    const data = this.dataOf(node);
-    let crc = crc32OfText(path);
-    if (data) crc = crc32(data, crc);
+    let crc = this.#contentCrcOf(node, path);
     const { statBytes } = this.#page(node);
     const stat = statAt(node);
     crc = crc32(statBytes, crc, stat + StatField.czxid, stat + StatField.ctime);
     crc = crc32(statBytes, crc, stat + StatField.pzxid, stat + StatField.end);
     return crc32(statBytes, crc, stat + StatField.ctime, stat + StatField.dataLength) >>> 0;
+  }
+
+  #contentCrcOf(node: Znode, path: string): number {
+    const data = this.dataOf(node);
+    if (data === null) return crc32OfText(path);
+    if (data.length < LARGE_DATA_BYTES) return crc32(data, crc32OfText(path));
+    const crc = this.#contentCrcs.get(node) ?? crc32(data, crc32OfText(path));
+    this.#contentCrcs.set(node, crc);
+    return crc;
   }
 
   int(node: Znode, field: StatField): number {
@@ -233,8 +259,30 @@ export class ZnodeColumns {
     for (let at = statAt(node) + from; at < end; at += 4) writer.writeInt(stats.getInt32(at));
   }
 
+  /** The root is its own parent. */
   parentOf(node: Znode): Znode {
-    return this.#page(node).parents[node & PLACE_MASK] as Znode;
+    return node === ROOT ? ROOT : (this.#page(node).parents[node & PLACE_MASK] as Znode);
+  }
+
+  /** How many znodes are at and below this one. */
+  subtreeCount(node: Znode): number {
+    return 1 + (this.#page(node).descendants[node & PLACE_MASK] ?? 0);
+  }
+
+  /** Bytes of data at and below this znode. */
+  subtreeBytes(node: Znode): number {
+    return this.int(node, StatField.dataLength) + (this.#page(node).descendantBytes[node & PLACE_MASK] ?? 0);
+  }
+
+  #addToAncestors(node: Znode, count: number, bytes: number): void {
+    if (count === 0 && bytes === 0) return;
+    for (let at = this.#page(node).parents[node & PLACE_MASK] as Znode; at !== NO_PARENT; ) {
+      const { descendants, descendantBytes, parents } = this.#page(at);
+      const place = at & PLACE_MASK;
+      descendants[place] = (descendants[place] ?? 0) + count;
+      descendantBytes[place] = (descendantBytes[place] ?? 0) + bytes;
+      at = parents[place] as Znode;
+    }
   }
 
   /** 0 if there is none. */
@@ -267,6 +315,7 @@ export class ZnodeColumns {
       this.#page(first).previousSiblings[first & PLACE_MASK] = node;
     }
     this.setInt(parent, StatField.numChildren, this.int(parent, StatField.numChildren) + 1);
+    this.#addToAncestors(node, this.subtreeCount(node), this.subtreeBytes(node));
   }
 
   /** Takes a znode out of its parent's children. */
@@ -280,6 +329,8 @@ export class ZnodeColumns {
     if (next !== ROOT) this.#page(next).previousSiblings[next & PLACE_MASK] = previous;
     else if (node !== first) this.#page(first).previousSiblings[first & PLACE_MASK] = previous;
     this.setInt(parent, StatField.numChildren, this.int(parent, StatField.numChildren) - 1);
+    this.#addToAncestors(node, -this.subtreeCount(node), -this.subtreeBytes(node));
+    this.#page(node).parents[node & PLACE_MASK] = NO_PARENT;
   }
 
   #newSlot(): Znode {

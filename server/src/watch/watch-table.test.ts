@@ -249,18 +249,17 @@ describe('what watches take', () => {
     expect(table.bytes).toBe(0);
   });
 
-  it('is bounded for one watcher, and for all: who brings the excess is told, once', () => {
+  it('is limited for one watcher, and for all: the watch that exceeds a limit is refused', () => {
     const table = new WatchTable<string>({ connectionWatchBytesMax: 2 * bytes, watchBytesMax: 3 * bytes });
     for (const watcher of ['a', 'b']) table.addData(path, watcher);
-    table.addChild(`${path.slice(0, -1)}y`, 'a');
-    expect(table.takeExcessive()).toBeUndefined();
-    table.addData(`${path.slice(0, -1)}z`, 'b');
-    expect([table.takeExcessive(), table.takeExcessive()]).toEqual(['b', undefined]);
+    expect(table.addChild(`${path.slice(0, -1)}y`, 'a')).toBe(true);
+    expect(table.takeRefusal()).toBeUndefined();
+    expect(table.addData('/z', 'b')).toBe(false);
+    expect([table.takeRefusal(), table.takeRefusal()]).toEqual([{ path: '/z', limit: 'watchBytesMax' }, undefined]);
     table.removeWatcher('b');
-    table.addData('/', 'a');
-    expect(table.takeExcessive()).toBe('a');
-    // It is still there: to send it away is the caller's business.
+    expect(table.addData('/', 'a')).toBe(false);
+    expect(table.takeRefusal()?.limit).toBe('connectionWatchBytesMax');
     table.assertConsistent();
-    expect(table.counts.watches).toBe(3);
+    expect(table.counts.watches).toBe(2);
   });
 });

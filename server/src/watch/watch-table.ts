@@ -1,5 +1,6 @@
 import { AddWatchMode, EventType, parentOf, WatcherType } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
+import { AncestorFilter } from '../tree/ancestors.ts';
 
 /**
  * Who watches what on this server (the original's `WatchManager`, of which it has one for data and one for children; here
@@ -12,8 +13,8 @@ import { assert } from '../invariant.ts';
  *
  * A watcher is told of an event once, however many of its watches the event meets.
  *
- * What watches take in memory is bounded, of one watcher and of all: whoever brings the excess is to be sent away, with all its
- * watches ({@link takeExcessive}). The original has no bound.
+ * The memory of watches is limited, for one watcher and for all. The methods that add a watch return false, and change nothing,
+ * if it would exceed a limit. The original has no limit.
  *
  * What must hold: `#watchersAt` and `#pathsOf` are the same relation from both ends (WCH-2).
  *
@@ -27,9 +28,10 @@ export class WatchTable<W> {
   #watches = 0;
   /** What all watches take, see {@link WatchLimits}. */
   #bytes = 0;
-  #excessive: W | undefined;
+  #refusal: WatchRefusal | undefined;
   /** Persistent recursive watches: while there are none, an event needs no walk up its path. */
   #recursive = 0;
+  readonly #recursivePaths = new AncestorFilter();
 
   constructor(limits: WatchLimits = UNLIMITED) {
     this.#limits = limits;
@@ -40,11 +42,11 @@ export class WatchTable<W> {
     return this.#bytes;
   }
 
-  /** Who brought the last watch, if that was more than it may have, or more than all together; told once. */
-  takeExcessive(): W | undefined {
-    const excessive = this.#excessive;
-    this.#excessive = undefined;
-    return excessive;
+  /** Why the last watch was refused, if one was refused since the last call. */
+  takeRefusal(): WatchRefusal | undefined {
+    const refusal = this.#refusal;
+    this.#refusal = undefined;
+    return refusal;
   }
 
   /** Paths with a watch; watches, each kind on each path counted once for a watcher; watchers with a watch. */
@@ -53,18 +55,18 @@ export class WatchTable<W> {
   }
 
   /** Of getData and exists. The path need not exist. */
-  addData(path: string, watcher: W): void {
-    this.#add(path, watcher, Bit.data);
+  addData(path: string, watcher: W): boolean {
+    return this.#add(path, watcher, Bit.data);
   }
 
   /** Of getChildren. */
-  addChild(path: string, watcher: W): void {
-    this.#add(path, watcher, Bit.child);
+  addChild(path: string, watcher: W): boolean {
+    return this.#add(path, watcher, Bit.child);
   }
 
   /** Of addWatch. The path need not exist. */
-  addPersistent(path: string, mode: AddWatchMode, watcher: W): void {
-    this.#add(path, watcher, mode === AddWatchMode.PERSISTENT ? Bit.persistent : Bit.recursive);
+  addPersistent(path: string, mode: AddWatchMode, watcher: W): boolean {
+    return this.#add(path, watcher, mode === AddWatchMode.PERSISTENT ? Bit.persistent : Bit.recursive);
   }
 
   /**
@@ -100,7 +102,7 @@ export class WatchTable<W> {
       const watchers = this.#watchersAt.get(path);
       const bits = watchers?.get(watcher);
       assert(watchers !== undefined && bits !== undefined, 'WCH-2: a watcher has a path that lacks it', { path });
-      this.#uncount(bits);
+      this.#uncount(path, bits);
       watchers.delete(watcher);
       if (watchers.size === 0) this.#watchersAt.delete(path);
     }
@@ -171,18 +173,34 @@ export class WatchTable<W> {
     assert(watches === this.#watches && recursive === this.#recursive, 'WCH-2: the counts are wrong');
   }
 
-  #add(path: string, watcher: W, bit: number): void {
+  #add(path: string, watcher: W, bit: number): boolean {
     let watchers = this.#watchersAt.get(path);
+    const bits = watchers?.get(watcher) ?? 0;
+    if (bits & bit) return true;
+    const limit = bits === 0 ? this.#exceededLimit(path, watcher) : undefined;
+    if (limit !== undefined) {
+      this.#refusal = { path, limit };
+      return false;
+    }
     if (watchers === undefined) {
       watchers = new Map();
       this.#watchersAt.set(path, watchers);
     }
-    const bits = watchers.get(watcher) ?? 0;
-    if (bits & bit) return;
     watchers.set(watcher, bits | bit);
     this.#watches++;
-    if (bit === Bit.recursive) this.#recursive++;
+    if (bit === Bit.recursive) {
+      this.#recursive++;
+      this.#recursivePaths.add(path);
+    }
     if (bits === 0) this.#addPath(path, watcher);
+    return true;
+  }
+
+  #exceededLimit(path: string, watcher: W): keyof WatchLimits | undefined {
+    const { watchBytesMax, connectionWatchBytesMax } = this.#limits;
+    const bytes = bytesOf(path);
+    if ((this.#pathsOf.get(watcher)?.bytes ?? 0) + bytes > connectionWatchBytesMax) return 'connectionWatchBytesMax';
+    return this.#bytes + bytes > watchBytesMax ? 'watchBytesMax' : undefined;
   }
 
   #addPath(path: string, watcher: W): void {
@@ -195,8 +213,6 @@ export class WatchTable<W> {
     watched.paths.add(path);
     watched.bytes += bytes;
     this.#bytes += bytes;
-    const { watchBytesMax, connectionWatchBytesMax } = this.#limits;
-    if (watched.bytes > connectionWatchBytesMax || this.#bytes > watchBytesMax) this.#excessive = watcher;
   }
 
   /** Tells the watchers at a path that have one of the bits, and removes those of the bits that are one-shot. */
@@ -223,8 +239,7 @@ export class WatchTable<W> {
     told: Set<W>,
     deliver: (watcher: W, type: EventType, path: string) => void,
   ): void {
-    for (let at = path; at !== '/'; ) {
-      at = parentOf(at);
+    for (const at of this.#recursivePaths.candidatesAbove(path)) {
       for (const [watcher, bits] of this.#watchersAt.get(at) ?? []) {
         if ((bits & Bit.recursive) === 0 || told.has(watcher)) continue;
         told.add(watcher);
@@ -234,7 +249,7 @@ export class WatchTable<W> {
   }
 
   #reduce(path: string, watchers: Map<W, number>, watcher: W, bits: number, removed: number): void {
-    this.#uncount(removed);
+    this.#uncount(path, removed);
     if (bits !== removed) {
       watchers.set(watcher, bits & ~removed);
       return;
@@ -249,9 +264,11 @@ export class WatchTable<W> {
     if (watched.paths.size === 0) this.#pathsOf.delete(watcher);
   }
 
-  #uncount(bits: number): void {
+  #uncount(path: string, bits: number): void {
     this.#watches -= count(bits);
-    if (bits & Bit.recursive) this.#recursive--;
+    if ((bits & Bit.recursive) === 0) return;
+    this.#recursive--;
+    this.#recursivePaths.delete(path);
   }
 }
 
@@ -262,6 +279,11 @@ export class WatchTable<W> {
 export interface WatchLimits {
   readonly watchBytesMax: number;
   readonly connectionWatchBytesMax: number;
+}
+
+export interface WatchRefusal {
+  readonly path: string;
+  readonly limit: keyof WatchLimits;
 }
 
 /** Of one watcher. */

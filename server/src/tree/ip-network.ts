@@ -1,0 +1,76 @@
+/** Addresses and networks in ACL entries of the scheme `ip`. */
+
+export interface Network {
+  /** 4 or 16. */
+  readonly bytes: readonly number[];
+  /** How many leading bits count. */
+  readonly bits: number;
+}
+
+/** An address, or an address, a slash and a number of bits. */
+export function parseNetwork(text: string): Network | undefined {
+  const slash = text.indexOf('/');
+  const bytes = parseAddress(slash < 0 ? text : text.slice(0, slash));
+  if (bytes === undefined) return undefined;
+  if (slash < 0) return { bytes, bits: bytes.length * 8 };
+  const bits = text.slice(slash + 1);
+  return /^\d{1,3}$/.test(bits) && Number(bits) <= bytes.length * 8 ? { bytes, bits: Number(bits) } : undefined;
+}
+
+/**
+ * The 4 or 16 bytes of a numeric address. An IPv4 address that a socket for both families shows as IPv6 (`::ffff:10.0.0.1`) is
+ * taken for the IPv4 address that it is, and a zone (`fe80::1%eth0`) is left off.
+ */
+export function parseAddress(text: string): readonly number[] | undefined {
+  if (!text.includes(':')) return parseIpv4(text);
+  const zone = text.indexOf('%');
+  const bytes = parseIpv6(zone < 0 ? text : text.slice(0, zone));
+  const isMapped = bytes?.every((byte, i) => i >= 12 || byte === (i < 10 ? 0 : 0xff));
+  return isMapped ? bytes?.slice(12) : bytes;
+}
+
+function parseIpv4(text: string): number[] | undefined {
+  const parts = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(text);
+  if (parts === null) return undefined;
+  const bytes = [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
+  return bytes.every((byte) => byte <= 255) ? bytes : undefined;
+}
+
+/** Six groups of four digits, and an IPv4 address. */
+const IPV6_LENGTH_MAX = 45;
+
+function parseIpv6(text: string): number[] | undefined {
+  if (text.length > IPV6_LENGTH_MAX) return undefined;
+  const halves = text.split('::');
+  if (halves.length > 2) return undefined;
+  const parsed = halves.map((half, i) => (half === '' ? [] : parseGroups(half, i === halves.length - 1)));
+  const [head, tail] = parsed;
+  if (head === undefined) return undefined;
+  if (halves.length === 1) return head.length === 16 ? head : undefined;
+  // "::" stands for at least one group of zeros.
+  if (tail === undefined || head.length + tail.length > 14) return undefined;
+  return [...head, ...new Array<number>(16 - head.length - tail.length).fill(0), ...tail];
+}
+
+/** Groups of four hex digits between colons; the last may be an IPv4 address in place of two. */
+function parseGroups(text: string, mayEndInIpv4: boolean): number[] | undefined {
+  const groups = text.split(':');
+  const bytes: number[] = [];
+  for (const [i, group] of groups.entries()) {
+    if (/^[0-9a-fA-F]{1,4}$/.test(group)) {
+      const value = Number.parseInt(group, 16);
+      bytes.push(value >> 8, value & 0xff);
+      continue;
+    }
+    const embedded = mayEndInIpv4 && i === groups.length - 1 ? parseIpv4(group) : undefined;
+    if (embedded === undefined) return undefined;
+    bytes.push(...embedded);
+  }
+  return bytes;
+}
+
+/** Equal for all addresses of one network. IPv4 is never in a network of IPv6. */
+export function networkKey({ bytes, bits }: Network): string {
+  const masked = bytes.map((byte, i) => byte & (0xff00 >> Math.min(Math.max(bits - i * 8, 0), 8)));
+  return String.fromCharCode(bits, ...masked);
+}
