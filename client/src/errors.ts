@@ -128,7 +128,7 @@ export class NoWatcherError extends ZooKeeperError {
   override readonly code = 'NO_WATCHER';
 }
 
-/** A hard quota on the path would be exceeded. */
+/** A write would exceed a hard quota on the path, or a watch the server's memory limit for watches. */
 export class QuotaExceededError extends ZooKeeperError {
   override readonly name = 'QuotaExceededError';
   override readonly code = 'QUOTA_EXCEEDED';

@@ -3,7 +3,7 @@
  * once: by the answer, by the end of the connection or the session, by the call's own timeout, or by its signal.
  */
 import { ErrorCode, type JuteReader, type JuteWriter, type OpCode, type Operation } from 'zookeeper-protocol-ts';
-import { errorFromCode, OperationTimeoutError, type ZooKeeperError } from './errors.ts';
+import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from './errors.ts';
 import { onAbort } from './on-abort.ts';
 import type { Deliveries } from './session/deliveries.ts';
 import type { RequestTrace } from './session/request-trace.ts';
@@ -86,6 +86,9 @@ export class Call<Request, Response, Result> implements SessionRequest {
       // Outside of what the user is answered: bytes that can't be read are the session's business.
       const response = operation.response.read(body);
       this.#answer(() => onOk(response));
+    } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
+      const limits = 'connectionWatchBytesMax or watchBytesMax';
+      this.onFailure(new QuotaExceededError(`the watch would exceed the server's ${limits}: ${path}`, { path }));
     } else if (onRefused !== undefined) {
       this.#answer(() => onRefused(err));
     } else {

@@ -17,6 +17,7 @@ import {
   opCodeName,
   operations,
   type SessionId,
+  type SetWatches2Request,
   type Stat,
   shareClasses,
   WatcherType,
@@ -218,9 +219,10 @@ export class ZooKeeper implements AsyncDisposable {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
           return this.#watches.toRequests(relativeZxid);
         },
-        onPersistentWatchesAnswered: (server, code) => {
+        onPersistentWatchesAnswered: (server, code, watches) => {
           if (code === undefined) this.#persistentWatches.onLoss(server);
           else if (this.#persistentWatches.onAnswer(server, code)) this.#watcherCalls.dropPersistent();
+          else if (code === ErrorCode.QUOTA_EXCEEDED) this.#onWatchLimit(watches);
         },
       },
     });
@@ -662,6 +664,16 @@ export class ZooKeeper implements AsyncDisposable {
     this.#watch(kind, path, watcher);
     if (watcher === undefined || watch || this.#watches.covers(kind === 'child' ? kind : 'data', path)) return;
     this.#session.leaveWatches([toSingleRequest(kind, path, this.lastZxid)]);
+  }
+
+  /** The server had no room for some of these persistent watches. Sent again one by one, they show which. */
+  #onWatchLimit({ persistentWatches, persistentRecursiveWatches, relativeZxid }: SetWatches2Request): void {
+    const [path, ...others] = [...persistentWatches, ...persistentRecursiveWatches];
+    if (path !== undefined && others.length === 0) return this.#watcherCalls.dropAt(path);
+    this.#session.leaveWatches([
+      ...persistentWatches.map((each) => toSingleRequest('persistent', each, relativeZxid)),
+      ...persistentRecursiveWatches.map((each) => toSingleRequest('persistentRecursive', each, relativeZxid)),
+    ]);
   }
 
   #onState(state: KeeperState): void {

@@ -12,7 +12,7 @@ export interface SessionHandler {
   /** Asked on every new connection: sent before any waiting request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
   /** What that server has answered to the persistent ones among them; undefined if the connection ended before. */
-  onPersistentWatchesAnswered(server: string | undefined, code: number | undefined): void;
+  onPersistentWatchesAnswered(server: string | undefined, code: number | undefined, watches: SetWatches2Request): void;
 }
 
 export interface SessionOptions {

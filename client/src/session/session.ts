@@ -186,7 +186,7 @@ export class Session {
 
   #toWatchRequest(watches: SetWatches2Request): SessionRequest {
     const { server } = this;
-    return toWatchRequest(watches, (code) => this.#handler.onPersistentWatchesAnswered(server, code));
+    return toWatchRequest(watches, (code) => this.#handler.onPersistentWatchesAnswered(server, code, watches));
   }
 
   /** Adds an identity to this connection and to all later ones. One that is refused is the end of the session. */

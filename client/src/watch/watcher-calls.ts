@@ -6,7 +6,7 @@
  *   that reads again in each call, and leaves the next watch with that, has one watch at any time, whatever happens to the connection.
  * - A persistent watcher hears of every change of the connection as well (type `None`): it has to know when it may have missed something.
  */
-import { EventType, KeeperState, type WatcherEvent } from 'zookeeper-protocol-ts';
+import { EventType, KeeperState, type WatcherEvent, WatcherType } from 'zookeeper-protocol-ts';
 import { callListener, type Hearing } from '../event-source.ts';
 import type { Chroot } from '../session/chroot.ts';
 import type { Deliveries } from '../session/deliveries.ts';
@@ -70,6 +70,12 @@ export class WatcherCalls {
       const removed = [{ type: EventType.PersistentWatchRemoved, watchers }];
       this.onRemoved(removed, { state: KeeperState.SyncConnected, path: this.#toClient(serverPath) });
     }
+  }
+
+  /** The server has no room for watches on this path: removes them, and notifies their watchers. */
+  dropAt(serverPath: string): void {
+    const { removed } = this.#options.watches.remove(serverPath, WatcherType.Any);
+    this.onRemoved(removed, { state: KeeperState.SyncConnected, path: this.#toClient(serverPath) });
   }
 
   #callWatching(type: EventType, serverPath: string): void {
