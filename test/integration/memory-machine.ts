@@ -151,6 +151,8 @@ export class MemoryClient {
   session: ConnectResponse | undefined;
   /** The headers of the replies, in order. */
   readonly replies: ReplyHeader[] = [];
+  /** Of the last reply. */
+  lastBody = new JuteReader(new Uint8Array());
   /** How many events came. */
   events = 0;
   /** Replies and events in their order. */
@@ -243,6 +245,7 @@ export class MemoryClient {
         this.events++;
         this.#arrived.push(reader.readRemaining().slice());
       } else {
+        this.lastBody = reader;
         this.replies.push(header);
         this.#arrived.push(header);
       }

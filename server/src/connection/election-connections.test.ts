@@ -422,3 +422,19 @@ it('hears a server with a negative number, which dials nobody with a larger one'
   network.connect(3042).receive(introduction(-2n));
   expect(network.dials.map(({ address }) => address)).toEqual([{ host: 'zk-2', port: 2998 }]);
 });
+
+describe('servers that are not in the list', () => {
+  it('keep at most 256 connections, and never displace a member', () => {
+    const member = come(3n);
+    const others = Array.from({ length: 300 }, (_, i) => come(BigInt(10 + i)));
+    expect(others.map(({ end }) => end)).toEqual([...Array(44).fill('closed'), ...Array(256).fill(undefined)]);
+    expect(member.end).toBeUndefined();
+  });
+
+  it('are disconnected when they do not read', () => {
+    const stream = come(9n);
+    stream.isStuck = true;
+    for (let i = 0; i < 4; i++) tell(toServerId(9), 'x'.repeat(300 * KIB));
+    expect(stream.end).toBe('closed');
+  });
+});
