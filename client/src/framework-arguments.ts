@@ -1,7 +1,7 @@
 /** Options of `CuratorFramework`, checked when a client is built: types promise more than callers keep. */
 import type { ConnectionState } from './connection-state.ts';
+import type { Authorization } from './credentials.ts';
 import { InvalidArgumentError } from './errors.ts';
-import type { Authorization } from './framework-connection.ts';
 import type { ConnectOptions, Ensemble, FrameworkOptions } from './framework-options.ts';
 import { checkLogger } from './logger.ts';
 import { checkOptions, optionNames } from './mistakes.ts';
@@ -102,6 +102,13 @@ export function checkAuthorization(authorization: readonly Authorization[]): rea
     }
     return { scheme, auth: Buffer.from(toBytes(auth, 'authorization')) };
   });
+}
+
+/** The arguments of `addAuth`, with a copy of the secret. */
+export function checkIdentity(scheme: string, auth: Uint8Array | string): Authorization {
+  if (typeof scheme !== 'string' || scheme === '') throw new InvalidArgumentError('scheme', 'must be a name');
+  if (auth === undefined) throw new InvalidArgumentError('auth', 'it is required');
+  return { scheme, auth: Buffer.from(toBytes(auth, 'auth')) };
 }
 
 const STATES = optionNames<ConnectionState>({

@@ -9,15 +9,17 @@
  * - The state changes on the step that decides it. Listeners hear of each state, in order, one after the other.
  * - Whatever waits here ends when the client is closed or its own signal fires, and leaves no timer behind.
  */
-import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses } from 'zookeeper-protocol-ts';
 import { addCallers } from './call-site.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
+import { ConnectionLog } from './connection-log.ts';
 import {
   type ConnectionState,
   ConnectionStateChart,
   type ConnectionStateInput,
   isConnectedState,
 } from './connection-state.ts';
+import { type Authorization, Credentials } from './credentials.ts';
 import { publishConnectionState, publishRetry } from './diagnostics.ts';
 import type { EnsembleProvider } from './ensemble/ensemble-provider.ts';
 import { EnsembleTracker } from './ensemble/ensemble-tracker.ts';
@@ -29,7 +31,7 @@ import {
   InvalidArgumentError,
   isZooKeeperError,
   OperationTimeoutError,
-  toReasons,
+  SessionExpiredError,
   ZooKeeperError,
 } from './errors.ts';
 import { EventSource } from './event-source.ts';
@@ -67,12 +69,6 @@ export class IllegalStateError extends ZooKeeperError {
 }
 
 shareClasses({ IllegalStateError });
-
-/** An identity that a client takes on: `{ scheme: 'digest', auth: 'user:password' }`. */
-export interface Authorization {
-  readonly scheme: string;
-  readonly auth: Uint8Array | string;
-}
 
 export interface FrameworkConnectionOptions {
   readonly ensembleProvider: EnsembleProvider;
@@ -119,6 +115,8 @@ const BACKGROUND_PAUSE_MS = 1000;
 const CLOSING_MS = 1000;
 /** Between two sessions when the server refuses the credentials: it would refuse them again. */
 const AUTH_FAILED_PAUSE_MS = 5000;
+/** How often the ensemble provider is asked while there is no connection. */
+const ENSEMBLE_POLL_MS = 1000;
 
 export class FrameworkConnection {
   readonly clock: Clock;
@@ -131,7 +129,10 @@ export class FrameworkConnection {
   };
   readonly #options: FrameworkConnectionOptions;
   readonly #events: EventSource<FrameworkEvents>;
-  readonly #logger: Logger;
+  readonly #log: ConnectionLog;
+  readonly #credentials: Credentials;
+  /** A connection that doesn't count yet, because the server has not accepted the credentials. */
+  #unannounced: Extract<ConnectionStateInput, { kind: 'connected' }> | undefined;
   readonly #chart = new ConnectionStateChart();
   /** Between the chart and the listeners, if that was asked for. */
   readonly #breaker: CircuitBreaker | undefined;
@@ -144,9 +145,11 @@ export class FrameworkConnection {
   #closedInTime: Promise<void> | undefined;
   #leaseTimer: Timer | undefined;
   readonly #tracker: EnsembleTracker | undefined;
-  /** The provider's string, as it was last taken over or found to be of no use. */
+  /** The provider's string, as it was last taken over. */
   #connectString: string | undefined;
-  /** Present while the credentials have been refused, until another session is tried. */
+  #hasProviderFailed = false;
+  #ensembleTimer: Timer | undefined;
+  /** Present while the credentials have been refused, until a server accepts them. */
   #authFailure: AuthFailedError | undefined;
   #authTimer: Timer | undefined;
   /** When the present SUSPENDED began. */
@@ -168,7 +171,8 @@ export class FrameworkConnection {
     this.connectionTimeoutMs = options.connectionTimeoutMs;
     const { ensembleProvider: provider, ensembleTracker } = options;
     const logger = options.logger ?? debugLogger('zookeeper:framework');
-    this.#logger = logger;
+    this.#log = new ConnectionLog(logger, () => ({ handle: this.#handle, state: this.state }));
+    this.#credentials = new Credentials(options.authorization ?? []);
     this.#events = new EventSource(options.logger, this.#onListenerError, EVENTS);
     this.#breaker = this.#newBreaker(options.circuitBreaking);
     this.#tracker = ensembleTracker ? new EnsembleTracker({ provider, logger }) : undefined;
@@ -232,6 +236,7 @@ export class FrameworkConnection {
     this.#forgetHandle();
     this.#leaseTimer?.cancel();
     this.#authTimer?.cancel();
+    this.#ensembleTimer?.cancel();
     this.#breaker?.close();
     this.#options.ensembleProvider.close?.();
     const closed = this.#handle?.close() ?? Promise.resolve();
@@ -264,7 +269,7 @@ export class FrameworkConnection {
   reportError(error: unknown, what = 'in the background'): void {
     if (this.#lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
     if (this.#events.has('error')) this.#events.emit('error', error);
-    else this.#logger.error(`${what}: ${describeError(error, { stack: true })}`);
+    else this.#log.write('error', { line: `${what}: ${describeError(error, { stack: true })}` });
   }
 
   /** Programs hear of their own mistakes in the same place, whoever has called them. */
@@ -273,10 +278,10 @@ export class FrameworkConnection {
   // Sessions and states.
 
   #openHandle(): void {
-    const { ensembleProvider, authorization = [], logger } = this.#options;
+    const { logger } = this.#options;
     const { sessionTimeoutMs, canBeReadOnly, frameBytesMax, replyBytesMax, persistentWatches, ports } = this.#options;
     const { connectionEvents } = this.#options;
-    const connectString = ensembleProvider.getConnectionString();
+    const connectString = this.#askProvider();
     const handle = new ZooKeeper({
       connectString,
       namedServers: this.#tracker?.namedServers,
@@ -293,19 +298,24 @@ export class FrameworkConnection {
       logger: logger && toDetails(logger),
     });
     this.#handle = handle;
+    this.#unannounced = undefined;
     this.#connectString = connectString;
     this.#forgetHandle = handle.on('session', (state) => this.#onSession(handle, state));
-    for (const { scheme, auth } of authorization) {
-      // A session that ends takes its credentials with it; where they are the reason, its state says so.
-      handle.addAuth(scheme, auth).catch(() => undefined);
-    }
+    this.#credentials.presentTo(handle, () => this.#onConnected(handle));
+  }
+
+  /** Adds an identity to the present session and, once a server has accepted it, to all later ones. */
+  async addAuth(handle: ZooKeeper, identity: Authorization): Promise<void> {
+    if (this.#credentials.has(identity)) return;
+    await handle.addAuth(identity.scheme, identity.auth);
+    if (handle !== this.#handle) throw new SessionExpiredError('the session has expired: auth');
+    this.#credentials.add(identity);
   }
 
   /** The session is over: a new handle, then whoever waits for the old one is told. */
   #replaceHandle(): void {
     const old = this.#handle;
     this.#forgetHandle();
-    this.#authFailure = undefined;
     this.#authTimer?.cancel();
     this.#openHandle();
     this.#mayBeBehind = true;
@@ -314,13 +324,14 @@ export class FrameworkConnection {
 
   /** The servers have refused the credentials, and would again: the next session can wait. */
   #onAuthFailed(): void {
-    this.#authFailure = new AuthFailedError('the server did not accept the credentials');
-    this.reportError(this.#authFailure);
     this.#authTimer?.cancel();
     this.#authTimer = this.clock.after(AUTH_FAILED_PAUSE_MS, () => {
       this.#replaceHandle();
       this.#checkLease();
     });
+    if (this.#authFailure !== undefined) return;
+    this.#authFailure = new AuthFailedError(`the server did not accept the credentials: ${this.#connectString}`);
+    this.reportError(this.#authFailure);
   }
 
   /**
@@ -328,15 +339,17 @@ export class FrameworkConnection {
    * connection: one that works is worth more than a list, whose names may mean nothing here.
    */
   #followEnsemble(): void {
+    this.#ensembleTimer?.cancel();
     const handle = this.#handle;
+    if (this.#lifecycle !== 'STARTED' || handle === undefined || handle.server !== undefined) return;
+    this.#ensembleTimer = this.clock.after(ENSEMBLE_POLL_MS, () => this.#followEnsemble());
     const { ensembleProvider } = this.#options;
-    const connectString = ensembleProvider.getConnectionString();
-    if (this.#lifecycle !== 'STARTED' || handle === undefined || connectString === this.#connectString) return;
-    if (handle.server !== undefined) return;
+    const connectString = this.#askProvider();
+    if (connectString === this.#connectString) return;
     this.#connectString = connectString;
     try {
       const { chroot } = parseConnectString(connectString);
-      this.#logger.info(`the ensemble is at ${connectString}`);
+      this.#log.write('info', { line: `the ensemble is at ${connectString}` });
       if (ensembleProvider.updateServerListEnabled() && chroot === parseConnectString(handle.connectString).chroot) {
         handle.updateServerList(connectString, { namedServers: this.#tracker?.namedServers });
       } else {
@@ -347,23 +360,52 @@ export class FrameworkConnection {
     }
   }
 
+  /** The provider's connect string. If it fails after the start, the last good one stays, and the failure is reported once. */
+  #askProvider(): string {
+    try {
+      const connectString = this.#options.ensembleProvider.getConnectionString();
+      parseConnectString(connectString);
+      this.#hasProviderFailed = false;
+      return connectString;
+    } catch (error) {
+      if (this.#connectString === undefined) throw error;
+      // Later, because a listener may close the client, which is in the middle of changing its session.
+      if (!this.#hasProviderFailed) this.clock.soon(() => this.reportError(error));
+      this.#hasProviderFailed = true;
+      return this.#connectString;
+    }
+  }
+
+  /** The client is connected when the session is, and the server has accepted its credentials. */
+  #onConnected(handle: ZooKeeper): void {
+    const connected = this.#unannounced;
+    if (connected === undefined || !this.#credentials.areAccepted || this.#lifecycle !== 'STARTED') return;
+    this.#unannounced = undefined;
+    this.#authFailure = undefined;
+    if (!connected.readOnly) this.#catchUp(handle);
+    this.#step(connected);
+    this.#tracker?.read(handle);
+  }
+
   #onSession(handle: ZooKeeper, state: KeeperState): void {
+    this.#unannounced = undefined;
     switch (state) {
       case KeeperState.SyncConnected:
-      case KeeperState.ConnectedReadOnly: {
-        const readOnly = state === KeeperState.ConnectedReadOnly;
-        if (!readOnly) this.#catchUp(handle);
-        this.#step({ kind: 'connected', sessionId: handle.sessionId, readOnly });
-        this.#tracker?.read(handle);
+      case KeeperState.ConnectedReadOnly:
+        this.#unannounced = {
+          kind: 'connected',
+          sessionId: handle.sessionId,
+          readOnly: state === KeeperState.ConnectedReadOnly,
+        };
+        this.#onConnected(handle);
         break;
-      }
       case KeeperState.Disconnected:
         this.#step({ kind: 'disconnected' });
         break;
       case KeeperState.AuthFailed:
-        // An identity that was added to the session by hand does not come back in the next one.
-        if (this.#options.authorization?.length) this.#onAuthFailed();
-        this.#step({ kind: this.#authFailure === undefined ? 'expired' : 'authFailed' });
+        // If the session began well, the refused identity may be a later one, which the next session doesn't present.
+        if (!this.#credentials.areAccepted) this.#onAuthFailed();
+        this.#step({ kind: this.#credentials.areAccepted ? 'expired' : 'authFailed' });
         break;
       case KeeperState.Expired:
       case KeeperState.Closed:
@@ -393,6 +435,7 @@ export class FrameworkConnection {
   #step(input: ConnectionStateInput): void {
     const entered = this.#chart.step(input);
     if (entered.includes('SUSPENDED')) this.#suspendedAt = this.clock.now();
+    if (entered.includes('LOST')) this.#log.noteLoss(input.kind);
     // Before anybody hears of LOST, so that a listener which goes on at once does so in the new session.
     if (input.kind === 'expired' || (input.kind === 'leaseEnded' && this.#hasLease())) this.#replaceHandle();
     if (this.connected) for (const wake of [...this.#connectionWaiters]) wake();
@@ -414,22 +457,9 @@ export class FrameworkConnection {
   #deliver(state: ConnectionState): void {
     const previous = this.#lastDelivered;
     this.#lastDelivered = state;
-    this.#logState(state);
+    this.#log.writeState(state);
     publishConnectionState(() => ({ state, previous, sessionId: this.sessionId }));
     this.#events.emit('state', state, previous);
-  }
-
-  #logState(state: ConnectionState): void {
-    switch (state) {
-      case 'SUSPENDED':
-        return this.#logger.warn(`SUSPENDED${toReasons(this.#handle?.connectFailures ?? new Map())}`);
-      case 'LOST':
-        return this.#logger.warn('LOST: the session is over, or may be');
-      default:
-        return this.#logger.info(
-          `${state}: ${this.#handle?.server ?? this.#connectString}, session ${toHex(this.sessionId)}`,
-        );
-    }
   }
 
   /**
@@ -570,7 +600,9 @@ export class FrameworkConnection {
           addCallers(error);
           throw error;
         }
-        this.#logger.debug(`attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`);
+        this.#log.write('debug', {
+          line: `attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`,
+        });
         await this.#sleep(delayMs, signal);
       }
     }

@@ -1,8 +1,8 @@
 /** What a `CuratorFramework` is made of, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import type { ConnectionStateErrorPolicy } from './connection-state.ts';
+import type { Authorization } from './credentials.ts';
 import type { EnsembleProvider } from './ensemble/ensemble-provider.ts';
-import type { Authorization } from './framework-connection.ts';
 import type { Logger } from './logger.ts';
 import type { ACLProvider } from './operations/acl-provider.ts';
 import type { CompressionProvider } from './operations/compression.ts';
@@ -40,8 +40,8 @@ export interface FrameworkOptions {
   /** When recipes give up what they hold. `standard` by default. */
   readonly connectionStateErrorPolicy?: ConnectionStateErrorPolicy | undefined;
   /**
-   * Who the client is, in every session. If the servers refuse it, there is an `error` event with `AuthFailedError`, the state is LOST, and
-   * another session is tried every few seconds.
+   * Who the client is, in every session. If the servers refuse it, `connect` rejects with `AuthFailedError`. A running client emits one
+   * `error` event, stays LOST, and tries another session every 5 seconds.
    */
   readonly authorization?: readonly Authorization[] | undefined;
   /** The ACLs of znodes that are made without one. Open to all by default. */

@@ -12,7 +12,7 @@
 import { type Acl, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { type ConnectionState, isErrorState } from './connection-state.ts';
 import { hasCode, OperationTimeoutError } from './errors.ts';
-import { checkOptionNames, checkState, checkWait } from './framework-arguments.ts';
+import { checkIdentity, checkOptionNames, checkState, checkWait } from './framework-arguments.ts';
 import {
   type Attempt,
   type FrameworkConnection,
@@ -74,19 +74,26 @@ import type { MultiResult } from './zookeeper-multi.ts';
 /**
  * Makes a client, starts it and waits until it is connected, at most its connection timeout.
  *
- * @throws ConnectionLossError naming each host and why it could not be reached; InvalidConnectStringError
+ * @throws ConnectionLossError naming each host and why it could not be reached; AuthFailedError; InvalidConnectStringError
  */
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<CuratorFramework> {
   checkOptionNames(options);
   const { signal, retryPolicy = new ExponentialBackoffRetry(1000, 3), retry = retryPolicy } = options;
   checkSignal(signal)?.throwIfAborted();
   const client = openFramework(connectString, { ...options, retry }).start();
+  let stopListening: (() => void) | undefined;
   try {
-    await client.blockUntilConnected({ signal, timeoutMs: client.connectionTimeoutMs });
+    await new Promise((resolve, reject) => {
+      // Before the first connection, the only error is that the server refuses the credentials.
+      stopListening = client.on('error', reject);
+      client.blockUntilConnected({ signal, timeoutMs: client.connectionTimeoutMs }).then(resolve, reject);
+    });
     return client;
   } catch (error) {
     await client.close();
     throw error;
+  } finally {
+    stopListening?.();
   }
 }
 
@@ -255,6 +262,20 @@ export class CuratorFramework implements AsyncDisposable {
     const isAwaited = (now: ConnectionState) => now === state || (state === 'CONNECTED' && now === 'RECONNECTED');
     if (await this.#connection.awaitState(isAwaited, { timeoutMs, signal })) return;
     throw new OperationTimeoutError(`the client was not ${state} within ${timeoutMs} ms; now it is ${this.state}`);
+  }
+
+  /**
+   * Adds an identity (`'digest'`, `'user:password'`) to this session and all later ones. Resolves when a server has accepted it.
+   * @throws AuthFailedError if the server refuses it. That ends the session; the next one starts without this identity.
+   */
+  async addAuth(
+    scheme: string,
+    auth: Uint8Array | string,
+    options: { signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    const signal = checkSignalOption('addAuth(scheme, auth, options)', options);
+    const identity = checkIdentity(scheme, auth);
+    await this.#retry((zk) => this.#connection.addAuth(zk, identity), signal);
   }
 
   /** For recipes: tells the listeners of `error` what no caller hears of; without any it is logged. */

@@ -36,6 +36,7 @@ export {
 } from 'zookeeper-protocol-ts';
 export { closeOnSignals } from './close-on-signals.ts';
 export type { ConnectionState, ConnectionStateErrorPolicy } from './connection-state.ts';
+export type { Authorization } from './credentials.ts';
 export type { ConnectionStateMessage, RequestMessage, RetryMessage, SessionMessage } from './diagnostics.ts';
 export { type EnsembleProvider, FixedEnsembleProvider } from './ensemble/ensemble-provider.ts';
 export {
@@ -78,7 +79,6 @@ export { type EventArguments, EventSource } from './event-source.ts';
 export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework.ts';
 export {
   type Attempt,
-  type Authorization,
   type FrameworkEvents,
   IllegalStateError,
   type Lifecycle,

@@ -28,14 +28,14 @@ import { createRefusal } from './create-refusal.ts';
 import { isTracingRequests, publishSession, traceRequest } from './diagnostics.ts';
 import { errorFromCode, hasCode, InvalidArgumentError, NoWatcherError } from './errors.ts';
 import { EventSource } from './event-source.ts';
-import { checkLogger, debugLogger, describeError, type Logger } from './logger.ts';
+import { checkLogger, debugLogger, type Logger } from './logger.ts';
 import { checkOptions, optionNames } from './mistakes.ts';
 import { Chroot } from './session/chroot.ts';
 import { hostName, parseConnectString } from './session/connect-string.ts';
 import { Deliveries } from './session/deliveries.ts';
 import type { RequestTrace } from './session/request-trace.ts';
 import { Session, type SessionState } from './session/session.ts';
-import { logSessionState } from './session/session-log.ts';
+import { logConnectionFailure, logSessionState } from './session/session-log.ts';
 import { systemPorts } from './session/tcp-transport.ts';
 import type { Clock, HostAddress, Ports } from './session/transport.ts';
 import {
@@ -117,7 +117,10 @@ export interface ZooKeeperOptions {
    * first. False by default: each is called once.
    */
   readonly connectionEvents?: boolean | undefined;
-  /** A session that this one follows, because it was lost: its one-shot watchers that wait are called once this one is connected. */
+  /**
+   * A lost session that this one follows. It is closed on the servers before this one is opened, and its waiting one-shot watchers are
+   * called once this one is connected.
+   */
   readonly after?: ZooKeeper | undefined;
   /** Hears of what watchers and listeners throw, or reject with. By default it is logged. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;
@@ -207,13 +210,15 @@ export class ZooKeeper implements AsyncDisposable {
       timeoutMs: checkMs(sessionTimeoutMs, 'sessionTimeoutMs'),
       connectionTimeoutMs: checkMs(options.connectionTimeoutMs ?? sessionTimeoutMs, 'connectionTimeoutMs'),
       session: session && checkSession(session),
+      former: after === undefined || session !== undefined ? undefined : after.#session.leftover,
       frameBytesMax: checkFrameBytes(options.frameBytesMax, 'frameBytesMax'),
       replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
       canBeReadOnly,
       ports: { clock, transport, random },
       handler: {
         onState: (state) => this.#onState(state),
-        onConnectionFailure: (address, error) => this.#logger.debug(`${hostName(address)}: ${describeError(error)}`),
+        onConnectionFailure: (address, error) =>
+          logConnectionFailure(this.#logger, this.sessionId, hostName(address), error),
         onEvent: (event) => this.#watcherCalls.onEvent(event),
         watchesToRestore: (relativeZxid) => {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
@@ -342,6 +347,7 @@ export class ZooKeeper implements AsyncDisposable {
   /**
    * Drops the connection without closing the session: for the user it has expired, now; the server finds out when the session times
    * out, and keeps its ephemerals until then. Pending calls fail with {@link SessionExpiredError}; what they asked for may still happen.
+   * A `CuratorFramework` whose session is abandoned closes it before it opens the next one.
    */
   abandon(): void {
     this.#session.abandon();

@@ -1,6 +1,6 @@
 /**
- * Where a client gets its connect string from (Curator's `EnsembleProvider`). It is asked for each new session, and after every
- * change of the connection: an ensemble may have moved.
+ * Where a client gets its connect string from (Curator's `EnsembleProvider`). It is asked for each new session, and every second
+ * while there is no connection: an ensemble may have moved.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../mistakes.ts';

@@ -257,6 +257,8 @@ describe('create with protection', () => {
     creating.catch(() => undefined);
     await server.clock.settle();
     // The client gives the session up; the server still holds it, with its znodes.
+    // The old session outlives the client's attempt to close it.
+    server.fate = ({ operation }) => (operation === 'closeSession' ? ErrorCode.SESSION_EXPIRED : undefined);
     client.zookeeper.abandon();
     const path = await resultOf(server, creating);
     expect(server.sessions).toContain(old);

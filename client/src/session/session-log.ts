@@ -1,7 +1,7 @@
 /** What a session's log says of it: one line when an outage begins, with its reason, and one when it ends. */
-import { KeeperState, type SessionId, toHex } from 'zookeeper-protocol-ts';
+import { KeeperState, keeperStateName, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { toReasons } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { describeError, type Logger, log } from '../logger.ts';
 
 /** The session, as it is after the change. */
 interface LoggedSession {
@@ -13,20 +13,30 @@ interface LoggedSession {
 
 export function logSessionState(logger: Logger, state: KeeperState, zookeeper: LoggedSession): void {
   const session = `session ${toHex(zookeeper.sessionId)}`;
+  const fields = { session: toHex(zookeeper.sessionId), server: zookeeper.server, state: keeperStateName(state) };
   switch (state) {
     case KeeperState.SyncConnected:
     case KeeperState.ConnectedReadOnly: {
       const readOnly = state === KeeperState.ConnectedReadOnly ? ' (read-only)' : '';
       const { server, sessionTimeoutMs } = zookeeper;
-      return logger.info(`connected to ${server}${readOnly}, ${session}, timeout ${sessionTimeoutMs} ms`);
+      return log(
+        logger,
+        'info',
+        `connected to ${server}${readOnly}, ${session}, timeout ${sessionTimeoutMs} ms`,
+        fields,
+      );
     }
     case KeeperState.Disconnected:
-      return logger.warn(`no connection, ${session}${toReasons(zookeeper.connectFailures)}`);
+      return log(logger, 'warn', `no connection, ${session}${toReasons(zookeeper.connectFailures)}`, fields);
     case KeeperState.AuthFailed:
-      return logger.error(`the server did not accept the credentials, ${session}`);
+      return log(logger, 'warn', `the server did not accept the credentials, ${session}`, fields);
     case KeeperState.Expired:
-      return logger.warn(`${session} is over`);
+      return log(logger, 'warn', `${session} is over`, fields);
     default:
-      return logger.info(`${session} is closed`);
+      return log(logger, 'info', `${session} is closed`, fields);
   }
+}
+
+export function logConnectionFailure(logger: Logger, sessionId: SessionId, server: string, error: Error): void {
+  log(logger, 'debug', `${server}: ${describeError(error)}`, { session: toHex(sessionId), server });
 }

@@ -15,6 +15,12 @@ export interface SessionHandler {
   onPersistentWatchesAnswered(server: string | undefined, code: number | undefined, watches: SetWatches2Request): void;
 }
 
+/** What a client needs to use a session. */
+export interface SessionKey {
+  readonly id: SessionId;
+  readonly password: Uint8Array;
+}
+
 export interface SessionOptions {
   /** Tried in turn, in an order shuffled once. At least one. */
   readonly hosts: readonly HostAddress[];
@@ -25,7 +31,9 @@ export interface SessionOptions {
   /** How long until the first connection should be there, ms: the hosts share the time. `timeoutMs` by default. */
   readonly connectionTimeoutMs?: number | undefined;
   /** A session to go on with. */
-  readonly session?: { readonly id: SessionId; readonly password: Uint8Array } | undefined;
+  readonly session?: SessionKey | undefined;
+  /** A session to close on the servers before this one is opened. */
+  readonly former?: SessionKey | undefined;
   /** The largest request sent, bytes. */
   readonly frameBytesMax?: number | undefined;
   /** The largest reply accepted, bytes. By default `frameBytesMax`, and what a reply has around the data of a znode. */

@@ -1,5 +1,6 @@
 /** What a session is doing, and what it knows only while it does that. */
 import type { Xid } from 'zookeeper-protocol-ts';
+import type { FormerSessionClosing } from './former-session.ts';
 import type { ReplyReader } from './reply-reader.ts';
 import type { Credential, EndReason, SessionRequest } from './session-request.ts';
 import type { Connection, HostAddress } from './transport.ts';
@@ -24,6 +25,8 @@ export interface Connected {
   readonly readOnly: boolean;
   /** When the last bytes arrived. */
   lastHeard: number;
+  /** Until then silence is no reason to drop the connection: the process has stalled, and has sent a ping. */
+  graceUntil: number;
   /** When the last bytes were sent. */
   lastSent: number;
   /** Requests without an answer, in the order in which they were sent. */
@@ -37,11 +40,18 @@ export interface Connected {
 export type Phase =
   | { readonly kind: 'waiting'; readonly address: HostAddress; readonly until: number }
   | { readonly kind: 'opening'; readonly link: Link; readonly until: number }
+  | {
+      readonly kind: 'closingFormer';
+      readonly link: Link;
+      readonly until: number;
+      readonly closing: FormerSessionClosing;
+    }
   | { readonly kind: 'handshake'; readonly link: Link; readonly until: number; readonly sentAt: number }
   | Connected
   | { readonly kind: 'over'; readonly reason: EndReason };
 
 /** A server that ends a connection does not say why: what it means depends on when. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {
+  closingFormer: 'closed by the server before it answered (it serves no clients now, or refuses more)',
   handshake: 'closed by the server before it answered (it serves no clients now, refuses more, or is behind)',
 };

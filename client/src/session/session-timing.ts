@@ -44,3 +44,16 @@ export function pingAfterMs(sessionTimeoutMs: number): number {
   const early = half > 1000 ? Math.max(1000, half - 1000) : half;
   return Math.min(early, PING_INTERVAL_MS_MAX);
 }
+
+/** A timer that is later than this shows that the process has stalled: it was frozen, or its event loop was blocked. */
+export const STALL_MS_MIN = 50;
+
+/**
+ * How long the server has to answer the ping after a stall. Half of the remaining lease is kept for reaching another server.
+ * Not positive when the lease has ended.
+ */
+export const graceAfterStallMs = (stall: {
+  stalledMs: number;
+  leaseLeftMs: number;
+  sessionTimeoutMs: number;
+}): number => Math.min(stall.stalledMs, stall.leaseLeftMs / 2, stall.sessionTimeoutMs / 3);

@@ -455,7 +455,7 @@ describe('time', () => {
 
   test('bytes that a frozen process finds too late do not save the connection', () => {
     const { machine, session, states } = startConnected();
-    machine.freeze(20_000);
+    machine.freeze(30_000);
     machine.link.receive(notified('/a'));
     expect(session.state).toBe('NOT_CONNECTED');
     expect(states).toEqual(['SyncConnected', 'Disconnected']);

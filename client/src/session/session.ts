@@ -34,12 +34,13 @@ import {
 import { ConnectionLossError, FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import { hostName } from './connect-string.ts';
 import { Dialer } from './dialer.ts';
+import { FormerSessionClosing } from './former-session.ts';
 import { HostList } from './host-list.ts';
 import { toCloseRequest, toWatchRequest } from './own-requests.ts';
 import { ReadWriteProbe } from './read-write-probe.ts';
 import { ReplyReader } from './reply-reader.ts';
 import { RequestWriter } from './request-writer.ts';
-import type { SessionHandler, SessionOptions } from './session-options.ts';
+import type { SessionHandler, SessionKey, SessionOptions } from './session-options.ts';
 import { CLOSED_BY_SERVER, type Connected, type Link, type Phase } from './session-phase.ts';
 import {
   type Credential,
@@ -49,7 +50,14 @@ import {
   endError,
   type SessionRequest,
 } from './session-request.ts';
-import { CLOSING_SILENCE_MS_MAX, pauseBeforeMs, pingAfterMs, readTimeoutMs } from './session-timing.ts';
+import {
+  CLOSING_SILENCE_MS_MAX,
+  graceAfterStallMs,
+  pauseBeforeMs,
+  pingAfterMs,
+  readTimeoutMs,
+  STALL_MS_MIN,
+} from './session-timing.ts';
 import type { HostAddress, Ports, Timer } from './transport.ts';
 
 /**
@@ -87,6 +95,10 @@ export class Session {
    * and the first server with a quorum makes a real one in its place.
    */
   #isEnsembleSession: boolean;
+  /** A server has said that the session has expired. */
+  #isKnownExpired = false;
+  /** The session before this one, until it is known to be closed. */
+  #former: SessionKey | undefined;
   /** What was asked for, until a server has answered; then what it granted. */
   #timeoutMs: number;
   readonly #requestedTimeoutMs: number;
@@ -106,6 +118,7 @@ export class Session {
   readonly #failures = new Map<string, Error>();
   #toldState: KeeperState | undefined;
   #timer: Timer | undefined;
+  #timerDueAt = 0;
   /** Set by `close`: nothing new is accepted, and no new connection is tried. */
   #closing: { readonly since: number; readonly onClosed: () => void } | undefined;
 
@@ -120,6 +133,7 @@ export class Session {
     this.#connectionTimeoutMs = options.connectionTimeoutMs ?? options.timeoutMs;
     this.#sessionId = options.session?.id ?? NO_SESSION;
     this.#isEnsembleSession = options.session !== undefined;
+    this.#former = options.former;
     this.#password = options.session?.password ?? Buffer.alloc(PASSWORD_BYTES);
     const frameBytesMax = options.frameBytesMax ?? FRAME_BYTES_MAX_DEFAULT;
     this.#writer = new RequestWriter(frameBytesMax);
@@ -144,6 +158,12 @@ export class Session {
 
   get password(): Uint8Array {
     return this.#password;
+  }
+
+  /** The session that the servers may keep when this one is given up: itself, or the former one that it has not closed yet. */
+  get leftover(): SessionKey | undefined {
+    if (!this.#isEnsembleSession) return this.#former;
+    return this.#isKnownExpired ? undefined : { id: this.#sessionId, password: this.#password };
   }
 
   /** The negotiated session timeout, ms; the requested one until a server has answered. */
@@ -238,10 +258,10 @@ export class Session {
 
   // Connecting.
 
-  #connect(address: HostAddress): Phase {
+  #connect(address: HostAddress, { closesFormer = true } = {}): Phase {
     const connection = this.#dialer.connect(address, {
       onLookedUp: () => this.#onLookedUp(link),
-      onOpen: () => this.#onOpen(link),
+      onOpen: () => this.#onOpen(link, closesFormer ? this.#former : undefined),
       onBytes: (bytes) => this.#onBytes(link, bytes),
       onClose: (error) => this.#onClose(link, error),
     });
@@ -257,9 +277,10 @@ export class Session {
     this.#arm();
   }
 
-  #onOpen(link: Link): void {
+  #onOpen(link: Link, former: SessionKey | undefined): void {
     if (!this.#isCurrent(link)) return;
     this.#hasReachedServer = true;
+    if (former !== undefined) return this.#closeFormer(link, former);
     this.#writer.writeConnect({
       protocolVersion: 0,
       lastZxidSeen: this.#lastZxid,
@@ -271,6 +292,27 @@ export class Session {
     const now = this.#ports.clock.now();
     link.connection.write(this.#writer.take());
     this.#phase = { kind: 'handshake', link, sentAt: now, until: now + this.#connectTimeoutMs() };
+    this.#arm();
+  }
+
+  #closeFormer(link: Link, former: SessionKey): void {
+    const handshake = { ...former, timeoutMs: this.#requestedTimeoutMs, readOnly: this.#canBeReadOnly };
+    const closing = new FormerSessionClosing(link.connection, this.#writer, handshake);
+    this.#phase = { kind: 'closingFormer', link, closing, until: this.#ports.clock.now() + this.#connectTimeoutMs() };
+    this.#arm();
+  }
+
+  /** Once the former session is closed, or can't be closed there, the same host is asked for a new one. */
+  #onFormerFrame(phase: Extract<Phase, { kind: 'closingFormer' }>, frame: JuteReader): void {
+    phase.link.replies.requireWhole();
+    const progress = phase.closing.onFrame(frame);
+    if (progress === 'waiting') {
+      this.#phase = { ...phase, until: this.#ports.clock.now() + this.#connectTimeoutMs() };
+      return;
+    }
+    if (progress === 'closed') this.#former = undefined;
+    phase.link.connection.close();
+    this.#phase = this.#connect(phase.link.address, { closesFormer: false });
     this.#arm();
   }
 
@@ -300,12 +342,14 @@ export class Session {
     const phase = this.#phase;
     if (phase.kind === 'handshake') this.#onConnectResponse(link, phase.sentAt, frame);
     else if (phase.kind === 'connected') this.#onReply(phase, frame);
+    else if (phase.kind === 'closingFormer') this.#onFormerFrame(phase, frame);
   }
 
   #onConnectResponse(link: Link, sentAt: number, frame: JuteReader): void {
     link.replies.requireWhole();
     const response = connectResponse.read(frame);
-    if (response.timeoutMs <= 0 || response.sessionId === NO_SESSION) return this.#end('expired');
+    this.#isKnownExpired = response.timeoutMs <= 0 || response.sessionId === NO_SESSION;
+    if (this.#isKnownExpired) return this.#end('expired');
     if (this.#isEnsembleSession && response.sessionId !== this.#sessionId) {
       throw new Error('the server answered for another session');
     }
@@ -326,6 +370,7 @@ export class Session {
       readOnly,
       lastHeard: now,
       lastSent: now,
+      graceUntil: now,
       inFlight: [],
       pings: [],
       credentials: [],
@@ -478,6 +523,7 @@ export class Session {
     this.#timer = undefined;
     if (this.#phase.kind === 'over') return;
     const delayMs = Math.max(0, this.#nextDeadline(this.#phase) - this.#ports.clock.now());
+    this.#timerDueAt = this.#ports.clock.now() + delayMs;
     this.#timer = this.#ports.clock.after(delayMs, () => this.#onTimer());
   }
 
@@ -485,13 +531,27 @@ export class Session {
   #nextDeadline(phase: Exclude<Phase, { kind: 'over' }>): number {
     const until =
       phase.kind === 'connected'
-        ? Math.min(
-            phase.lastSent + pingAfterMs(this.#timeoutMs),
-            phase.lastHeard + readTimeoutMs(this.#timeoutMs),
-            this.#dropAt(phase),
-          )
+        ? Math.min(phase.lastSent + pingAfterMs(this.#timeoutMs), this.#silenceEnd(phase), this.#dropAt(phase))
         : phase.until;
     return Math.min(until, this.#giveUpClosingAt(phase));
+  }
+
+  /** When the server has been silent for too long. */
+  #silenceEnd({ lastHeard, graceUntil }: Connected): number {
+    return Math.max(lastHeard + readTimeoutMs(this.#timeoutMs), graceUntil);
+  }
+
+  /** A stalled process sends no pings, so the server's silence proves nothing. While the lease lasts, a ping decides. */
+  #pingAfterStall(phase: Connected, now: number, stalledMs: number): void {
+    const graceMs = graceAfterStallMs({
+      stalledMs,
+      leaseLeftMs: this.#dropAt(phase) - now,
+      sessionTimeoutMs: this.#timeoutMs,
+    });
+    if (graceMs <= 0) return;
+    phase.graceUntil = now + graceMs;
+    this.#ping(phase);
+    this.#arm();
   }
 
   /** The server has been asked by then, and will expire the session if it didn't hear that. */
@@ -515,8 +575,6 @@ export class Session {
       this.#phase = this.#connect(phase.address);
     } else if (phase.kind === 'connected') {
       if (this.#dropIfOverdue(now)) return;
-      if (now >= this.#dropAt(phase))
-        return this.#drop(phase.link, new Error('the server may have expired the session'));
       if (now >= phase.lastSent + pingAfterMs(this.#timeoutMs)) this.#ping(phase);
     } else if (this.#dropIfOverdue(now)) {
       return;
@@ -529,14 +587,27 @@ export class Session {
     const phase = this.#phase;
     switch (phase.kind) {
       case 'opening':
+      case 'closingFormer':
       case 'handshake':
         if (now < phase.until) return false;
         this.#drop(phase.link, new Error(`no ${phase.kind === 'opening' ? 'connection' : 'answer'} in time`));
         return true;
-      case 'connected':
-        if (now < phase.lastHeard + readTimeoutMs(this.#timeoutMs)) return false;
-        this.#drop(phase.link, new Error(`nothing heard from the server for ${now - phase.lastHeard} ms`));
+      case 'connected': {
+        const stalledMs = Math.floor(now - this.#timerDueAt);
+        const hasStalled = stalledMs > STALL_MS_MIN;
+        if (hasStalled) this.#pingAfterStall(phase, now, stalledMs);
+        const isSilent = now >= this.#silenceEnd(phase);
+        // An answer that is read after the end of the lease must not extend it.
+        if (!isSilent && now < this.#dropAt(phase)) return false;
+        const reason = isSilent
+          ? `nothing heard from the server for ${Math.round(now - phase.lastHeard)} ms`
+          : 'the server may have expired the session';
+        this.#drop(
+          phase.link,
+          new Error(hasStalled ? `${reason}; the event loop was blocked for at least ${stalledMs} ms` : reason),
+        );
         return true;
+      }
       default:
         return false;
     }
