@@ -14,8 +14,11 @@ import {
   InvalidArgumentError,
   onAbort,
   optionNames,
+  type SessionId,
   shareClasses,
   startLimit,
+  type Timer,
+  toHex,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 
@@ -24,8 +27,8 @@ export interface AcquireOptions {
   /** Aborting rejects with the signal's reason. Nothing is left behind. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * When it is up, rejects with {@link AcquireTimeoutError}, as soon as what was created is deleted or the connection is found
-   * to be gone. 0: what can't be granted at once is not waited for.
+   * When it is up, rejects with {@link AcquireTimeoutError}. A lock first deletes its znode, but rejects within a second even if
+   * the server is silent. 0: waits for no other holder.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -47,60 +50,99 @@ export function checkTimeout(timeoutMs: number | undefined, argument = 'timeoutM
   throw new InvalidArgumentError(argument, `${String(limitMs)} is not a number of ms from 0 on`);
 }
 
+/** The contender at the front of a line: as a rule the holder. For a semaphore, the oldest lease. */
+export interface FirstInLine {
+  readonly znode: string;
+  readonly sessionId: SessionId;
+  /** The znode's data as UTF-8. Our locks store `host:pid` by default. */
+  readonly data: string;
+  /** When it joined the line, by the servers' clock. */
+  readonly joinedAt: Date;
+}
+
 /** It was not granted within `timeoutMs`. What was created for it has been deleted, or will be as soon as a server is there. */
 export class AcquireTimeoutError extends ZooKeeperError {
   override readonly name = 'AcquireTimeoutError';
   override readonly code = 'ACQUIRE_TIMEOUT';
   readonly timeoutMs: number;
+  /** Set by locks, if the server named it in time. */
+  readonly firstInLine: FirstInLine | undefined;
 
-  /** @param cause why nobody could be asked, if so */
-  constructor(path: string, timeoutMs: number, cause?: Error) {
-    super(`${path} was not granted within ${timeoutMs} ms${cause === undefined ? '' : `: ${cause.message}`}`, {
-      path,
-      cause,
-    });
+  /** @param cause why no server could be asked, if so */
+  constructor(path: string, timeoutMs: number, cause?: Error, firstInLine?: FirstInLine) {
+    const why = firstInLine === undefined ? cause?.message : describeFirst(firstInLine);
+    super(`${path} was not granted within ${timeoutMs} ms${why === undefined ? '' : `: ${why}`}`, { path, cause });
     this.timeoutMs = timeoutMs;
+    this.firstInLine = firstInLine;
   }
+}
+
+const DATA_CHARACTERS_MAX = 200;
+
+function describeFirst({ znode, sessionId, data, joinedAt }: FirstInLine): string {
+  const shown = JSON.stringify(data.length > DATA_CHARACTERS_MAX ? `${data.slice(0, DATA_CHARACTERS_MAX)}…` : data);
+  return `first in line is ${znode} (session ${toHex(sessionId)}, data ${shown}, joined ${joinedAt.toISOString()})`;
 }
 
 shareClasses({ AcquireTimeoutError });
 
 type Client = Pick<CuratorFramework, 'clock' | 'connected' | 'lifecycle' | 'zookeeper' | 'whenClosed'>;
 
-interface Limit extends AcquireOptions {
+interface Limit<T> extends AcquireOptions {
   /** What is waited for, in the error. */
   readonly path: string;
+  /**
+   * Gives back a result that arrives after the call has rejected. With it, the call rejects at most {@link GRACE_MS} after its limit
+   * or signal, and the wait cleans up in the background. A limit of 0 then leaves the wait that long for one attempt.
+   */
+  readonly undo?: ((result: T) => void) | undefined;
 }
 
-/** With a client, the error says why nobody could be asked. Programs may have only a clock. */
-type LimitOfClient = Limit & ({ readonly client: Client } | { readonly clock: Clock });
+/** With a client, the error says why no server could be asked. Programs may have only a clock. */
+type LimitOfClient<T> = Limit<T> & ({ readonly client: Client } | { readonly clock: Clock });
+
+/** How long a call that was given up waits for the server to confirm its clean-up. */
+const GRACE_MS = 750;
 
 /**
  * Runs `wait` with a signal that fires when the caller's does, with its reason, or when the time is up, with an
  * {@link AcquireTimeoutError}. Settles as `wait` does, which must give up when its signal fires.
  * @throws InvalidArgumentError if `timeoutMs` is negative or not a number
  */
-export async function withinTime<T>(limit: LimitOfClient, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const { path, signal, timeoutMs } = limit;
+export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { path, signal, timeoutMs, undo } = limit;
   const client = 'client' in limit ? limit.client : undefined;
   const clock = 'client' in limit ? limit.client.clock : limit.clock;
   const limitMs = checkTimeout(timeoutMs);
   signal?.throwIfAborted();
   const controller = new AbortController();
-  const stopListening = signal && onAbort(signal, () => controller.abort(signal.reason));
-  const timer = Number.isFinite(limitMs)
-    ? startLimit(clock, limitMs, () =>
-        controller.abort(new AcquireTimeoutError(path, limitMs, client && whyOffline(client))),
-      )
-    : undefined;
+  const toTimeout = (cause = client && whyOffline(client)) => new AcquireTimeoutError(path, limitMs, cause);
+  const timers: Timer[] = [];
+  let stopListening: (() => void) | undefined;
   try {
-    return await wait(controller.signal);
+    return await new Promise<T>((resolve, reject) => {
+      let deliver: ((result: T) => void) | undefined = resolve;
+      const abandon = (): void => {
+        deliver = undo;
+        const reason = signal?.aborted ? signal.reason : toTimeout(new Error('the server does not answer'));
+        controller.abort(reason);
+        reject(reason);
+      };
+      const giveUp = (reason: unknown): void => {
+        if (undo !== undefined) timers.push(clock.after(GRACE_MS, abandon));
+        controller.abort(reason);
+      };
+      stopListening = signal && onAbort(signal, () => giveUp(signal.reason));
+      if (limitMs === 0 && undo !== undefined) timers.push(clock.after(GRACE_MS, abandon));
+      else if (Number.isFinite(limitMs)) timers.push(startLimit(clock, limitMs, () => giveUp(toTimeout())));
+      wait(controller.signal).then((result) => deliver?.(result), reject);
+    });
   } catch (error) {
     if (hasCode(error, 'CLIENT_CLOSED')) await client?.whenClosed();
     throw error;
   } finally {
     stopListening?.();
-    timer?.cancel();
+    for (const timer of timers) timer.cancel();
   }
 }
 

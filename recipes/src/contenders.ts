@@ -23,6 +23,7 @@
  */
 import {
   ClientClosedError,
+  type CreatedZnode,
   CreateMode,
   type CuratorFramework,
   EventType,
@@ -33,15 +34,16 @@ import {
   onAbort,
   type SessionId,
   type WatchedEvent,
-  warnOfMistake,
 } from 'zookeeper-client-ts';
-import { kindOf, type LineName, lineNameOf, SEMAPHORE_MUTEX, UnknownContenderError } from './line.ts';
-import { type KnownList, LineView, type Waiter } from './line-view.ts';
+import { ContenderWarnings } from './contender-warnings.ts';
+import type { LineName } from './line.ts';
+import { LineView, type Waiter } from './line-view.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
+import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
 import { WakeUp } from './wake-up.ts';
 
-export interface ContenderOptions {
+export interface ContenderOptions extends PlainNameOption {
   readonly lineName: LineName;
   /** What the contender calls itself. */
   readonly id: string;
@@ -90,6 +92,7 @@ export class Contender {
   readonly #path: string;
   readonly #options: ContenderOptions;
   readonly #wakeUp: WakeUp;
+  readonly #warnings: ContenderWarnings;
   /** Our place. Kept over outages and while something is held. */
   #znode: OwnedZnode | undefined;
   /** Present while we acquire: what this client knows of the line. */
@@ -97,13 +100,13 @@ export class Contender {
   #waiter: PresentWaiter | undefined;
   /** The path that we watch, while the watch has not fired, and the session that the watch belongs to. */
   #watched: { readonly path: string; readonly sessionId: SessionId } | undefined;
-  #strangersReported = false;
 
   constructor(client: CuratorFramework, path: string, options: ContenderOptions) {
     this.#client = client;
     this.#path = path;
     this.#options = options;
     this.#wakeUp = new WakeUp(client.clock);
+    this.#warnings = new ContenderWarnings(client, path, options);
   }
 
   /** Our place in line. */
@@ -181,7 +184,7 @@ export class Contender {
       this.#client.on('lifecycle', this.#readAgain),
       onAbort(signal, this.#wakeUp.call),
     ];
-    const view = LineView.enter(this.#client, this.#path);
+    const view = LineView.enter(this.#client, this.#path, this.#options.plainName);
     this.#view = view;
     if (this.#znode !== undefined) this.#waiter = this.#toWaiter(this.#znode);
     try {
@@ -231,17 +234,11 @@ export class Contender {
    * wait behind them first.
    */
   async #join(view: LineView, signal: AbortSignal): Promise<Look> {
-    const { lineName, id, data, onData, beforeJoining } = this.#options;
+    const { plainName, id, onData, beforeJoining } = this.#options;
     if (beforeJoining !== undefined) await beforeJoining();
-    const creating = this.#client
-      .create()
-      .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
-      .creatingParentContainersIfNeeded()
-      .withProtection()
-      .withSignal(signal)
-      .storingStat()
-      .forPath(joinPath(this.#path, lineName), data);
-    const listing = view.isForOne ? view.list() : undefined;
+    const creating = this.#create(signal);
+    // A create under a plain name is sent later, so the list would not show it.
+    const listing = view.isForOne && plainName === undefined ? view.list() : undefined;
     // If there is no znode, there is nothing that the list could tell, not even why.
     listing?.catch(() => undefined);
     const znode = new OwnedZnode(this.#client, await creating, { id, onData });
@@ -255,13 +252,27 @@ export class Contender {
     return this.#lookFrom(waiter, { view, signal, isSeen: list?.has(waiter.name) ?? false });
   }
 
+  #create(signal: AbortSignal): Promise<CreatedZnode> {
+    const { lineName, plainName, data, report } = this.#options;
+    const path = this.#path;
+    if (plainName !== undefined) return joinUnderPlainName(this.#client, { path, plainName, data, signal, report });
+    return this.#client
+      .create()
+      .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
+      .creatingParentContainersIfNeeded()
+      .withProtection()
+      .withSignal(signal)
+      .storingStat()
+      .forPath(joinPath(path, lineName), data);
+  }
+
   async #lookFrom(waiter: PresentWaiter, { view, signal, isSeen }: LookOptions): Promise<Look> {
     const { znode } = waiter;
     if (znode.sessionId !== this.#client.sessionId) return this.#forsake();
     const ahead = await view.aheadOf(waiter, signal);
     // Not in the list, or perhaps not there any more.
     if (ahead === undefined) return this.#forsake();
-    this.#noteOthers(ahead.list);
+    this.#warnings.checkList(ahead.list);
     const isThere = isSeen || ahead.isSeen || ahead.nearest !== undefined || (await this.#isThere(znode, signal));
     return isThere ? this.#conclude(znode, ahead.nearest) : this.#forsake();
   }
@@ -300,30 +311,6 @@ export class Contender {
     this.#waiter = undefined;
   }
 
-  /** Tells of those who are not of our kind. */
-  #noteOthers({ strangers: children, kinds }: KnownList): void {
-    const strangers = children.filter((name) => !SEMAPHORE_FOLDERS.includes(name));
-    if (strangers.length > 0 && !this.#strangersReported) {
-      this.#strangersReported = true;
-      this.#options.report(new UnknownContenderError(this.#path, strangers));
-    }
-    this.#warnOf(new Set([kindOf[this.#options.lineName], ...kinds]));
-  }
-
-  /** The name of a semaphore mutex's place doesn't tell it from a mutex. */
-  #noteSemaphore(ahead: string, data: Uint8Array): void {
-    const isOfSemaphore = Buffer.from(SEMAPHORE_MUTEX).equals(data);
-    if (isOfSemaphore === (this.#options.data === SEMAPHORE_MUTEX)) return;
-    const other = isOfSemaphore ? this.#options.lineName : lineNameOf(nameOf(ahead));
-    this.#warnOf(new Set([kindOf[other], 'a semaphore mutex']));
-  }
-
-  #warnOf(kinds: ReadonlySet<string>): void {
-    if (kinds.size === 1) return;
-    const all = [...kinds].sort().join(', and ');
-    warnOfMistake(`${this.#path} is used by ${all}: they take turns, as if they were one kind`);
-  }
-
   async #waitBehind({ znode, name }: Extract<Look, { kind: 'behind' }>, signal: AbortSignal): Promise<void> {
     try {
       // Our own first: what there is to tell of it is then told before what there is to tell of the one ahead.
@@ -350,7 +337,7 @@ export class Contender {
     try {
       // Whoever made it may have compressed it, or not.
       const { data } = await this.#client.getData(path, { watcher: this.#onAhead, signal, decompressed: false });
-      this.#noteSemaphore(path, data);
+      this.#warnings.checkAhead(nameOf(path), data);
       return true;
     } catch (error) {
       this.#watched = undefined;
@@ -385,9 +372,6 @@ export class Contender {
     stop();
   }
 }
-
-/** Of a semaphore at the same path: a semaphore mutex stands in this line as well, and a larger semaphore is another thing. */
-const SEMAPHORE_FOLDERS: readonly string[] = ['locks', 'leases'];
 
 /** How long to wait before looking again when nothing is certain to wake us. */
 const PAUSE_MS = 1_000;

@@ -312,6 +312,8 @@ export class FakeClient {
 
   // What recipes call.
 
+  async sync(): Promise<void> {}
+
   async whenClosed(): Promise<void> {}
 
   create(): FakeCreateBuilder;

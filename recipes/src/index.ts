@@ -1,4 +1,4 @@
-export { type AcquireOptions, AcquireTimeoutError } from './acquire-timeout.ts';
+export { type AcquireOptions, AcquireTimeoutError, type FirstInLine } from './acquire-timeout.ts';
 export { DistributedAtomicInteger } from './atomic-integer.ts';
 export { DistributedAtomicLong } from './atomic-long.ts';
 export type { Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
@@ -65,7 +65,7 @@ export { UnknownContenderError } from './line.ts';
 export type { LineLock, LockAcquireOptions, LockEvents, LockOptions } from './line-lock.ts';
 export type { Held, InterProcessLock } from './lock.ts';
 export { InterProcessMultiLock, type MultiLockOptions } from './multi-lock.ts';
-export { InterProcessMutex } from './mutex.ts';
+export { InterProcessMutex, type MutexOptions } from './mutex.ts';
 export { NodeCache, type NodeCacheEvents, type NodeCacheOptions } from './node-cache.ts';
 export { oncePerPeriod } from './once-per-period.ts';
 export { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';

@@ -19,15 +19,18 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts';
 import { Contender } from './contenders.ts';
+import type { GrantingRecipe } from './diagnostics.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
 import { ExpectedStart } from './forgotten-start.ts';
 import { isCalledFrom, runHolding } from './lock-scope.ts';
 import { type Ownership, whenEnded } from './ownership.ts';
+import { OwnershipLog, traceWait } from './ownership-log.ts';
 import { leaderOf, type Participant, participantsOf } from './participant.ts';
+import { checkPlainName, type PlainNameOption } from './plain-contender.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 
-export interface LeaderLatchOptions {
+export interface LeaderLatchOptions extends PlainNameOption {
   /** What this participant calls itself; stored in its znode. Default: empty. */
   readonly id?: string | undefined;
   /** Whether `notLeader` is called when `close()` ends the leadership. Default: NOTIFY_LEADER. */
@@ -59,7 +62,7 @@ export interface CloseLatchOptions {
   readonly after?: PromiseLike<unknown> | undefined;
 }
 
-const OPTIONS = optionNames<keyof LeaderLatchOptions>({ id: true, closeMode: true });
+const OPTIONS = optionNames<keyof LeaderLatchOptions>({ id: true, plainName: true, closeMode: true });
 
 interface LeaderLatchEvents extends ErrorEvents {
   leader: readonly [leadership: Ownership];
@@ -77,6 +80,8 @@ export class LeaderLatch implements AsyncDisposable {
   readonly id: string;
   readonly #client: CuratorFramework;
   readonly #closeMode: 'SILENT' | 'NOTIFY_LEADER';
+  readonly #recipe: GrantingRecipe;
+  readonly #plainName: string | undefined;
   readonly #contender: Contender;
   readonly #events: EventSource<LeaderLatchEvents>;
   readonly #closing = new AbortController();
@@ -103,15 +108,19 @@ export class LeaderLatch implements AsyncDisposable {
   constructor(client: CuratorFramework, path: string, options: LeaderLatchOptions = {}) {
     checkRecipe(client, path);
     checkOptions('new LeaderLatch(client, path, options)', options, OPTIONS);
-    const { id = '', closeMode = 'NOTIFY_LEADER' } = options;
+    const { id = '', plainName, closeMode = 'NOTIFY_LEADER' } = options;
+    checkPlainName(plainName);
     this.#events = eventsOf(client);
     this.#client = client;
     this.path = path;
     this.id = id;
+    this.#recipe = { recipe: 'LeaderLatch', kind: 'leadership', path, id };
+    this.#plainName = plainName;
     this.#closeMode = closeMode;
     this.#expectedStart = new ExpectedStart(client.clock, this, 'LeaderLatch');
     this.#contender = new Contender(client, path, {
       lineName: LINE_NAME,
+      plainName,
       id,
       data: id,
       report: this.#report,
@@ -221,13 +230,18 @@ export class LeaderLatch implements AsyncDisposable {
   /** All who take part, the leader first. */
   async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
     checkSignalOption('getParticipants(options)', options);
-    return participantsOf(this.#client, { path: this.path, lineName: LINE_NAME, ...options });
+    return participantsOf(this.#client, {
+      path: this.path,
+      lineName: LINE_NAME,
+      plainName: this.#plainName,
+      ...options,
+    });
   }
 
   /** Who is first in line; undefined if nobody takes part. */
   async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
     checkSignalOption('getLeader(options)', options);
-    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, ...options });
+    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
   }
 
   /**
@@ -259,10 +273,12 @@ export class LeaderLatch implements AsyncDisposable {
     try {
       for (;;) {
         const standing = this.#standing.signal;
+        const askedAt = this.#client.clock.now();
         const leadership = standing.aborted ? await this.#sitOut() : await this.#nextLeadership(standing);
         // Closed, paused, or in doubt again, since it was granted.
         signal.throwIfAborted();
         if (standing.aborted || !leadership?.isHeld()) continue;
+        OwnershipLog.start(this.#client, leadership, { recipe: this.#recipe, askedAt, whyReleased: this.#whyReleased });
         this.#lead(leadership);
         await whenEnded(leadership);
         this.#leadership = undefined;
@@ -290,7 +306,9 @@ export class LeaderLatch implements AsyncDisposable {
   /** Undefined if it was paused meanwhile. */
   async #nextLeadership(signal: AbortSignal): Promise<Ownership | undefined> {
     try {
-      return await this.#contender.acquireAtLast({ signal, onRefusal: this.#onRefusal });
+      return await traceWait(this.#recipe, signal, () =>
+        this.#contender.acquireAtLast({ signal, onRefusal: this.#onRefusal }),
+      );
     } catch (error) {
       if (error === signal.reason) return undefined;
       throw error;
@@ -337,6 +355,11 @@ export class LeaderLatch implements AsyncDisposable {
     for (const waiter of [...this.#waiters]) waiter.resolve(leadership);
     if (!this.#isSilent) this.#events.emit('leader', leadership);
   }
+
+  readonly #whyReleased = (): string | undefined => {
+    if (this.#state === 'CLOSED') return 'the latch was closed';
+    return this.#pause === undefined ? undefined : 'the latch was paused';
+  };
 
   readonly #onRefusal = (error: unknown): void => {
     for (const waiter of [...this.#waiters]) waiter.reject(error);

@@ -177,8 +177,37 @@ describe('LeaderSelector', () => {
     await settle();
     await client.clock.advance(3000);
     expect(times.slice(1).map((time, index) => time - times[index])).toEqual([100, 200, 400, 800]);
+    client.leaseEnd = Number.MAX_SAFE_INTEGER;
+    await client.clock.advance(120_000);
+    expect(
+      times
+        .slice(1)
+        .map((time, index) => time - times[index])
+        .slice(-3),
+    ).toEqual([25_600, 30_000, 30_000]);
     await selector.close();
     expect(client.clock.alarms).toBe(0);
+  });
+
+  it('can await close() inside takeLeadership; the next leader and other callers wait until that returns', async () => {
+    const client = oneClient();
+    const steps: string[] = [];
+    const selector = new LeaderSelector(client.framework, PATH, {
+      async takeLeadership(_client, { signal }) {
+        await settle();
+        await selector.close();
+        steps.push(`closed inside, aborted: ${signal.aborted}`);
+        await new Promise<void>((resolve) => client.clock.after(10, resolve));
+      },
+    });
+    selector.autoRequeue().start();
+    const next = selectorOf(client).selector.start();
+    await expect.poll(() => steps).toEqual(['closed inside, aborted: true']);
+    void selector.close().then(() => steps.push('closed outside'));
+    await settle();
+    expect([steps.length, next.hasLeadership]).toEqual([1, false]);
+    await client.clock.advance(10);
+    expect([steps.length, next.hasLeadership]).toEqual([2, true]);
   });
 
   it('reports what takeLeadership throws, hands over and goes on', async () => {

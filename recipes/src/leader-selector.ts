@@ -19,10 +19,14 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts';
 import { Contender } from './contenders.ts';
+import type { GrantingRecipe } from './diagnostics.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
 import { GrowingPause } from './growing-pause.ts';
+import { isCalledFrom, runHolding } from './lock-scope.ts';
 import { isInterruption, type Ownership } from './ownership.ts';
+import { OwnershipLog, traceWait } from './ownership-log.ts';
 import { leaderOf, type Participant, participantsOf } from './participant.ts';
+import { checkPlainName, type PlainNameOption } from './plain-contender.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 import { pause } from './wake-up.ts';
@@ -39,12 +43,12 @@ export interface LeaderSelectorListener {
   stateChanged?(client: CuratorFramework, state: ConnectionState): void;
 }
 
-export interface LeaderSelectorOptions {
+export interface LeaderSelectorOptions extends PlainNameOption {
   /** What this participant calls itself; stored in its znode. Default: the client's default data is stored instead. */
   readonly id?: string | undefined;
 }
 
-const OPTIONS = optionNames<keyof LeaderSelectorOptions>({ id: true });
+const OPTIONS = optionNames<keyof LeaderSelectorOptions>({ id: true, plainName: true });
 
 /**
  * ```ts
@@ -61,6 +65,8 @@ export class LeaderSelector implements AsyncDisposable {
   readonly id: string;
   readonly #client: CuratorFramework;
   readonly #listener: LeaderSelectorListener;
+  readonly #recipe: GrantingRecipe;
+  readonly #plainName: string | undefined;
   readonly #contender: Contender;
   readonly #events: EventSource<ErrorEvents>;
   readonly #growingPause = new GrowingPause();
@@ -86,14 +92,18 @@ export class LeaderSelector implements AsyncDisposable {
   ) {
     checkRecipe(client, path);
     checkOptions('new LeaderSelector(client, path, listener, options)', options, OPTIONS);
-    const { id = '' } = options;
+    const { id = '', plainName } = options;
+    checkPlainName(plainName);
     this.#events = eventsOf(client);
     this.#client = client;
     this.path = path;
     this.id = id;
+    this.#recipe = { recipe: 'LeaderSelector', kind: 'leadership', path, id };
+    this.#plainName = plainName;
     this.#listener = listener;
     this.#contender = new Contender(client, path, {
       lineName: LINE_NAME,
+      plainName,
       id,
       report: this.#report,
       ...(id !== '' && { data: id }),
@@ -158,22 +168,29 @@ export class LeaderSelector implements AsyncDisposable {
   /** All who take part, the leader first. */
   async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
     checkSignalOption('getParticipants(options)', options);
-    return participantsOf(this.#client, { path: this.path, lineName: LINE_NAME, ...options });
+    return participantsOf(this.#client, {
+      path: this.path,
+      lineName: LINE_NAME,
+      plainName: this.#plainName,
+      ...options,
+    });
   }
 
   /** Who is first in line; undefined if nobody takes part. */
   async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
     checkSignalOption('getLeader(options)', options);
-    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, ...options });
+    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
   }
 
   /**
-   * Stops taking part: interrupts the leadership, waits until `takeLeadership` has returned (so don't await it in there: call
-   * it and return), and releases as {@link Ownership.release} does: without a connection at once. May be called twice.
+   * Stops taking part: interrupts the leadership, waits until `takeLeadership` has returned, and releases as
+   * {@link Ownership.release} does: without a connection at once. May be called twice.
+   *
+   * Inside `takeLeadership` it resolves at once. The next leader still waits until `takeLeadership` has returned.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    return isCalledFrom(this) ? Promise.resolve() : this.#closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -194,12 +211,13 @@ export class LeaderSelector implements AsyncDisposable {
 
   async #round(): Promise<void> {
     const { signal } = this.#closing;
+    const askedAt = this.#client.clock.now();
     this.#hasFailed = false;
     try {
       let leadership = await this.#acquire(signal);
       // In doubt again since it was granted: it has not begun, so this is still the same round.
       while (!leadership.isHeld()) leadership = await this.#acquire(signal);
-      await this.#lead(leadership);
+      await this.#lead(leadership, askedAt);
     } catch (error) {
       this.#isQueued = false;
       if (hasCode(error, 'CLIENT_CLOSED')) this.#stop();
@@ -212,25 +230,32 @@ export class LeaderSelector implements AsyncDisposable {
   }
 
   #acquire(signal: AbortSignal): Promise<Ownership> {
-    return this.#isAutoRequeued
-      ? this.#contender.acquireAtLast({ signal, onRefusal: this.#report })
-      : this.#contender.acquire({ signal });
+    return traceWait(this.#recipe, signal, () =>
+      this.#isAutoRequeued
+        ? this.#contender.acquireAtLast({ signal, onRefusal: this.#report })
+        : this.#contender.acquire({ signal }),
+    );
   }
 
-  async #lead(leadership: Ownership): Promise<void> {
+  async #lead(leadership: Ownership, askedAt: number): Promise<void> {
     this.#leadership = leadership;
     // The first listener of the signal: whoever else sees the leadership ended finds the slot free.
     leadership.signal.addEventListener('abort', () => {
       this.#isQueued = false;
     });
+    let outcome: string | undefined;
+    const whyReleased = () => (this.#state === 'CLOSED' ? 'the selector was closed' : outcome);
+    OwnershipLog.start(this.#client, leadership, { recipe: this.#recipe, askedAt, whyReleased });
     try {
       // Closed since it was granted.
       this.#closing.signal.throwIfAborted();
-      await this.#listener.takeLeadership(this.#client, leadership);
+      await runHolding(this, leadership, () => this.#listener.takeLeadership(this.#client, leadership));
+      outcome = 'takeLeadership returned';
       this.#growingPause.reset();
     } catch (error) {
       if (!isInterruption(leadership.signal, error) && error !== this.#closing.signal.reason) {
         this.#hasFailed = true;
+        outcome = 'takeLeadership threw an error';
         this.#report(error);
       }
     }

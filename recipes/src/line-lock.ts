@@ -10,22 +10,27 @@
  * - Only what was acquired can be released (CURATOR-337): there is no `release` but on the handle.
  */
 import { type CuratorFramework, checkOptions, type EventSource, joinPath, optionNames } from 'zookeeper-client-ts';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from './acquire-timeout.ts';
+import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from './acquire-timeout.ts';
 import { Contender } from './contenders.ts';
+import type { GrantingRecipe } from './diagnostics.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
 import { childrenOf, type LineName, lineNameOf, lineUp } from './line.ts';
+import { LineView } from './line-view.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
 import { heldInScope, runHolding, type ScopeGrant } from './lock-scope.ts';
+import { readContender, waitForLock } from './lock-wait.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import { type Ownership, OwnershipLostError } from './ownership.ts';
+import { OwnershipLog } from './ownership-log.ts';
+import type { PlainNameOption } from './plain-contender.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { RecipeStateError } from './recipe-state.ts';
 import { isRevocation } from './revocation.ts';
 
 export interface LockOptions {
   /**
-   * Content of the znodes of this lock's contenders. By default the client's default data; nothing if somebody listens for
-   * `revoke`, as in Curator.
+   * Content of the znodes of this lock's contenders. Default: the client's `defaultData` if that is set, otherwise `host:pid`.
+   * If somebody listens for `revoke`, the default is empty, as in Curator.
    */
   readonly data?: Uint8Array | string | undefined;
 }
@@ -44,7 +49,9 @@ export interface LockEvents extends ErrorEvents {
   readonly revoke: readonly [held: Ownership];
 }
 
-interface LineLockOptions extends LockOptions {
+interface LineLockOptions extends LockOptions, PlainNameOption {
+  /** Its name in logs and diagnostics. A lock without one is part of another recipe, and reports nothing. */
+  readonly recipe?: string | undefined;
   readonly lineName: LineName;
   /**
    * For one who doesn't hold this lock, but may hold something that gives it a place, or bars it: makes the znode that is
@@ -53,8 +60,14 @@ interface LineLockOptions extends LockOptions {
   readonly placeFor?: (options: LockAcquireOptions) => Promise<OwnedZnode> | undefined;
 }
 
+interface LockGrant {
+  readonly znode: OwnedZnode;
+  readonly lock: LineLock;
+  readonly log: OwnershipLog | undefined;
+}
+
 /** What was granted, by all locks. */
-const grants = new WeakMap<Ownership, { readonly znode: OwnedZnode; readonly lock: LineLock }>();
+const grants = new WeakMap<Ownership, LockGrant>();
 
 /** Which lock is entered again by who holds this. */
 export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
@@ -66,6 +79,7 @@ export class LineLock implements InterProcessLock<Ownership> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #options: LineLockOptions;
+  readonly #recipe: GrantingRecipe | undefined;
   readonly #events: EventSource<LockEvents>;
   /** Those that have not ended. */
   readonly #held = new Set<Ownership>();
@@ -76,6 +90,8 @@ export class LineLock implements InterProcessLock<Ownership> {
     this.path = path;
     this.#client = client;
     this.#options = options;
+    const { recipe } = options;
+    this.#recipe = recipe === undefined ? undefined : { recipe, kind: 'lock', path, id: '' };
   }
 
   /** Whether anybody holds it through this object at this moment. */
@@ -101,20 +117,14 @@ export class LineLock implements InterProcessLock<Ownership> {
    */
   async acquire(options: LockAcquireOptions = {}): Promise<Ownership> {
     checkAcquireOptions('acquire', options);
-    const { signal, timeoutMs } = options;
-    if (timeoutMs === 0) return grantedInTime(await this.tryAcquire(options), this.path);
-    return withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, async (signal) => {
-      return (await this.#enter({ ...options, signal })) ?? this.#stand((contender) => contender.acquire({ signal }));
-    });
+    return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
   /** Undefined, and nothing is left behind, if it would have to wait for others or for a connection. */
   async tryAcquire(options: Omit<LockAcquireOptions, 'timeoutMs'> = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
     const { signal, owner } = options;
-    return withinTime({ client: this.#client, path: this.path, signal }, async (signal) => {
-      return (await this.#enter({ owner, signal })) ?? this.#stand((contender) => contender.tryAcquire({ signal }));
-    });
+    return this.#wait('tryAcquire', { signal, owner });
   }
 
   /**
@@ -129,8 +139,8 @@ export class LineLock implements InterProcessLock<Ownership> {
 
   /** The znodes of all who hold or wait, here and elsewhere, in their order. Of a side of a read-write lock, only of that side. */
   async getParticipantNodes({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
-    const { lineName } = this.#options;
-    const { names } = lineUp(await childrenOf(this.#client, this.path, { signal }), lineName);
+    const { lineName, plainName } = this.#options;
+    const { names } = lineUp(await childrenOf(this.#client, this.path, { signal }), lineName, plainName);
     return names
       .filter((name) => lineName === 'lock-' || lineNameOf(name) === lineName)
       .map((name) => joinPath(this.path, name));
@@ -154,18 +164,41 @@ export class LineLock implements InterProcessLock<Ownership> {
     return mine === wanted || mine === 'lock-' || (mine === '__WRIT__' && wanted === 'lock-');
   }
 
-  /** For one who is the owner. Undefined for others. */
-  async #enter(options: LockAcquireOptions): Promise<Ownership | undefined> {
+  /** @param method how a contender acquires, if the caller has to stand in line */
+  #wait(
+    method: 'acquire' | 'tryAcquire',
+    { owner, signal, timeoutMs }: LockAcquireOptions,
+  ): Promise<Ownership | undefined> {
+    const client = this.#client;
+    const askedAt = client.clock.now();
+    const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
+    return waitForLock(
+      { client, path: this.path, recipe: this.#recipe, signal, timeoutMs, undo, findFirst: () => this.#findFirst() },
+      async (signal) =>
+        (await this.#enter({ owner, signal }, askedAt)) ??
+        this.#stand((contender) => contender[method]({ signal }), askedAt),
+    );
+  }
+
+  async #findFirst(): Promise<FirstInLine | undefined> {
+    const view = LineView.of(this.#client, this.path, this.#options.plainName);
+    return view?.readFirst((name) => readContender(this.#client, this.path, name));
+  }
+
+  /** Grants the lock to a caller that owns it already. Undefined for other callers. */
+  async #enter(options: LockAcquireOptions, askedAt: number): Promise<Ownership | undefined> {
     const own = this.holdOf(options.owner);
-    const znode = own && grants.get(own)?.znode;
-    if (own !== undefined && znode !== undefined) {
+    const grant = own && grants.get(own);
+    if (own !== undefined && grant !== undefined) {
       own.signal.throwIfAborted();
-      return this.#note(znode, znode.share());
+      const again = grant.znode.share();
+      grant.log?.addHandle(again);
+      return this.#note(again, { ...grant, lock: this });
     }
     const place = await this.#options.placeFor?.(options);
     if (place !== undefined) {
       const granted = place.grant();
-      if (granted !== undefined) return this.#note(place, granted);
+      if (granted !== undefined) return this.#noteWon(place, granted, askedAt);
       await place.delete().catch(this.#report);
       throw new OwnershipLostError(place.path, 'LOST');
     }
@@ -175,6 +208,7 @@ export class LineLock implements InterProcessLock<Ownership> {
 
   async #stand<Granted extends Ownership | undefined>(
     acquire: (contender: Contender) => Promise<Granted>,
+    askedAt: number,
   ): Promise<Granted> {
     let isRevoked = false;
     let granted: Ownership | undefined;
@@ -183,8 +217,9 @@ export class LineLock implements InterProcessLock<Ownership> {
     };
     const contender = new Contender(this.#client, this.path, {
       lineName: this.#options.lineName,
+      plainName: this.#options.plainName,
       id: '',
-      data: this.#options.data ?? (this.#events.has('revoke') ? '' : undefined),
+      data: this.#options.data ?? (this.#events.has('revoke') ? '' : this.#client.lockData),
       report: this.#report,
       onData: (data) => {
         isRevoked = isRevocation(data);
@@ -193,14 +228,20 @@ export class LineLock implements InterProcessLock<Ownership> {
     });
     const ownership = await acquire(contender);
     if (ownership !== undefined && contender.znode !== undefined) {
-      granted = this.#note(contender.znode, ownership);
+      granted = this.#noteWon(contender.znode, ownership, askedAt);
       tellIfRevoked();
     }
     return ownership;
   }
 
-  #note(znode: OwnedZnode, held: Ownership): Ownership {
-    grants.set(held, { znode, lock: this });
+  #noteWon(znode: OwnedZnode, held: Ownership, askedAt: number): Ownership {
+    const recipe = this.#recipe;
+    const log = recipe && OwnershipLog.start(this.#client, held, { recipe, askedAt });
+    return this.#note(held, { znode, lock: this, log });
+  }
+
+  #note(held: Ownership, grant: LockGrant): Ownership {
+    grants.set(held, grant);
     if (held.isHeld()) this.#held.add(held);
     held.signal.addEventListener('abort', () => this.#held.delete(held), { once: true });
     return held;

@@ -9,8 +9,9 @@
  *   listed anew, unless it was ours and did no such thing.
  * - Over an outage the events of one session lose their order: what was known before is forgotten.
  */
-import { type CuratorFramework, joinPath, onAbort } from 'zookeeper-client-ts';
+import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { childrenOf, isBefore, isWriter, kindOf, type Line, type LineName, lineNameOf, lineUp } from './line.ts';
+import { unlessAborted } from './wake-up.ts';
 
 /** One of this client's contenders that waits, or has waited. */
 export interface Waiter {
@@ -40,9 +41,13 @@ const NAMES_FOR_A_CALL = 10;
 
 const views = new WeakMap<CuratorFramework, Map<string, LineView>>();
 
+/** A contender with a plain name counts more children, so it needs another view. No path has two slashes in a row. */
+const toKey = (path: string, plainName: string | undefined): string => (plainName === undefined ? path : `${path}//`);
+
 export class LineView {
   readonly #client: CuratorFramework;
   readonly #path: string;
+  readonly #plainName: string | undefined;
   /** How many acquire at the moment; the view lives as long as there are any. */
   #users = 0;
   /** In the order in which they have joined. */
@@ -54,24 +59,26 @@ export class LineView {
   /** Of {@link callOurs} since the line was listed for it. */
   #calls = 0;
 
-  private constructor(client: CuratorFramework, path: string) {
+  private constructor(client: CuratorFramework, path: string, plainName: string | undefined) {
     this.#client = client;
     this.#path = path;
+    this.#plainName = plainName;
   }
 
   /** For one that begins to acquire. Call {@link exit} when that is over. */
-  static enter(client: CuratorFramework, path: string): LineView {
+  static enter(client: CuratorFramework, path: string, plainName?: string): LineView {
     const ofClient = views.get(client) ?? new Map<string, LineView>();
     views.set(client, ofClient);
-    const view = ofClient.get(path) ?? new LineView(client, path);
-    ofClient.set(path, view);
+    const key = toKey(path, plainName);
+    const view = ofClient.get(key) ?? new LineView(client, path, plainName);
+    ofClient.set(key, view);
     view.#users++;
     return view;
   }
 
   /** If any contender of this client acquires there. */
-  static of(client: CuratorFramework, path: string): LineView | undefined {
-    return views.get(client)?.get(path);
+  static of(client: CuratorFramework, path: string, plainName?: string): LineView | undefined {
+    return views.get(client)?.get(toKey(path, plainName));
   }
 
   /** To be called before the writer at this path may have become a reader. */
@@ -81,7 +88,7 @@ export class LineView {
   }
 
   exit(): void {
-    if (--this.#users === 0) views.get(this.#client)?.delete(this.#path);
+    if (--this.#users === 0) views.get(this.#client)?.delete(toKey(this.#path, this.#plainName));
   }
 
   /** Whether no other contender of this client is acquiring. */
@@ -160,6 +167,12 @@ export class LineView {
     if (!isOurs && isWriter(name)) this.forget();
   }
 
+  /** Reads the first contender. Lists the line only if `read` finds that the first one known is gone. */
+  async readFirst<T>(read: (name: string | undefined) => Promise<T | undefined>): Promise<T | undefined> {
+    const [known] = this.#list?.fromFront() ?? [];
+    return (await read(known)) ?? read((await (this.#listing ?? this.list())).names[0]);
+  }
+
   /** Nothing that was known counts any more. */
   forget(): void {
     this.#list = undefined;
@@ -182,7 +195,7 @@ export class LineView {
 
   async #read(): Promise<KnownList> {
     const names = await childrenOf(this.#client, this.#path);
-    const list = new KnownList(lineUp(names, 'lock-'));
+    const list = new KnownList(lineUp(names, 'lock-', this.#plainName));
     this.#ours = new Map([...this.#ours].filter(([name, { isWaiting }]) => isWaiting || list.has(name)));
     return list;
   }
@@ -283,12 +296,4 @@ export class KnownList {
       if (other !== undefined && !this.#gone.has(other)) yield other;
     }
   }
-}
-
-/** Settles as `promise` does, unless the signal fires first. */
-function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = onAbort(signal, () => reject(signal.reason));
-    promise.then(resolve, reject).finally(stop);
-  });
 }

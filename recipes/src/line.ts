@@ -26,12 +26,13 @@ export interface Line {
  * Puts contenders in their order. Known are Curator's names and ours, go-zookeeper's (32 hex digits without dashes) and
  * unprotected ones, which Curator sorts alike. The order is that of the 32-bit sequence numbers by their distance, so it
  * survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another.
+ * @param plainName if there is one, every child that ends in a sequence number is a contender
  */
-export function lineUp(children: readonly string[], lineName: LineName): Line {
+export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): Line {
   const contenders: { name: string; sequence: number }[] = [];
   const strangers: string[] = [];
   for (const name of children) {
-    const digits = patterns[lineName].exec(name)?.[1];
+    const digits = (patterns[lineName].exec(name) ?? (plainName === undefined ? null : anySequential.exec(name)))?.[1];
     if (digits === undefined) strangers.push(name);
     else contenders.push({ name, sequence: Number(digits) });
   }
@@ -45,7 +46,7 @@ const distance = (a: number, b: number): number => (a - b) | 0;
 
 /** Whether a contender stands in front of another one of its line. */
 export function isBefore(one: string, other: string): boolean {
-  const [a, b] = [one, other].map((name) => Number(exclusive.exec(name)?.[1]));
+  const [a, b] = [one, other].map((name) => Number((exclusive.exec(name) ?? anySequential.exec(name))?.[1]));
   return a !== undefined && b !== undefined && distance(a, b) < 0;
 }
 
@@ -80,6 +81,8 @@ const pattern = (lineName: string): RegExp =>
 /** Elections, mutexes and read-write locks at one path stand in one line, or two of them would have what one alone may have. */
 const exclusive = pattern('(?:lock-|latch-|__READ__|__WRIT__)');
 
+const anySequential = /([0-9]{10})$/;
+
 const patterns: Readonly<Record<LineName, RegExp>> = {
   'lock-': exclusive,
   'latch-': exclusive,
@@ -90,7 +93,7 @@ const patterns: Readonly<Record<LineName, RegExp>> = {
 
 /**
  * Other children were found in a line. They are ignored; but if they belong to a recipe that means the same path (kazoo's
- * locks, for one), the two don't exclude each other. Reported once per contender.
+ * locks, for one), the two don't exclude each other. Reported once per recipe object.
  */
 export class UnknownContenderError extends ZooKeeperError {
   override readonly name = 'UnknownContenderError';

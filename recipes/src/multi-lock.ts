@@ -66,15 +66,15 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
   async acquire(options: AcquireOptions = {}): Promise<HeldTogether> {
     checkAcquireOptions('acquire', options);
     const { signal, timeoutMs } = options;
-    if (timeoutMs === 0) return grantedInTime(await this.tryAcquire(options), this.path);
-    return withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, async (signal) =>
-      grantedInTime(await this.#acquireAll((lock) => lock.acquire({ signal })), this.path),
+    return grantedInTime(
+      await this.#wait(timeoutMs === 0 ? 'tryAcquire' : 'acquire', { signal, timeoutMs }),
+      this.path,
     );
   }
 
   /** Undefined, and nothing is held, if one of them would have to be waited for. */
   tryAcquire({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<HeldTogether | undefined> {
-    return this.#acquireAll((lock) => lock.tryAcquire({ signal }));
+    return this.#wait('tryAcquire', { signal });
   }
 
   /** Acquires all, runs `work`, and releases; settles as `work` does. */
@@ -95,6 +95,13 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
     if (#locks in lock && held instanceof HeldTogether)
       return lock.#locks.flatMap((each, index) => InterProcessMultiLock.#grantsOf(each, held.parts[index]));
     return held instanceof Ownership ? [{ lock, held }, ...scopesOf(baseOf(held))] : [];
+  }
+
+  #wait(method: 'acquire' | 'tryAcquire', limit: AcquireOptions): Promise<HeldTogether | undefined> {
+    const undo = (held: HeldTogether | undefined) => void held?.release().catch(this.#report);
+    return withinTime({ client: this.#client, path: this.path, ...limit, undo }, (signal) =>
+      this.#acquireAll((lock) => lock[method]({ signal })),
+    );
   }
 
   async #acquireAll(acquire: (lock: InterProcessLock) => Promise<Held | undefined>): Promise<HeldTogether | undefined> {

@@ -2,8 +2,13 @@
  * A lock that one holds at a time, across all processes (Curator's `InterProcessMutex`, znodes `lock-`, compatible with it on
  * the same path). Fair: it is granted in the order in which the server got the requests.
  */
-import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
-import { checkLockOptions, LineLock, type LockOptions } from './line-lock.ts';
+import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { LineLock, type LockOptions } from './line-lock.ts';
+import { checkPlainName, type PlainNameOption } from './plain-contender.ts';
+
+export interface MutexOptions extends LockOptions, PlainNameOption {}
+
+const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true });
 
 /**
  * Re-entrant for its owner: for what runs in a `using`, and for who shows its handle. Two plain `acquire`s on one object are
@@ -16,9 +21,10 @@ import { checkLockOptions, LineLock, type LockOptions } from './line-lock.ts';
  * ```
  */
 export class InterProcessMutex extends LineLock {
-  constructor(client: CuratorFramework, path: string, options: LockOptions = {}) {
-    checkLockOptions('new InterProcessMutex(client, path, options)', options);
-    super(client, path, { ...options, lineName: 'lock-' });
+  constructor(client: CuratorFramework, path: string, options: MutexOptions = {}) {
+    checkOptions('new InterProcessMutex(client, path, options)', options, OPTIONS);
+    checkPlainName(options.plainName);
+    super(client, path, { ...options, lineName: 'lock-', recipe: 'InterProcessMutex' });
   }
 }
 

@@ -34,7 +34,7 @@ import {
  * - `READ_ONLY`: the server is cut off from the quorum, which may end the session behind its back;
  * - `LOST`: the session is over;
  * - `LEASE_ENDED`: the server has not confirmed the session for its whole timeout, and may have ended it;
- * - `NODE_DELETED`: somebody else deleted our znode;
+ * - `NODE_DELETED`: our znode is gone: the server ended the session, or somebody deleted it. The log later says which;
  * - `UNVERIFIED`: somebody wrote to our znode, and it could not be read and watched again;
  * - `INTERRUPTED`: the recipe asked the holder to stop; the znode stays until `release()`;
  * - `RELEASED`: the holder, or closing the recipe, gave it up;
@@ -63,12 +63,13 @@ export class OwnershipLostError extends ZooKeeperError {
   }
 }
 
-const explanations: Readonly<Record<OwnershipLostReason, string>> = {
+/** Each reason as messages and log lines state it. */
+export const explanations: Readonly<Record<OwnershipLostReason, string>> = {
   SUSPENDED: 'the connection to the servers is gone',
   READ_ONLY: 'the server is cut off from its quorum',
   LOST: 'the session is over',
   LEASE_ENDED: 'the server has not confirmed the session for its whole timeout',
-  NODE_DELETED: 'somebody else deleted the znode',
+  NODE_DELETED: 'either the server ended the session, or somebody deleted the znode',
   UNVERIFIED: 'somebody wrote to the znode, and it could not be read again',
   INTERRUPTED: 'the holder was asked to stop',
   RELEASED: 'it was released',

@@ -12,6 +12,7 @@ export interface Participant {
 interface Election {
   readonly path: string;
   readonly lineName: LineName;
+  readonly plainName?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -30,8 +31,11 @@ export async function leaderOf(client: CuratorFramework, election: Election): Pr
   return undefined;
 }
 
-async function namesOf(client: CuratorFramework, { path, lineName, signal }: Election): Promise<readonly string[]> {
-  return lineUp(await childrenOf(client, path, { ...(signal && { signal }) }), lineName).names;
+async function namesOf(
+  client: CuratorFramework,
+  { path, lineName, plainName, signal }: Election,
+): Promise<readonly string[]> {
+  return lineUp(await childrenOf(client, path, { ...(signal && { signal }) }), lineName, plainName).names;
 }
 
 async function idOf(client: CuratorFramework, { path, signal }: Election, name: string): Promise<string | undefined> {

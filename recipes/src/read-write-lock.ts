@@ -65,11 +65,13 @@ export class InterProcessReadWriteLock {
     this.readLock = new LineLock(client, path, {
       data: this.#data,
       lineName: READER,
+      recipe: 'InterProcessReadWriteLock.readLock',
       placeFor: (options) => this.#placeForReader(options),
     });
     this.writeLock = new LineLock(client, path, {
       data: this.#data,
       lineName: WRITER,
+      recipe: 'InterProcessReadWriteLock.writeLock',
       placeFor: (options) => this.#refuseReader(options),
     });
   }
@@ -90,7 +92,7 @@ export class InterProcessReadWriteLock {
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
     LineView.noteDowngrade(this.#client, this.path, nameOf(writing.path));
-    const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data });
+    const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data ?? this.#client.lockData });
     try {
       await writing.transaction([create], { signal }).catch((error: unknown) => {
         // By an attempt of ours whose answer was lost.

@@ -17,42 +17,42 @@
  * - Strangers among the leases are not counted. (Curator counts them.)
  */
 import {
-  CreateMode,
   type CuratorFramework,
   checkMethods,
   checkOptions,
   type EventSource,
-  EventType,
   InvalidArgumentError,
-  isRetryable,
   joinPath,
-  nameOf,
-  onAbort,
   optionNames,
   shareClasses,
-  type WatchedEvent,
 } from 'zookeeper-client-ts';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from './acquire-timeout.ts';
-import { Contender } from './contenders.ts';
+import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from './acquire-timeout.ts';
+import type { GrantingRecipe } from './diagnostics.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
-import { HeldTogether } from './held-together.ts';
-import { childrenOf, lineUp, UnknownContenderError } from './line.ts';
+import { HeldTogether, releaseAll } from './held-together.ts';
+import {
+  LEASE,
+  LEASES,
+  LeaseTaker,
+  type LeaseTakerParts,
+  type LeaseWish,
+  type SharedCountReader,
+} from './lease-taker.ts';
+import { childrenOf, lineUp, type UnknownContenderError } from './line.ts';
 import { type LineLock, scopesOf } from './line-lock.ts';
+import { LineView } from './line-view.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
 import { runHoldingAll } from './lock-scope.ts';
-import { baseOf, OwnedZnode } from './owned-znode.ts';
+import { readContender, waitForLock } from './lock-wait.ts';
+import { baseOf } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
+import { OwnershipLog } from './ownership-log.ts';
 import { checkRecipe, checkWhole } from './recipe-arguments.ts';
-import { WakeUp } from './wake-up.ts';
 
-/** A limit that may change: a `SharedCount`, say. */
-export interface SharedCountReader {
-  getCount(): number;
-  on(event: 'change', listener: () => void): () => void;
-}
+export type { SharedCountReader };
 
 export interface SemaphoreOptions {
-  /** Content of the znodes of its leases; the client's default data if left out. */
+  /** Content of the znodes of its leases. Default: the client's `defaultData` if that is set, otherwise `host:pid`. */
   readonly data?: Uint8Array | string | undefined;
 }
 
@@ -91,7 +91,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     this.#client = client;
     this.#isFixed = typeof maxLeases === 'number';
     this.#limit = typeof maxLeases === 'number' ? { getCount: () => maxLeases, on: () => () => undefined } : maxLeases;
-    this.#data = data;
+    this.#data = data ?? client.lockData;
   }
 
   /** For who excludes also mutexes, read-write locks and elections at its path: the line in which it stands with them while it has a lease. */
@@ -152,10 +152,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
     checkAcquireOptions('acquire', options);
     const { signal, timeoutMs } = options;
-    const leases =
-      timeoutMs === 0
-        ? await this.#take({ quantity, isPatient: false }, { signal })
-        : await this.#take({ quantity, isPatient: true }, { signal, timeoutMs });
+    const leases = await this.#take({ quantity, isPatient: timeoutMs !== 0 }, { signal, timeoutMs });
     return grantedInTime(leases, this.path);
   }
 
@@ -163,8 +160,27 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     wish: Omit<LeaseWish, 'signal'>,
     { signal, timeoutMs }: AcquireOptions,
   ): Promise<readonly Ownership[] | undefined> {
-    const limit = { client: this.#client, path: this.path, signal, timeoutMs };
-    return withinTime(limit, (signal) => new LeaseTaker(this.#parts, { ...wish, signal }).take());
+    const client = this.#client;
+    const { path } = this;
+    const name = this.exclusion === undefined ? 'InterProcessSemaphoreV2' : 'InterProcessSemaphoreMutex';
+    const recipe: GrantingRecipe = { recipe: name, kind: 'lock', path, id: '' };
+    const askedAt = client.clock.now();
+    const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
+    const findFirst = () => this.#findFirst();
+    return waitForLock({ client, path, recipe, signal, timeoutMs, undo, findFirst }, async (signal) => {
+      const leases = await new LeaseTaker(this.#parts, { ...wish, signal }).take();
+      for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
+      return leases;
+    });
+  }
+
+  /** The oldest lease. A semaphore mutex that has its lease waits for another kind of lock instead. */
+  async #findFirst(): Promise<FirstInLine | undefined> {
+    const client = this.#client;
+    const view = this.exclusion && LineView.of(client, this.path);
+    if (view !== undefined) return view.readFirst((name) => readContender(client, this.path, name));
+    const folder = joinPath(this.path, LEASES);
+    return readContender(client, folder, lineUp(await childrenOf(client, folder), LEASE).names[0]);
   }
 
   get #parts(): LeaseTakerParts {
@@ -189,261 +205,3 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
 }
 
 shareClasses({ InterProcessSemaphoreV2 });
-
-interface LeaseTakerParts {
-  readonly client: CuratorFramework;
-  readonly path: string;
-  readonly limit: SharedCountReader;
-  readonly exclusion: LineLock | undefined;
-  readonly data: Uint8Array | string | undefined;
-  readonly report: (error: unknown) => void;
-  readonly reportStrangers: (error: UnknownContenderError) => void;
-}
-
-interface LeaseWish {
-  readonly quantity: number;
-  readonly signal: AbortSignal;
-  /** Waits for leases, turns and connections. */
-  readonly isPatient: boolean;
-}
-
-/** One acquire. */
-class LeaseTaker {
-  readonly #parts: LeaseTakerParts;
-  readonly #wish: LeaseWish;
-  readonly #leasesPath: string;
-  readonly #line: Contender;
-  readonly #wakeUp: WakeUp;
-  #turn: Ownership | undefined;
-  /** Made, and not granted yet. */
-  #leases: OwnedZnode[] = [];
-  /** How many more there may be, by the latest list. */
-  #room = 0;
-  /** It waits for its turn. */
-  #isStanding = false;
-  /** The attempt that somebody else's turn has led to, while we stand in line. */
-  #early: Promise<readonly Ownership[] | undefined> | undefined;
-  /** Ends the wait for our turn. */
-  #enough = new AbortController();
-
-  constructor(parts: LeaseTakerParts, wish: LeaseWish) {
-    this.#parts = parts;
-    this.#wish = wish;
-    this.#leasesPath = joinPath(parts.path, LEASES);
-    this.#line = new Contender(parts.client, joinPath(parts.path, 'locks'), {
-      lineName: 'lock-',
-      id: '',
-      report: parts.report,
-      beforeJoining: () => this.#giveBack(),
-      onRoom: (room) => {
-        if (this.#isStanding && room >= this.#wish.quantity) this.#early ??= this.#takeEarly();
-      },
-    });
-    this.#wakeUp = new WakeUp(parts.client.clock);
-  }
-
-  /** Undefined if it would have to wait and isn't patient. */
-  async take(): Promise<readonly Ownership[] | undefined> {
-    const { client, limit } = this.#parts;
-    const stop = [
-      client.on('state', this.#wakeUp.call),
-      client.on('lifecycle', this.#wakeUp.call),
-      limit.on('change', this.#wakeUp.call),
-      onAbort(this.#wish.signal, this.#wakeUp.call),
-    ];
-    try {
-      for (;;) {
-        const granted = await this.#takeAndLeave();
-        if (granted === undefined || granted.every((lease) => lease.isHeld())) return granted;
-        // Lost on the way out of the line: it begins anew.
-        await this.#giveBack();
-        if (!this.#wish.isPatient) return undefined;
-      }
-    } finally {
-      for (const each of stop) each();
-    }
-  }
-
-  /** Afterwards it stands in line no more, and has no leases but those that were granted. */
-  async #takeAndLeave(): Promise<readonly Ownership[] | undefined> {
-    let granted: readonly Ownership[] | undefined;
-    try {
-      granted = await this.#takeInTurn();
-      return granted;
-    } finally {
-      if (granted === undefined) await this.#giveBack();
-      await this.#line.leave().catch(this.#parts.report);
-    }
-  }
-
-  async #takeInTurn(): Promise<readonly Ownership[] | undefined> {
-    const { signal, isPatient } = this.#wish;
-    for (;;) {
-      this.#wakeUp.clear();
-      signal.throwIfAborted();
-      // Also when the connection was lost: the turn is asked for again, and outages are waited out there.
-      if (!this.#turn?.isHeld()) {
-        const early = isPatient ? await this.#awaitTurn() : undefined;
-        if (early !== undefined) return early;
-        if (!isPatient) this.#turn = await this.#line.tryAcquire({ signal });
-        if (this.#turn === undefined) return undefined;
-      }
-      try {
-        if ((await this.#makeLeases()) && (await this.#exclude())) {
-          const granted = this.#grant();
-          if (granted !== undefined) {
-            // The turn goes round more slowly than short leases do.
-            if (this.#room > 0) this.#line.callOthers(this.#room);
-            return granted;
-          }
-        } else if (!isPatient) {
-          return undefined;
-        } else if (!(await this.#hasRoom({ watcher: this.#onReturned }))) {
-          await this.#wakeUp.sleep();
-        }
-      } catch (error) {
-        signal.throwIfAborted();
-        if (!isPatient || !isRetryable(error)) throw error;
-        await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-      }
-    }
-  }
-
-  /**
-   * Waits for its place in the line of the other kinds, if it excludes them. Our turn lasts until then: so whoever makes a lease after us has
-   * a higher token. False if it would have to wait, and isn't patient.
-   */
-  async #exclude(): Promise<boolean> {
-    const { exclusion } = this.#parts;
-    const { signal, isPatient } = this.#wish;
-    const [lease] = this.#leases;
-    if (exclusion === undefined || lease === undefined || lease.hasBase) return true;
-    const place = isPatient ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
-    if (place !== undefined) lease.standOn(place);
-    return place !== undefined;
-  }
-
-  /** Waits until it is our turn. Resolves to leases if we got them before that. */
-  async #awaitTurn(): Promise<readonly Ownership[] | undefined> {
-    const { signal } = this.#wish;
-    const enough = new AbortController();
-    this.#enough = enough;
-    this.#early = undefined;
-    this.#isStanding = true;
-    const stop = onAbort(signal, () => enough.abort(signal.reason));
-    try {
-      this.#turn = await this.#line.acquire({ signal: enough.signal });
-      this.#isStanding = false;
-      return await this.#early;
-    } catch (error) {
-      this.#isStanding = false;
-      const granted = await this.#early;
-      signal.throwIfAborted();
-      if (granted === undefined) throw error;
-      return granted;
-    } finally {
-      stop();
-    }
-  }
-
-  /** Undefined, and nothing is left of it, if there was no room after all. */
-  async #takeEarly(): Promise<readonly Ownership[] | undefined> {
-    let granted: readonly Ownership[] | undefined;
-    try {
-      if (await this.#makeLeases()) granted = this.#grant();
-    } catch {
-      // What is wrong is told when it is our turn.
-    }
-    if (granted !== undefined) {
-      this.#enough.abort();
-      return granted;
-    }
-    await this.#giveBack();
-    this.#early = undefined;
-    return undefined;
-  }
-
-  /**
-   * Makes those that are missing, all at once, and tells whether there is room for them. The list leaves in the same breath: others wait for
-   * their turn meanwhile, and each round trip that it takes is one in which leases lie unused.
-   */
-  async #makeLeases(): Promise<boolean> {
-    const { client, data } = this.#parts;
-    const { quantity, signal } = this.#wish;
-    const making = Array.from({ length: quantity - this.#leases.length }, () =>
-      client
-        .create()
-        .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
-        .creatingParentContainersIfNeeded()
-        .withProtection()
-        .withSignal(signal)
-        .storingStat()
-        .forPath(joinPath(this.#leasesPath, LEASE), data),
-    );
-    const listing = this.#listLeases();
-    // If a lease can't be made, there is nothing that the list could tell.
-    listing.catch(() => undefined);
-    for (const made of await Promise.allSettled(making)) {
-      if (made.status === 'fulfilled') this.#leases.push(new OwnedZnode(client, made.value, { id: '' }));
-    }
-    // Settled above: this rejects with the first failure, if there is one.
-    await Promise.all(making);
-    const names = await listing;
-    // Where the parents had to be made first, or an attempt was repeated, the list came before the leases.
-    return this.#areListed(names) ? this.#isRoomFor(names) : this.#hasRoom();
-  }
-
-  /** Whether our leases are among no more than the limit. If the server doesn't show all of ours, they are made anew. */
-  async #hasRoom(options: { readonly watcher?: (event: WatchedEvent) => void } = {}): Promise<boolean> {
-    const names = await this.#listLeases(options);
-    if (!this.#areListed(names)) await this.#giveBack();
-    return this.#isRoomFor(names);
-  }
-
-  async #listLeases({
-    watcher,
-  }: {
-    readonly watcher?: (event: WatchedEvent) => void;
-  } = {}): Promise<readonly string[]> {
-    const { client, reportStrangers } = this.#parts;
-    const { signal } = this.#wish;
-    const { names, strangers } = lineUp(await childrenOf(client, this.#leasesPath, { signal, watcher }), LEASE);
-    if (strangers.length > 0) reportStrangers(new UnknownContenderError(this.#leasesPath, strangers));
-    return names;
-  }
-
-  #areListed(names: readonly string[]): boolean {
-    const { sessionId } = this.#parts.client;
-    const listed = new Set(names);
-    return this.#leases.every((lease) => lease.sessionId === sessionId && listed.has(nameOf(lease.path)));
-  }
-
-  #isRoomFor(names: readonly string[]): boolean {
-    this.#room = this.#parts.limit.getCount() - names.length;
-    return this.#room >= 0;
-  }
-
-  /** Undefined if the leases are not ours any more, or in doubt. */
-  #grant(): readonly Ownership[] | undefined {
-    if (this.#leases.length < this.#wish.quantity) return undefined;
-    const granted = this.#leases.map((lease) => lease.grant()).filter((ownership) => ownership !== undefined);
-    return granted.length === this.#leases.length && granted.every((each) => each.isHeld()) ? granted : undefined;
-  }
-
-  async #giveBack(): Promise<void> {
-    const leases = this.#leases;
-    this.#leases = [];
-    await Promise.all(leases.map((lease) => lease.delete().catch(this.#parts.report)));
-  }
-
-  readonly #onReturned = (event: WatchedEvent): void => {
-    // Of what happens to the connection, the state tells.
-    if (event.type !== EventType.None) this.#wakeUp.call();
-  };
-}
-
-const LEASES = 'leases';
-const LEASE = 'lease-';
-
-/** How long to wait before looking again when nothing is certain to wake us. */
-const PAUSE_MS = 1_000;

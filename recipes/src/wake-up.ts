@@ -47,3 +47,11 @@ export async function pause(clock: Clock, timeoutMs: number, signal: AbortSignal
   await wakeUp.sleep({ timeoutMs });
   stop();
 }
+
+/** Settles as `promise` does, unless the signal fires first. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = onAbort(signal, () => reject(signal.reason));
+    promise.then(resolve, reject).finally(stop);
+  });
+}

@@ -87,18 +87,30 @@ async function treeOf(client, path = '/r') {
   return [`${withoutIds(path)}: ${kind}${withoutIds(data.toString('latin1'))}`, ...below.flat()].sort();
 }
 
+/** The trees that the released and the current version write. */
+async function treesOf(name, use, options = {}) {
+  const trees = [];
+  for (const version of names) {
+    const root = `/${name}, ${version}`;
+    await using all = await currentClient.connect(server.connectString);
+    await all.create(root);
+    await using client = await versions[version].connect(`${server.connectString}${root}`, options);
+    await use(versions[version], client);
+    trees.push(await treeOf(client));
+  }
+  return trees;
+}
+
 describe('what a recipe writes is what it wrote', () => {
   it.each(Object.entries(uses))('%s', async (name, use) => {
-    const trees = [];
-    for (const version of names) {
-      const root = `/${name}, ${version}`;
-      await using all = await currentClient.connect(server.connectString);
-      await all.create(root);
-      await using client = await versions[version].connect(`${server.connectString}${root}`);
-      await use(versions[version], client);
-      trees.push(await treeOf(client));
-    }
-    const [was, is] = trees;
+    const [was, is] = await treesOf(name, use);
+    expect(is).toEqual(was);
+  });
+
+  // Without default data these store `host:pid`, which is a listed correction.
+  const locks = Object.entries(uses).filter(([name]) => /^InterProcess(?!SemaphoreMutex)/.test(name));
+  it.each(locks)('%s, with empty default data', async (name, use) => {
+    const [was, is] = await treesOf(`${name}, empty`, use, { defaultData: '' });
     expect(is).toEqual(was);
   });
 });
