@@ -67,7 +67,7 @@ export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOpti
   checkMethods(options.retry, 'retryPolicy', ['nextDelayMs']);
   checkMs(options.sessionTimeoutMs ?? 1, 'sessionTimeoutMs');
   checkMs(options.connectionTimeoutMs ?? 1, 'connectionTimeoutMs');
-  checkMs(options.operationTimeoutMs ?? 1, 'operationTimeoutMs');
+  if (options.operationTimeoutMs !== undefined) checkMs(options.operationTimeoutMs, 'operationTimeoutMs');
   for (const option of BOOLEANS) checkBoolean(options[option], option);
   for (const option of ['frameBytesMax', 'replyBytesMax'] as const) checkFrameBytes(options[option], option);
   const { namespace, defaultData, connectionStateErrorPolicy: policy, aclProvider, compressionProvider } = options;

@@ -32,6 +32,10 @@ async function failureOf(server, call) {
 }
 
 describe('a client whose calls have a time limit', () => {
+  it.each([null, Number.NaN, '5000', 0])('refuses the limit %o by name', async (operationTimeoutMs) => {
+    await expect(startClient({ operationTimeoutMs })).rejects.toMatchObject({ argument: 'operationTimeoutMs' });
+  });
+
   it('gives them up during an outage, and says what they waited for', async () => {
     const { server, client } = await startClient({ operationTimeoutMs: 10_000 });
     server.stop();
