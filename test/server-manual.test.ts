@@ -1,6 +1,6 @@
 /** The server's core has the defaults and limits that docs/server.md states. */
 import { describe, expect, it, vi } from 'vitest';
-import { ErrorCode, OPEN_ACL, OpCode, operations, toServerId } from 'zookeeper-protocol-ts';
+import { AddWatchMode, ErrorCode, OPEN_ACL, OpCode, operations, toServerId } from 'zookeeper-protocol-ts';
 import { ServerMetrics } from '../server/src/admin/metrics.ts';
 import { FakeClock } from '../server/src/client-sessions.fixture.ts';
 import { PeerPorts } from '../server/src/connection/peer-ports.ts';
@@ -8,8 +8,8 @@ import { Database } from '../server/src/database.ts';
 import { HistoryFeed } from '../server/src/history-feed.ts';
 import { apply, steppedDisk } from '../server/src/storage/snapshot.fixture.ts';
 import { StoredHistory } from '../server/src/stored-history.ts';
-import { fixupAcl } from '../server/src/tree/permissions.ts';
-import { WATCHED_PATH_BYTES } from '../server/src/watch/watch-table.ts';
+import { validAcl } from '../server/src/tree/permissions.ts';
+import { WATCHED_PATH_BYTES, WatchTable } from '../server/src/watch/watch-table.ts';
 import { parseZooCfg } from '../server/src/zoo-cfg.ts';
 import { MemoryMachine } from './integration/memory-machine.ts';
 import { amountOf, limit, rows, stated } from './server-manual.fixture.ts';
@@ -54,7 +54,7 @@ it('hash keeps the newest digests', () => {
 it('auth expands to as many ACL entries as stated, and to no more', () => {
   const max = limit('ACL entries after expanding `auth`');
   const expand = (length: number) =>
-    fixupAcl(
+    validAcl(
       Array.from({ length }, (_, perms) => ({ perms, id: { scheme: 'auth', id: '' } })),
       [{ scheme: 'digest', id: 'user:hash' }],
     )?.length;
@@ -140,3 +140,17 @@ it.each([
     expect([3888, 2888].map((port) => tried.filter((each) => each === port).length)).toEqual([tries, 100]);
   },
 );
+
+it('the HTTP ports have the stated defaults', () => {
+  const provider = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
+  expect(configWith(`metricsProvider.className=${provider}`)).toMatchObject({
+    admin: { port: stated(/host:(\d+)\/commands/) },
+    prometheus: { port: stated(/host:(\d+)\/metrics/) },
+  });
+});
+
+it('a persistent watch counts once', () => {
+  const table = new WatchTable<string>();
+  table.addPersistent('/a', AddWatchMode.PERSISTENT, 'watcher');
+  expect(table.counts.watches).toBe(1);
+});

@@ -1,8 +1,7 @@
 /** Sockets, folders and commands have the defaults and limits that docs/server.md states. Runs what `npm run build` made. */
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, Socket } from 'node:net';
+import { connect, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,6 +16,7 @@ import { TcpNetwork } from '../../server/src/node/tcp.ts';
 import { readZooCfg } from '../../server/src/node/zoo-cfg-file.ts';
 import { ZooKeeperServer } from '../../server/src/node/zookeeper-server.ts';
 import { limit, stated } from '../server-manual.fixture.ts';
+import { freePorts } from './free-ports.fixture.ts';
 
 vi.mock(import('../../server/src/node/name-lookup.ts'), { spy: true });
 vi.mock(import('../../server/src/node/real-timers.ts'), { spy: true });
@@ -136,11 +136,7 @@ it('SERVER_JVMFLAGS sets Java properties', async () => {
 
 it('without a quorum, start succeeds and logs to the working folder, and status exits with 1', async () => {
   const cwd = newFolder();
-  const probes = Array.from({ length: 5 }, () => createServer((socket) => socket.destroy()).listen(0, host));
-  await Promise.all(probes.map((probe) => once(probe, 'listening')));
-  const [client, ...ports] = probes.map((probe) => (probe.address() as AddressInfo).port);
-  // The ports of server 2 stay taken, so that server 1 can't reach a server of another test.
-  for (const probe of probes.splice(3)) onTestFinished(() => void probe.close());
+  const [client, ...ports] = await freePorts(5);
   const lines = [
     ...['dataDir=.', `clientPort=${client}`, `clientPortAddress=${host}`, 'admin.enableServer=false'],
     ...[
@@ -154,7 +150,6 @@ it('without a quorum, start succeeds and logs to the working folder, and status 
   writeFileSync(join(cwd, 'myid'), '1');
   vi.stubEnv('ZOO_LOG_DIR', undefined);
   const zkserver = (word: string) => spawnSync(process.execPath, [command, word, 'zoo.cfg'], { cwd, encoding: 'utf8' });
-  await Promise.all(probes.map((probe) => once(probe.close(), 'close')));
   try {
     expect(zkserver('start')).toMatchObject({ status: 0, stdout: expect.stringContaining('STARTED') });
     expect(existsSync(join(cwd, 'zookeeper.out'))).toBe(true);
