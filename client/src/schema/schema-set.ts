@@ -37,8 +37,8 @@ export interface Schema {
   readonly path: string | RegExp;
   /** For readers; nothing is made of it. */
   readonly documentation?: string | undefined;
-  /** Whether this may be written. Anything may by default. */
-  readonly validate?: ((write: SchemaWrite) => boolean) | undefined;
+  /** Whether this may be written. Anything may by default. A create also passes its mode. */
+  readonly validate?: ((write: SchemaWrite, mode?: CreateMode) => boolean) | undefined;
   /** Created as an ephemeral znode; `can` by default. */
   readonly ephemeral?: Allowance | undefined;
   /** Created with a sequential mode; `can` by default. */
@@ -73,15 +73,23 @@ export const recipeParentSchema = (path: string): Schema => ({
 });
 
 /**
- * For the znodes that a recipe keeps under `parent`: ephemeral and sequential (Curator's `builderForRecipe`, which also has them
- * watched by each read; ours read without a watch where they have one already).
+ * For the znodes that any recipe keeps below `parent` and beside it. Contenders of locks and elections must be ephemeral and sequential.
+ * Curator's `builderForRecipe` demands that of all children: for that, add `ephemeral: 'must', sequential: 'must'` to the result.
  */
-export const recipeSchema = (parent: string): Schema => ({
-  name: `recipe ${parent}`,
-  path: new RegExp(`${escaped(joinPath(parent, 'x').slice(0, -1))}.*`),
-  ephemeral: 'must',
-  sequential: 'must',
-});
+export function recipeSchema(parent: string): Schema {
+  const below = `${escaped(joinPath(parent, 'x').slice(0, -1))}.*`;
+  const beside = `${escaped(withoutTrailingSlash(parent))}-(?:${SIBLINGS.join('|')})(?:/.*)?`;
+  return {
+    name: `recipe ${parent}`,
+    path: new RegExp(`${below}|${beside}`),
+    validate: ({ path }, mode) =>
+      mode === undefined || !CONTENDER.test(path) || (isEphemeral(mode) && isSequential(mode)),
+  };
+}
+
+/** Recipes keep `<path>-<suffix>` where a child would disturb Java Curator. */
+const SIBLINGS = ['locks', 'producers', 'unreadable', 'ids', 'last-run', 'maintenance'];
+const CONTENDER = /[/-](?:lock-|latch-|lease-|__READ__|__WRIT__)$/;
 
 const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 
@@ -129,7 +137,7 @@ export class SchemaSet {
     if (schema === undefined) return;
     checkAllowance(schema, schema.ephemeral, write.path, { is: isEphemeral(mode), what: 'be ephemeral' });
     checkAllowance(schema, schema.sequential, write.path, { is: isSequential(mode), what: 'be sequential' });
-    checkWrite(schema, write);
+    checkWrite(schema, write, mode);
   }
 
   /** For setData and setACL. */
@@ -152,8 +160,8 @@ export class SchemaSet {
 
 shareClasses({ SchemaViolationError, SchemaSet });
 
-function checkWrite(schema: Schema, write: SchemaWrite): void {
-  if (schema.validate !== undefined && !schema.validate(write)) {
+function checkWrite(schema: Schema, write: SchemaWrite, mode?: CreateMode): void {
+  if (schema.validate !== undefined && !schema.validate(write, mode)) {
     throw new SchemaViolationError(schema, write.path, 'what is written is not valid');
   }
 }
