@@ -13,6 +13,7 @@ import {
   BadVersionError,
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   ExponentialBackoffRetry,
   hasCode,
   onAbort,
@@ -103,13 +104,15 @@ export class AtomicZnode<T, Missing> {
   }
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
-  async get({ signal }: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
+  async get(options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
+    const signal = checkSignalOption('get(options)', options);
     const { value } = await this.#read(signal);
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
   }
 
   /** Writes the value, whatever there was, and makes the znode if there is none. */
-  async forceSet(value: T, { signal }: AtomicCallOptions = {}): Promise<void> {
+  async forceSet(value: T, options: AtomicCallOptions = {}): Promise<void> {
+    const signal = checkSignalOption('forceSet(value, options)', options);
     await this.#inTurn(signal, async () => {
       const { random } = this.#client;
       // Each time that it doesn't work, somebody else's write did.
@@ -149,8 +152,9 @@ export class AtomicZnode<T, Missing> {
   /** For the numbers: computes the new value from the present one, and writes it unless somebody else was quicker, again and again. */
   protected async change(
     change: Change<T, Missing>,
-    { signal }: AtomicCallOptions = {},
+    options: AtomicCallOptions = {},
   ): Promise<AtomicResult<T | Missing>> {
+    const signal = checkSignalOption('a change of an atomic value', options);
     const { retry = DEFAULT_RETRY, promotedToLock } = this.#parts.options;
     const stats = noStats();
     const optimistic = await this.#tryUnder(retry, { change, signal });
@@ -230,17 +234,8 @@ export class AtomicZnode<T, Missing> {
     }
   }
 
-  async #inTurn<Result>(signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
-    signal?.throwIfAborted();
-    const turn = takeTurn(this.#client, this.path, () => {
-      signal?.throwIfAborted();
-      return work();
-    });
-    if (signal === undefined) return turn;
-    return new Promise<Result>((resolve, reject) => {
-      const stop = onAbort(signal, () => reject(signal.reason));
-      turn.finally(stop).then(resolve, reject);
-    });
+  #inTurn<Result>(signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
+    return takeTurn(this.#client, this.path, work, signal);
   }
 
   async #pause(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
@@ -256,20 +251,33 @@ export class AtomicZnode<T, Missing> {
 const lastTurns = new WeakMap<object, Map<string, Promise<void>>>();
 
 /** Programs make an object for each call: what takes turns is what is done to the znode. */
-export function takeTurn<Result>(client: CuratorFramework, path: string, work: () => Promise<Result>): Promise<Result> {
+export async function takeTurn<Result>(
+  client: CuratorFramework,
+  path: string,
+  work: () => Promise<Result>,
+  signal?: AbortSignal,
+): Promise<Result> {
+  signal?.throwIfAborted();
   // Clients that tests make up have none.
   const scope: CuratorFramework['watchScope'] | undefined = client.watchScope;
   const connection = scope?.connection ?? client;
   const turns = lastTurns.get(connection) ?? new Map<string, Promise<void>>();
   lastTurns.set(connection, turns);
   const serverPath = scope?.namespace.toServer(path) ?? path;
-  const turn = (turns.get(serverPath) ?? Promise.resolve()).then(work);
+  const turn = (turns.get(serverPath) ?? Promise.resolve()).then(() => {
+    signal?.throwIfAborted();
+    return work();
+  });
   const isOver = () => {
     if (turns.get(serverPath) === over) turns.delete(serverPath);
   };
   const over = turn.then(isOver, isOver);
   turns.set(serverPath, over);
-  return turn;
+  if (signal === undefined) return turn;
+  return new Promise<Result>((resolve, reject) => {
+    const stop = onAbort(signal, () => reject(signal.reason));
+    turn.finally(stop).then(resolve, reject);
+  });
 }
 
 interface Wish<T, Missing> extends AtomicCallOptions {
@@ -279,7 +287,13 @@ interface Wish<T, Missing> extends AtomicCallOptions {
 const FORCED_PAUSE_MS_MAX = 100;
 
 /** With ten clients that all count without a pause, nine of ten tries may be in vain. */
-const DEFAULT_RETRY = new ExponentialBackoffRetry(5, 100, 100);
+const DEFAULT_TRIES = 100;
+/** Alone, it would give up after 29 retries. */
+const BACKOFF = new ExponentialBackoffRetry(5, 29, 100);
+const DEFAULT_RETRY: RetryPolicy = {
+  nextDelayMs: (context) =>
+    context.retryCount + 1 < DEFAULT_TRIES ? (BACKOFF.nextDelayMs(context) ?? 100 * context.random()) : undefined,
+};
 
 const noStats = () => ({ optimisticTries: 0, optimisticTimeMs: 0, promotedLockTries: 0, promotedTimeMs: 0 });
 

@@ -49,7 +49,8 @@ export function waitAtBarrier(
   checkAcquireOptions('wait', options);
   const { timeoutMs, signal } = options;
   const isPatient = timeoutMs !== 0;
-  const limit = { client, path, signal, timeoutMs: isPatient ? timeoutMs : undefined };
+  // Passing takes nothing that would have to be given back.
+  const limit = { client, path, signal, timeoutMs, undo: () => undefined };
   return withinTime(limit, async (signal) => {
     const wakeUp = new WakeUp(client.clock);
     const watched = new Set<string>();

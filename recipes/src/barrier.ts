@@ -2,7 +2,7 @@
  * A gate that all wait at until somebody opens it (Curator's `DistributedBarrier`, compatible with it, and with kazoo's `Barrier`, on the
  * same path). It is closed while there is a znode.
  */
-import { type CuratorFramework, hasCode, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, checkSignalOption, hasCode, shareClasses } from 'zookeeper-client-ts';
 import type { AcquireOptions } from './acquire-timeout.ts';
 import { waitAtBarrier } from './barrier-wait.ts';
 import { checkRecipe } from './recipe-arguments.ts';
@@ -26,7 +26,8 @@ export class DistributedBarrier {
   }
 
   /** Closes it. Nothing happens if it is closed. */
-  async setBarrier({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
+  async setBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
+    const signal = checkSignalOption('setBarrier(options)', options);
     try {
       await this.#client.create(this.path, { containers: true, signal });
     } catch (error) {
@@ -35,7 +36,8 @@ export class DistributedBarrier {
   }
 
   /** Opens it. Nothing happens if it is open. */
-  async removeBarrier({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
+  async removeBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
+    const signal = checkSignalOption('removeBarrier(options)', options);
     await this.#client.delete(this.path, { quietly: true, signal });
   }
 

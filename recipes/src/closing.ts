@@ -15,3 +15,16 @@ export function doneUnlessOffline(client: CuratorFramework, work: Promise<void> 
     });
   });
 }
+
+const CLEAN_UP_WAIT_MS = 750;
+
+/** For a call that has failed: waits for its clean-up, which never rejects. If the server is silent, the clean-up goes on in the background. */
+export function doneUnlessSlow({ clock }: CuratorFramework, cleanUp: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.after(CLEAN_UP_WAIT_MS, resolve);
+    void cleanUp.then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+}

@@ -57,6 +57,8 @@ export function assertConditional(path: string, version: number | undefined): vo
 }
 
 const ANY_VERSION = -1;
+/** A missing chroot stays missing, however often the parents are created. */
+const CREATE_ATTEMPTS = 10;
 
 /**
  * True if it was applied, false if it was refused because the znode has changed, has come or gone. To be called right after the znode
@@ -86,23 +88,26 @@ export async function writeIfUnchanged(
     if (mayBeThere) void cleanUp(client, mark);
   }
 
-  /** No other parent could be missing just after it was made. */
-  async function isRootMissing(error: unknown): Promise<boolean> {
-    if (version !== undefined || parentOf(path) !== '/' || !hasCode(error, 'NO_NODE')) return false;
-    return (await client.checkExists('/', { signal })) === undefined;
+  /** A missing parent is no conflict with another writer: somebody has deleted it while it was empty. */
+  async function create(): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await client.createContainers(parentOf(path), { signal });
+        await client.transaction([client.op.create(path, { data }), marking], { signal });
+        return;
+      } catch (error) {
+        if (!hasCode(error, 'NO_NODE') || attempt === CREATE_ATTEMPTS) throw error;
+      }
+    }
   }
 
   async function isApplied(): Promise<boolean> {
     try {
-      if (version === undefined) {
-        await client.createContainers(parentOf(path), { signal });
-        await client.transaction([client.op.create(path, { data }), marking], { signal });
-      } else {
-        await client.transaction([marking, client.op.setData(path, data, { version })], { signal });
-      }
+      if (version === undefined) await create();
+      else await client.transaction([marking, client.op.setData(path, data, { version })], { signal });
       return true;
     } catch (error) {
-      if (!hasChanged(error) || (await isRootMissing(error))) throw error;
+      if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;
       // The refusal was put in order like any other transaction: a read behind it shows what was applied before it.
       return (await client.checkExists(mark, { signal })) !== undefined;
     }

@@ -15,6 +15,7 @@
 import {
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   type EventSource,
   hasCode,
   isOtherData,
@@ -28,11 +29,13 @@ import {
   type TreeSelector,
   type Znode,
 } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
+import type { CacheCallOptions } from './cache-view.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { warnUnlessStarted } from './forgotten-start.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 import { bytes, deserialize, type OptionsFor, type Serializer } from './serializer.ts';
+import { Waiters } from './waiters.ts';
 import { WakeUp } from './wake-up.ts';
 
 /** A znode as a cache has it (Curator's class of that name). Never changed: the next state is another object. */
@@ -120,13 +123,19 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   /** Those who wait for the first `synced`. */
   #starting: { readonly resolve: () => void; readonly reject: (reason: unknown) => void } | undefined;
   #stream: AsyncIterator<TreeChange> | undefined;
+  /** How many streams have begun. Each begins by reading everything. */
+  #streams = 0;
+  /** The number of the last stream that has read everything. */
+  #syncedStream = 0;
+  /** Calls of `rebuild`, each with the number of the stream that it needs. */
+  readonly #rebuilds = new Waiters<number>();
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, CuratorCacheOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new CuratorCache(client, path, options)', options, OPTIONS);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['created', 'changed', 'deleted', 'synced']);
     this.#client = client;
     this.path = path;
     this.#options = options;
@@ -190,10 +199,25 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
    * closed; with {@link RecipeStateError} when it was started or closed before, or is closed meanwhile. Whoever doesn't wait for it hears of a
    * refusal as an `error` event.
    */
-  start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const synced = this.#start(signal);
-    synced.catch(() => undefined);
-    return synced;
+  start(options: CacheCallOptions = {}): Promise<this> {
+    return mayBeIgnored(this.#start(options?.signal));
+  }
+
+  /**
+   * Reads everything again. Resolves when the cache shows every write, of any client, that was finished before the call. The differences
+   * are events, followed by `synced`. The cache stays readable meanwhile, and simultaneous calls share their reads.
+   * @throws RecipeStateError if the cache is not started, or closed; what the servers refuse; `signal.reason`
+   */
+  async rebuild(options: CacheCallOptions = {}): Promise<void> {
+    const signal = checkSignalOption('rebuild(options)', options);
+    this.#assertStarted();
+    await this.#client.sync(this.path, { signal });
+    this.#assertStarted();
+    const rebuilt = this.#rebuilds.wait(this.#streams + 1, signal);
+    // A stream that is still reading may finish: otherwise frequent calls would starve each other.
+    if (this.#syncedStream === this.#streams) this.#endStream();
+    this.#wakeUp.call();
+    await rebuilt;
   }
 
   /** Ends it, and takes the watches away. Resolves when they are gone; without a connection at once. May be called again. */
@@ -214,13 +238,16 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
       signal?.throwIfAborted();
       stopListening = signal && onAbort(signal, () => this.#end(signal.reason));
       if (this.#options.createPath) await this.#client.createContainers(this.path, { signal });
+      this.#assertStarted();
       await new Promise<void>((resolve, reject) => {
         this.#starting = { resolve, reject };
         this.#running = this.#run();
       });
       return this;
     } catch (error) {
-      await this.close();
+      const closed = this.close();
+      // A caller that has given up does not wait for a server that may be silent.
+      if (!signal?.aborted) await closed;
       throw error;
     } finally {
       stopListening?.();
@@ -237,12 +264,20 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     this.#state = 'CLOSED';
     if (!this.#options.keepOnClose) this.#znodes.clear();
     this.#starting?.reject(reason);
+    this.#rebuilds.reject(reason);
     this.#wakeUp.call();
     this.#endStream();
   }
 
   get #isClosed(): boolean {
     return this.#state === 'CLOSED';
+  }
+
+  #assertStarted(): void {
+    if (this.#state === 'STARTED') return;
+    throw new RecipeStateError(`the cache of ${this.path} is ${this.#isClosed ? 'closed' : 'not started'}`, {
+      path: this.path,
+    });
   }
 
   // Following the tree.
@@ -265,9 +300,11 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   async #onFailure(error: unknown): Promise<void> {
     if (hasCode(error, 'CLIENT_CLOSED') || this.#isClosed) return this.#end(error);
     this.#report(error);
+    this.#rebuilds.reject(error);
+    this.#wakeUp.clear();
     // Once it has shown the tree, the cache belongs to its user, who closes it.
     if (this.#starting !== undefined) this.#end(error);
-    else await this.#wakeUp.sleep({ timeoutMs: REFUSED_PAUSE_MS });
+    else if (!this.#isClosed) await this.#wakeUp.sleep({ timeoutMs: REFUSED_PAUSE_MS });
   }
 
   /** Applies what one stream tells, until that ends. */
@@ -277,6 +314,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     const options = { recursive: !singleNode, selector, keepData: false, decompressed: false };
     const stream = this.#client.watch(this.path, options)[Symbol.asyncIterator]();
     this.#stream = stream;
+    this.#streams++;
     // What an earlier stream has left here: it is there again in the first round of this one, or it is gone.
     const left = new Set(this.#znodes.keys());
     this.#orphans.clear();
@@ -315,6 +353,9 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     if (this.#isClosed) return;
     this.#starting?.resolve();
     this.#starting = undefined;
+    this.#syncedStream = this.#streams;
+    this.#rebuilds.resolve((stream) => stream <= this.#syncedStream);
+    if (this.#rebuilds.size > 0) this.#endStream();
     this.#events.emit('synced');
   }
 

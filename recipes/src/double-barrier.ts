@@ -27,8 +27,9 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import type { AcquireOptions } from './acquire-timeout.ts';
+import type { AcquireOptions, AcquireTimeoutError } from './acquire-timeout.ts';
 import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
+import { doneUnlessSlow } from './closing.ts';
 import { childrenOf, UnknownContenderError } from './line.ts';
 import { deleteNowOrLater, OwnedZnode } from './owned-znode.ts';
 import { type Ownership, OwnershipLostError } from './ownership.ts';
@@ -130,8 +131,13 @@ export class DistributedDoubleBarrier {
       return held;
     } catch (error) {
       // Its name is ours alone: also where it is not known whether there is one.
-      if (hasAsked)
-        await (member?.znode.delete() ?? deleteNowOrLater(this.#client, this.#memberPath)).catch(this.#report);
+      if (hasAsked) {
+        const deleted = member?.znode.delete() ?? deleteNowOrLater(this.#client, this.#memberPath);
+        const cleanUp = deleted.catch(this.#report);
+        // A timeout has a cause when the server is known not to answer.
+        const isSilent = hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') && error.cause !== undefined;
+        if (!isSilent) await doneUnlessSlow(this.#client, cleanUp);
+      }
       this.#place = { kind: 'outside' };
       throw error;
     }
@@ -149,7 +155,7 @@ export class DistributedDoubleBarrier {
       place.held.end('RELEASED');
       await waitAtBarrier(this.#wait, options, (attempt) => this.#lookToLeave(place, attempt));
       // Whatever ended the round, nobody waits for us any more.
-      await place.member.znode.delete();
+      await doneUnlessSlow(this.#client, place.member.znode.delete().catch(this.#report));
       this.#place = { kind: 'outside' };
     } catch (error) {
       this.#place = place;

@@ -15,8 +15,24 @@ export function tellError(events: EventSource<ErrorEvents>, client: CuratorFrame
   else client.reportError(error);
 }
 
-/** The events of a recipe. What a listener of them throws is told by {@link tellError}. */
-export function eventsOf<Events extends ErrorEvents>(client: CuratorFramework): EventSource<Events> {
-  const events = new EventSource<Events>(undefined, (error) => tellError(events, client, error));
+/**
+ * The events of a recipe. {@link tellError} reports what their listeners throw.
+ * @param names of its events beside `error`: a listener for any other name causes a warning
+ */
+export function eventsOf<Events extends ErrorEvents>(
+  client: CuratorFramework,
+  names?: readonly string[],
+): EventSource<Events> {
+  const events = new EventSource<Events>(
+    undefined,
+    (error) => tellError(events, client, error),
+    names && new Set([...names, 'error']),
+  );
   return events;
+}
+
+/** For calls whose failure is an `error` event as well: a caller that does not await them gets no unhandled rejection. */
+export function mayBeIgnored<T>(result: Promise<T>): Promise<T> {
+  result.catch(() => undefined);
+  return result;
 }

@@ -14,7 +14,8 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
+import { doneUnlessSlow } from './closing.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { PathChildrenCache } from './path-children-cache.ts';
 import { PersistentNode } from './persistent-node.ts';
 import { checkRecipe } from './recipe-arguments.ts';
@@ -48,6 +49,7 @@ export interface GroupMemberEvents<T> extends ErrorEvents {
 export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   readonly path: string;
   readonly id: string;
+  readonly #client: CuratorFramework;
   readonly #node: PersistentNode<T>;
   readonly #cache: PathChildrenCache<T>;
   readonly #events: EventSource<GroupMemberEvents<T>>;
@@ -66,7 +68,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     const { data, serializer } = options;
     if (typeof id !== 'string' || id === '' || id.includes('/'))
       throw new InvalidArgumentError('id', `'${id}' is no name of a znode`);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['membersChanged']);
+    this.#client = client;
     this.path = path;
     this.id = id;
     this.#node = new PersistentNode(client, joinPath(path, id), { data, serializer });
@@ -110,9 +113,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
    */
   start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
     this.#node.start();
-    const started = this.#start(options);
-    started.catch(() => undefined);
-    return started;
+    return mayBeIgnored(this.#start({ signal: options?.signal }));
   }
 
   /** Says something else of this member. Settles as {@link PersistentNode.setData}. */
@@ -135,7 +136,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
       this.#isStarted = true;
       return this;
     } catch (error) {
-      await this.close();
+      await doneUnlessSlow(this.#client, this.close());
       throw error;
     }
   }

@@ -2,14 +2,16 @@
  * One znode, kept here as it is on the servers, or known to be missing (Curator's `NodeCache`): the {@link CuratorCache} of a single
  * node, whose events are one. It makes no parents: a watch needs none. What it has can still be read when it, or the client, is closed.
  */
-import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
-import type { RecipeState } from './recipe-state.ts';
 import type { OptionsFor } from './serializer.ts';
 
 /** As those of {@link CuratorCacheOptions}. */
 export type NodeCacheOptions<T = Uint8Array> = Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData'>;
+
+const OPTIONS = optionNames<keyof NodeCacheOptions>({ serializer: true, compressedData: 'flag' });
 
 /** Event name → the arguments of its listeners. */
 export interface NodeCacheEvents<T> extends ErrorEvents {
@@ -22,24 +24,23 @@ export interface NodeCacheEvents<T> extends ErrorEvents {
  * config.on('nodeChanged', (node) => apply(node?.value));
  * ```
  */
-export class NodeCache<T = Uint8Array> implements AsyncDisposable {
+export class NodeCache<T = Uint8Array> extends CacheView {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: EventSource<NodeCacheEvents<T>>;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, NodeCacheOptions<T>>) {
-    this.#events = eventsOf(client);
+    checkOptions('new NodeCache(client, path, options)', options, OPTIONS);
+    const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, singleNode: true });
+    super(cache);
+    this.#cache = cache;
+    this.#events = eventsOf(client, ['nodeChanged']);
     this.path = path;
-    this.#cache = new CuratorCache(client, path, { keepOnClose: true, ...options, singleNode: true });
     const tell = (_oldNode: unknown, node: ChildData<T> | undefined) => this.#events.emit('nodeChanged', node);
     this.#cache.on('created', tell);
     this.#cache.on('changed', tell);
     this.#cache.on('deleted', tell);
     this.#cache.on('error', (error) => tellError(this.#events, client, error));
-  }
-
-  get state(): RecipeState {
-    return this.#cache.state;
   }
 
   /** The znode; undefined if there is none, and before the cache has started. */
@@ -56,22 +57,6 @@ export class NodeCache<T = Uint8Array> implements AsyncDisposable {
     listener: (...args: NodeCacheEvents<T>[Name]) => void,
   ): () => void {
     return this.#events.on(name, listener);
-  }
-
-  /** Resolves to the cache when the znode has been read, or found to be missing; rejects as `CuratorCache.start`. */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const started = this.#cache.start(options).then(() => this);
-    started.catch(() => undefined);
-    return started;
-  }
-
-  /** As `CuratorCache.close`. */
-  close(): Promise<void> {
-    return this.#cache.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 }
 

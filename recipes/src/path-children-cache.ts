@@ -5,11 +5,11 @@
  * What must always hold: `initialized` comes when every child that there was has been told, or is gone; one that vanishes meanwhile
  * doesn't hold it up (CURATOR-476).
  */
-import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
 import { warnUnlessStarted } from './forgotten-start.ts';
-import type { RecipeState } from './recipe-state.ts';
 import type { OptionsFor } from './serializer.ts';
 
 /** As those of {@link CuratorCacheOptions}. */
@@ -17,6 +17,13 @@ export type PathChildrenCacheOptions<T = Uint8Array> = Pick<
   CuratorCacheOptions<T>,
   'serializer' | 'compressedData' | 'cacheData' | 'createPath'
 >;
+
+const OPTIONS = optionNames<keyof PathChildrenCacheOptions>({
+  serializer: true,
+  compressedData: 'flag',
+  cacheData: 'flag',
+  createPath: 'flag',
+});
 
 /** Event name → the arguments of its listeners. */
 export interface PathChildrenCacheEvents<T> extends ErrorEvents {
@@ -33,7 +40,7 @@ export interface PathChildrenCacheEvents<T> extends ErrorEvents {
  * for (const worker of workers.getCurrentData()) assign(worker.value);
  * ```
  */
-export class PathChildrenCache<T = Uint8Array> implements AsyncDisposable {
+export class PathChildrenCache<T = Uint8Array> extends CacheView {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: EventSource<PathChildrenCacheEvents<T>>;
@@ -41,10 +48,13 @@ export class PathChildrenCache<T = Uint8Array> implements AsyncDisposable {
   readonly #children: ChildData<T>[] = [];
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PathChildrenCacheOptions<T>>) {
-    this.#events = eventsOf(client);
-    this.path = path;
+    checkOptions('new PathChildrenCache(client, path, options)', options, OPTIONS);
     const selector = { traverseChildren: (each: string) => each === path, acceptChild: () => true };
-    this.#cache = new CuratorCache(client, path, { keepOnClose: true, ...options, selector });
+    const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, selector });
+    super(cache);
+    this.#cache = cache;
+    this.#events = eventsOf(client, ['childAdded', 'childUpdated', 'childRemoved', 'initialized']);
+    this.path = path;
     this.#cache.on('created', (_oldNode, node) => {
       if (node.path === path) return;
       this.#children.splice(this.#placeOf(node), 0, this.#cache.get(node.path) ?? node);
@@ -62,10 +72,6 @@ export class PathChildrenCache<T = Uint8Array> implements AsyncDisposable {
     });
     this.#cache.on('synced', () => this.#events.emit('initialized', this.getCurrentData()));
     this.#cache.on('error', (error) => tellError(this.#events, client, error));
-  }
-
-  get state(): RecipeState {
-    return this.#cache.state;
   }
 
   /** The children, sorted by their paths; or the one of that path, if there is one. */
@@ -90,22 +96,6 @@ export class PathChildrenCache<T = Uint8Array> implements AsyncDisposable {
     listener: (...args: PathChildrenCacheEvents<T>[Name]) => void,
   ): () => void {
     return this.#events.on(name, listener);
-  }
-
-  /** Resolves to the cache when the children have been read, also if there is no such path; rejects as `CuratorCache.start`. */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const started = this.#cache.start(options).then(() => this);
-    started.catch(() => undefined);
-    return started;
-  }
-
-  /** As `CuratorCache.close`. */
-  close(): Promise<void> {
-    return this.#cache.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   /** Where a child is, or would be. */

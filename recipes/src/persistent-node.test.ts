@@ -103,14 +103,14 @@ describe('PersistentNode', () => {
     await node.close();
   });
 
-  it('takes over a znode that is there, by writing its data to it', async () => {
+  it('takes over a znode that is there, by writing its data to it, and leaves it there when it is closed', async () => {
     const servers = new FakeServers();
     servers.create(PATH, 'of a run before');
     const { node } = nodeOf(servers.newClient().start(), { mode: 'PERSISTENT' });
     await node.start().waitForInitialCreate();
     expect(textAt(servers)).toBe('mine');
     await node.close();
-    expect(servers.znodes.size).toBe(0);
+    expect(textAt(servers)).toBe('mine');
   });
 
   it('replaces a persistent znode by its ephemeral one, which goes with the session', async () => {

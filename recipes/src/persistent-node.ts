@@ -11,8 +11,8 @@
  * - The data that was set last is what is written, as soon as it can be, also by the create; and again if a write before it, of an earlier
  *   session, comes late.
  * - What the server refuses is not tried again until the connection has changed, or there is other data (CURATOR-364, 228).
- * - Closing deletes what was made or taken over, and nothing that others have put in its place; a create that was under way is waited for
- *   first (CURATOR-506). An ephemeral of a session that isn't ours is left to that.
+ * - Closing deletes only a znode that this node created: one that it took over stays. Closing waits for a create that is under way
+ *   (CURATOR-506).
  */
 import {
   ClientClosedError,
@@ -20,6 +20,7 @@ import {
   type CreateModeName,
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   type EventSource,
   EventType,
   hasCode,
@@ -29,7 +30,6 @@ import {
   isSequential,
   NO_SESSION,
   NotEmptyError,
-  onAbort,
   optionNames,
   type SessionId,
   type Stat,
@@ -38,12 +38,13 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from './closing.ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { ExpectedStart } from './forgotten-start.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 import { SentData } from './sent-data.ts';
 import { bytes, type OptionsFor, type Serializer } from './serializer.ts';
+import { Waiters } from './waiters.ts';
 import { WakeUp } from './wake-up.ts';
 
 /** How to keep a znode. */
@@ -79,12 +80,6 @@ export interface PersistentNodeEvents extends ErrorEvents {
   readonly nodeCreated: readonly [path: string];
 }
 
-interface Waiter {
-  readonly revision: number;
-  readonly resolve: () => void;
-  readonly reject: (reason: unknown) => void;
-}
-
 /** How long to wait before the next attempt when nothing is certain to wake us. */
 const PAUSE_MS = 1_000;
 
@@ -107,13 +102,18 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   readonly #start: ExpectedStart;
   /** Ends attempts to write: whoever comes after us at this path has its own data. */
   readonly #closing = new AbortController();
-  readonly #waiters = new Set<Waiter>();
+  /** Each waits until a revision of the data is stored. */
+  readonly #waiters = new Waiters<number>();
   #state: RecipeState = 'LATENT';
   /** What is to be in the znode: the value, its bytes, and how often it was set. */
   #wanted: { readonly value: T | undefined; readonly data: Uint8Array | undefined; readonly revision: number };
   #actualPath: string | undefined;
   /** The znode, as far as is known, and the session in which it was made or taken over. */
   #znode: { readonly czxid: Zxid | undefined; readonly sessionId: SessionId } | undefined;
+  /** The czxid of the znode that this node created last. */
+  #created: Zxid | undefined;
+  /** The data of a persistent create that may have succeeded although its reply was lost. */
+  #unconfirmed: Uint8Array | undefined;
   /** Which of what was wanted was written to that znode. */
   #written: number | undefined;
   /** The session that has our watch on it; undefined when that was used up. */
@@ -132,7 +132,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PersistentNodeOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new PersistentNode(client, path, options)', options, OPTIONS);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['nodeCreated']);
     this.#client = client;
     this.path = path;
     this.#options = options;
@@ -185,7 +185,8 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
    * Resolves to the actual path when it was made, or taken over, for the first time. Rejects with `signal.reason`, with what the servers
    * refuse, and when this, or the client, is closed. May be called before `start`, if that comes soon.
    */
-  async waitForInitialCreate({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<string> {
+  async waitForInitialCreate(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string> {
+    const signal = checkSignalOption('waitForInitialCreate(options)', options);
     this.#start.expect();
     await this.#untilStored(0, signal);
     return this.#actualPath ?? this.path;
@@ -197,14 +198,13 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
    * events as well.
    * @throws RecipeStateError if it is not started or closed; what the serializer throws
    */
-  setData(value: T, { signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  setData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    const signal = checkSignalOption('setData(value, options)', options);
     if (this.#state !== 'STARTED') throw new RecipeStateError(`the node at ${this.path} is ${this.#state}`);
     const revision = this.#wanted.revision + 1;
     this.#wanted = { value, data: this.#toBytes(value), revision };
     this.#wakeUp.call();
-    const stored = this.#untilStored(revision, signal);
-    stored.catch(() => undefined);
-    return stored;
+    return mayBeIgnored(this.#untilStored(revision, signal));
   }
 
   /** For recipes made of it: tells its listeners of `error`. */
@@ -212,7 +212,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     tellError(this.#events, this.#client, error);
   }
 
-  /** Ends it and deletes the znode. Resolves when that is done; without a connection at once, and it is done later. May be called again. */
+  /** Deletes the znode, unless it was taken over. Resolves when that is done; without a connection at once, and it is done later. May be called again. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -226,32 +226,17 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     return value === undefined ? undefined : this.#serializer.serialize(value);
   }
 
-  #untilStored(revision: number, signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      if (this.#stored >= revision) return resolve();
-      if (this.#state === 'CLOSED') throw new RecipeStateError(`the node at ${this.path} is closed`);
-      const settleBy =
-        <Args extends unknown[]>(settle: (...args: Args) => void) =>
-        (...args: Args): void => {
-          this.#waiters.delete(waiter);
-          stopListening?.();
-          settle(...args);
-        };
-      const waiter: Waiter = { revision, resolve: settleBy(() => resolve()), reject: settleBy(reject) };
-      this.#waiters.add(waiter);
-      const stopListening = signal && onAbort(signal, () => waiter.reject(signal.reason));
-    });
-  }
-
-  #rejectWaiters(reason: unknown): void {
-    for (const waiter of [...this.#waiters]) waiter.reject(reason);
+  async #untilStored(revision: number, signal: AbortSignal | undefined): Promise<void> {
+    signal?.throwIfAborted();
+    if (this.#stored >= revision) return;
+    if (this.#state === 'CLOSED') throw new RecipeStateError(`the node at ${this.path} is closed`);
+    await this.#waiters.wait(revision, signal);
   }
 
   #end(reason: unknown): void {
     this.#state = 'CLOSED';
     this.#start.cancel();
-    this.#rejectWaiters(reason);
+    this.#waiters.reject(reason);
     this.#closing.abort(reason);
     this.#wakeUp.call();
   }
@@ -300,7 +285,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       if (isRetryable(error)) {
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       } else {
-        this.#rejectWaiters(error);
+        this.#waiters.reject(error);
         this.report(error);
         // Once closed nobody would wake it.
         if (this.#state === 'CLOSED') return true;
@@ -333,24 +318,46 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     if (parents) create.creatingParentContainersIfNeeded();
     if (protect && isFirst) create.withProtection();
     if (ttlMs !== undefined) create.withTtl(ttlMs);
+    // A persistent znode has no owner. After a lost reply, it can only be ours if its place was free.
+    const wasFree = !isEphemeral(this.#mode) && (await this.#isFree());
+    let isInterrupted = false;
+    const stopListening = this.#client.on('state', () => {
+      isInterrupted = true;
+    });
     this.#sessions.add(sessionId);
     if (data !== undefined) this.#sent.add(data);
     this.#znode = undefined;
     try {
       const { path, stat } = await create.storingStat().forPath(this.#actualPath ?? this.path, data);
       this.#actualPath = path;
+      this.#created = stat.czxid;
+      this.#unconfirmed = undefined;
       this.#znode = { czxid: stat.czxid, sessionId: isEphemeral(this.#mode) ? stat.ephemeralOwner : sessionId };
       // What was left of earlier sessions has made room for it.
       this.#sessions.clear();
       this.#sessions.add(this.#znode.sessionId);
       this.#written = revision;
     } catch (error) {
+      if (wasFree && (isInterrupted || isRetryable(error))) this.#unconfirmed = data ?? this.#client.defaultData;
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
       this.#actualPath ??= this.path;
       this.#znode = { czxid: undefined, sessionId };
+    } finally {
+      stopListening();
     }
     this.#watchedIn = undefined;
     this.#isNews = true;
+  }
+
+  async #isFree(): Promise<boolean> {
+    const path = this.#knownPath;
+    return path !== undefined && (await this.#client.checkExists(path, { signal: this.#closing.signal })) === undefined;
+  }
+
+  /** Undefined while the number or the protection of the name is unknown. */
+  get #knownPath(): string | undefined {
+    const isNamed = !isSequential(this.#mode) && this.#options.protect !== true;
+    return this.#actualPath ?? (isNamed ? this.path : undefined);
   }
 
   /** By getData, which leaves no watch on a znode that is gone. */
@@ -364,6 +371,9 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       // The watch fired before we got to see the answer, which is thereby out of date.
       if (this.#watchedIn === undefined || this.#znode === undefined) return;
       if (isEphemeral(this.#mode) && stat.ephemeralOwner === NO_SESSION) return await this.#makeRoom(path, stat);
+      if (this.#unconfirmed !== undefined && stat.version === 0 && data.equals(this.#unconfirmed))
+        this.#created = stat.czxid;
+      this.#unconfirmed = undefined;
       const { data: wanted } = this.#wanted;
       const isLate = wanted !== undefined && !data.equals(wanted) && this.#sent.has(data);
       // Another one than the one that our data was written to, or what was written to it before came after it.
@@ -414,7 +424,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   async #rest(): Promise<void> {
     this.#stored = this.#wanted.revision;
-    for (const waiter of [...this.#waiters]) if (waiter.revision <= this.#stored) waiter.resolve();
+    this.#waiters.resolve((revision) => revision <= this.#stored);
     if (this.#isNews) {
       this.#isNews = false;
       this.#events.emit('nodeCreated', this.#actualPath ?? this.path);
@@ -424,8 +434,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   /** True when it is gone, or was never ours. */
   async #remove(): Promise<boolean> {
-    const isNamed = !isSequential(this.#mode) && this.#options.protect !== true;
-    const path = this.#actualPath ?? (isNamed ? this.path : undefined);
+    const path = this.#knownPath;
     // Without the name: what a create may have left behind goes with its session, or is protected, and the client looks for it.
     if (path === undefined) return true;
     const stat = await this.#client.checkExists(path);
@@ -441,7 +450,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   #isOurs({ czxid, ephemeralOwner }: Stat): boolean {
-    return isEphemeral(this.#mode) ? this.#sessions.has(ephemeralOwner) : czxid === this.#znode?.czxid;
+    return isEphemeral(this.#mode) ? this.#sessions.has(ephemeralOwner) : czxid === this.#created;
   }
 }
 

@@ -78,7 +78,7 @@ export class PersistentWatcher implements AsyncDisposable {
     checkRecipe(client, path);
     checkOptions('new PersistentWatcher(client, path, options)', options, OPTIONS);
     const { recursive = false } = options;
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['event', 'reset']);
     this.#client = client;
     this.path = path;
     this.recursive = recursive;

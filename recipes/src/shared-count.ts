@@ -4,7 +4,7 @@
  */
 import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
 import { int32 } from './big-endian.ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { warnUnlessStarted } from './forgotten-start.ts';
 import type { RecipeState } from './recipe-state.ts';
 import type { SharedCountReader } from './semaphore.ts';
@@ -24,12 +24,14 @@ export interface SharedCountEvents extends ErrorEvents {
  */
 export class SharedCount implements AsyncDisposable, SharedCountReader {
   readonly #value: SharedValue<number>;
+  readonly #seed: number;
   readonly #events: EventSource<SharedCountEvents>;
 
   /** @param seed what is written if nobody has stored a number yet: a whole number of 32 bits */
   constructor(client: CuratorFramework, path: string, seed: number) {
     int32.serialize(seed);
-    this.#events = eventsOf(client);
+    this.#seed = seed;
+    this.#events = eventsOf(client, ['change']);
     this.#value = new SharedValue(client, path, seed, { serializer: int32 });
     this.#value.on('change', ({ value }) => this.#events.emit('change', value));
     this.#value.on('error', (error) => tellError(this.#events, client, error));
@@ -46,7 +48,7 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
   /** As {@link SharedValue.getValue}. */
   getCount(): number {
     warnUnlessStarted(this, 'SharedCount');
-    return this.#value.getVersionedValue().value;
+    return this.state === 'LATENT' ? this.#seed : this.#value.getValue();
   }
 
   /** As {@link SharedValue.getVersionedValue}. */
@@ -64,9 +66,7 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
 
   /** As {@link SharedValue.start}. */
   start(options: SharedValueCallOptions = {}): Promise<this> {
-    const started = this.#value.start(options).then(() => this);
-    started.catch(() => undefined);
-    return started;
+    return mayBeIgnored(this.#value.start(options).then(() => this));
   }
 
   /** As {@link SharedValue.setValue}. @throws InvalidArgumentError if it has more than 32 bits */

@@ -12,6 +12,7 @@
 import {
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   type EventSource,
   hasCode,
   isOtherData,
@@ -25,9 +26,10 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { takeTurn } from './atomic-znode.ts';
+import { doneUnlessSlow } from './closing.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 import type { ChildData } from './curator-cache.ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { warnUnlessStarted } from './forgotten-start.ts';
 import { NodeCache } from './node-cache.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
@@ -88,7 +90,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   ) {
     checkOptions('new SharedValue(client, path, seed, options)', options, OPTIONS);
     const { serializer } = options;
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['change']);
     this.#client = client;
     this.path = path;
     // Without a serializer T is what it is by default.
@@ -111,6 +113,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
 
   /** The value with what {@link trySetValue} compares. */
   getVersionedValue(): VersionedValue<T> {
+    warnUnlessStarted(this, 'SharedValue');
     return this.#current;
   }
 
@@ -131,16 +134,15 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * is closed; with {@link RecipeStateError} when it was started or closed before.
    */
   start(options: SharedValueCallOptions = {}): Promise<this> {
-    const started = this.#start(options);
-    started.catch(() => undefined);
-    return started;
+    return mayBeIgnored(this.#start({ signal: options?.signal }));
   }
 
   /**
    * Writes the value, whatever there was. After a lost answer it is written again, and may then replace what somebody else wrote meanwhile.
    * @throws NoNodeError if somebody has deleted the znode
    */
-  async setValue(value: T, { signal }: SharedValueCallOptions = {}): Promise<void> {
+  async setValue(value: T, options: SharedValueCallOptions = {}): Promise<void> {
+    const signal = checkSignalOption('setValue(value, options)', options);
     this.#assertStarted();
     this.#adopt(value, await this.#client.setData(this.path, this.#serializer.serialize(value), { signal }));
   }
@@ -152,7 +154,8 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * @throws NoNodeError if somebody has deleted the znode; DeserializationError if what they wrote can't be read; ConnectionLossError if it
    *   is unknown; IllegalTrySetVersionError if the version has wrapped to −1
    */
-  async trySetValue(previous: VersionedValue<T>, value: T, { signal }: SharedValueCallOptions = {}): Promise<boolean> {
+  async trySetValue(previous: VersionedValue<T>, value: T, options: SharedValueCallOptions = {}): Promise<boolean> {
+    const signal = checkSignalOption('trySetValue(previous, value, options)', options);
     this.#assertStarted();
     const { version, zxid } = previous;
     if (zxid !== this.#current.zxid) return false;
@@ -176,14 +179,20 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    */
   async update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
     this.#assertStarted();
-    return takeTurn(this.#client, this.path, async () => {
-      for (;;) {
-        options.signal?.throwIfAborted();
-        const previous = this.#current;
-        const value = change(previous.value);
-        if (await this.trySetValue(previous, value, options)) return value;
-      }
-    });
+    const signal = checkSignalOption('update(change, options)', options);
+    return takeTurn(
+      this.#client,
+      this.path,
+      async () => {
+        for (;;) {
+          signal?.throwIfAborted();
+          const previous = this.#current;
+          const value = change(previous.value);
+          if (await this.trySetValue(previous, value, { signal })) return value;
+        }
+      },
+      signal,
+    );
   }
 
   /** Ends it. The value stays what it was. Resolves when its watch is gone; without a connection at once. May be called again. */
@@ -204,7 +213,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
       this.#isStarted = true;
       return this;
     } catch (error) {
-      await this.close();
+      await doneUnlessSlow(this.#client, this.close());
       throw error;
     }
   }
@@ -212,13 +221,27 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   /** There was no znode, or none with data, or its data can't be read, which the last read tells. */
   async #seed(signal: AbortSignal | undefined): Promise<void> {
     const data = this.#serializer.serialize(this.#current.value);
+    for (;;) {
+      const isCreated = await this.#create(data, signal);
+      try {
+        if (!isCreated) await this.#fill(data, signal);
+        return await this.#read(signal);
+      } catch (error) {
+        // Somebody has deleted it meanwhile, as the server does with an empty container.
+        if (!hasCode(error, 'NO_NODE')) throw error;
+      }
+    }
+  }
+
+  /** False if the znode exists. */
+  async #create(data: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
     try {
       await this.#client.create(this.path, { data, containers: true, signal });
+      return true;
     } catch (error) {
-      if (!hasCode(error, 'NODE_EXISTS')) throw error;
-      await this.#fill(data, signal);
+      if (hasCode(error, 'NODE_EXISTS')) return false;
+      throw error;
     }
-    await this.#read(signal);
   }
 
   /** Whoever else fills it at the same time has the same right to. */

@@ -2,11 +2,20 @@
  * A znode and what is below it, as deep as is wanted (Curator's `TreeCache`): a {@link CuratorCache} with a depth and a selector, under
  * the names of its events. It can still be read when it, or the client, is closed.
  */
-import { type CuratorFramework, type EventSource, nameOf, shareClasses, type TreeSelector } from 'zookeeper-client-ts';
+import {
+  type CuratorFramework,
+  checkOptions,
+  type EventSource,
+  InvalidArgumentError,
+  nameOf,
+  optionNames,
+  shareClasses,
+  type TreeSelector,
+} from 'zookeeper-client-ts';
+import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
 import { checkRecipe } from './recipe-arguments.ts';
-import type { RecipeState } from './recipe-state.ts';
 import type { OptionsFor } from './serializer.ts';
 
 /** Which part of the tree is wanted. */
@@ -20,6 +29,15 @@ export interface TreeCacheOptions<T = Uint8Array>
   /** By default everything belongs to it. */
   readonly selector?: TreeCacheSelector | undefined;
 }
+
+const OPTIONS = optionNames<keyof TreeCacheOptions>({
+  serializer: true,
+  compressedData: 'flag',
+  cacheData: 'flag',
+  createPath: 'flag',
+  maxDepth: true,
+  selector: true,
+});
 
 /** Event name → the arguments of its listeners. */
 export interface TreeCacheEvents<T> extends ErrorEvents {
@@ -35,36 +53,38 @@ export interface TreeCacheEvents<T> extends ErrorEvents {
  * for (const [name, node] of tree.getCurrentChildren('/apps') ?? []) show(name, node.data);
  * ```
  */
-export class TreeCache<T = Uint8Array> implements AsyncDisposable, Iterable<ChildData<T>> {
+export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<ChildData<T>> {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: EventSource<TreeCacheEvents<T>>;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, TreeCacheOptions<T>>) {
+    checkOptions('new TreeCache(client, path, options)', options, OPTIONS);
     checkRecipe(client, path);
     const { maxDepth = Number.POSITIVE_INFINITY, selector, ...cacheOptions } = options;
+    if (maxDepth === null || !(maxDepth >= 0)) {
+      throw new InvalidArgumentError('maxDepth', `${String(maxDepth)} is not a number from 0 on`);
+    }
     const root = depthOf(path);
     const wanted: TreeSelector = {
       traverseChildren: (each) => depthOf(each) - root < maxDepth && (selector?.traverseChildren(each) ?? true),
       acceptChild: (each) => selector?.acceptChild(each) ?? true,
     };
-    this.#events = eventsOf(client);
-    this.path = path;
-    this.#cache = new CuratorCache(client, path, {
+    const cache = new CuratorCache(client, path, {
       keepOnClose: true,
       ...cacheOptions,
       selector: wanted,
       singleNode: maxDepth === 0,
     });
+    super(cache);
+    this.#cache = cache;
+    this.#events = eventsOf(client, ['nodeAdded', 'nodeUpdated', 'nodeRemoved', 'initialized']);
+    this.path = path;
     this.#cache.on('created', (_oldNode, node) => this.#events.emit('nodeAdded', node));
     this.#cache.on('changed', (oldNode, node) => this.#events.emit('nodeUpdated', node, oldNode));
     this.#cache.on('deleted', (oldNode) => this.#events.emit('nodeRemoved', oldNode));
     this.#cache.on('synced', () => this.#events.emit('initialized'));
     this.#cache.on('error', (error) => tellError(this.#events, client, error));
-  }
-
-  get state(): RecipeState {
-    return this.#cache.state;
   }
 
   get size(): number {
@@ -100,22 +120,6 @@ export class TreeCache<T = Uint8Array> implements AsyncDisposable, Iterable<Chil
     listener: (...args: TreeCacheEvents<T>[Name]) => void,
   ): () => void {
     return this.#events.on(name, listener);
-  }
-
-  /** Resolves to the cache when the tree has been read, also if there is no such path; rejects as `CuratorCache.start`. */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const started = this.#cache.start(options).then(() => this);
-    started.catch(() => undefined);
-    return started;
-  }
-
-  /** As `CuratorCache.close`. */
-  close(): Promise<void> {
-    return this.#cache.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 }
 

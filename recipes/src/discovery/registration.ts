@@ -12,6 +12,8 @@
  * - Deleting goes on until it is done, over outages. If it is refused, it can be asked for again (CURATOR-617).
  * - Of several who register under one id the last one wins. The znode is watched, so the others learn of it: they say so, and announce
  *   nothing any more, also in later sessions. Otherwise they would replace each other for ever.
+ * - A persistent znode is deleted only if our write was the last one: otherwise a successor has taken it over.
+ * - A znode that somebody else deletes is created again. Java Curator deletes its successor's znode when it closes.
  * - A request of an earlier session may come late, after what was done since, as long as the servers keep that session. So in sessions
  *   behind the first, what such a request has changed is changed back.
  * - The number of a sequential znode is settled by the first create, and comes back with every later one. A lost answer leaves no
@@ -32,7 +34,6 @@ import {
   NodeExistsError,
   NoNodeError,
   nameOf,
-  onAbort,
   parentOf,
   type SessionId,
   type Stat,
@@ -43,6 +44,7 @@ import { doneUnlessOffline } from '../closing.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { SentData } from '../sent-data.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
+import { Waiters } from '../waiters.ts';
 import { WakeUp } from '../wake-up.ts';
 import { ReconnectPause } from './reconnect-pause.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
@@ -72,14 +74,11 @@ type Wanted<T> =
 
 type Registered<T> = Extract<Wanted<T>, { kind: 'registered' }>;
 
-interface Waiter {
-  readonly kind: Wanted<unknown>['kind'];
-  readonly resolve: () => void;
-  readonly reject: (reason: unknown) => void;
-}
-
 /** How long to wait before the next attempt when nothing is certain to wake us. */
 const PAUSE_MS = 1_000;
+
+/** A successor deletes our znode before it creates its own. It gets this much time for that. */
+const SUCCESSOR_WAIT_MS = 1_000;
 
 export class Registration<T> {
   readonly path: string;
@@ -87,13 +86,19 @@ export class Registration<T> {
   readonly #options: RegistrationOptions<T>;
   readonly #wakeUp: WakeUp;
   readonly #pause: ReconnectPause;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Waiters<Wanted<T>['kind']>();
   #wanted: Wanted<T> = { kind: 'left' };
   #mode: CreateMode = CreateMode.EPHEMERAL;
   /** As it was last seen, with its number. */
   #znode: { readonly path: string; readonly czxid: Zxid } | undefined;
   /** What was last written to it. */
   #written: Uint8Array | undefined;
+  /** The zxid of our last write; undefined while its outcome is unknown. */
+  #writtenZxid: Zxid | undefined;
+  /** We took the place of an earlier process, which may still delete the znode once. */
+  #hasPredecessor = false;
+  /** Somebody has deleted the znode: when to create it again, on the client's clock. */
+  #recreateAt: number | undefined;
   /** The session of the first request. */
   #firstSession: SessionId | undefined;
   readonly #sent = new SentData();
@@ -131,7 +136,7 @@ export class Registration<T> {
    */
   announce(instance: ServiceInstance<T>, signal?: AbortSignal): Promise<void> {
     const wanted = this.#toRegistered(instance);
-    const announced = this.#wait('registered', signal);
+    const announced = this.#waiters.wait('registered', signal);
     this.#want(wanted);
     return announced;
   }
@@ -144,7 +149,7 @@ export class Registration<T> {
   /** Takes it away. Resolves when it is gone; without a connection at once, and it is done later. Rejects with what the servers refuse. */
   async remove(): Promise<void> {
     let refusal: { readonly error: unknown } | undefined;
-    const removed = this.#wait('unregistered').catch((error: unknown) => {
+    const removed = this.#waiters.wait('unregistered').catch((error: unknown) => {
       refusal = { error };
     });
     this.#want({ kind: 'unregistered' });
@@ -154,7 +159,7 @@ export class Registration<T> {
 
   /** Does no more for it. Resolves when what is under way has ended; without a connection at once. */
   async leave(): Promise<void> {
-    const left = this.#wait('left');
+    const left = this.#waiters.wait('left');
     this.#want({ kind: 'left' });
     await doneUnlessOffline(this.#client, left);
   }
@@ -168,33 +173,13 @@ export class Registration<T> {
     this.#wanted = wanted;
     this.#isNews = wanted.kind === 'registered';
     if (wanted.kind === 'registered') this.#mode = modeOf(wanted.instance.serviceType);
-    else this.#settle('registered', new RecipeStateError(`${this.path} was unregistered`, { path: this.path }));
+    else this.#reject('registered', new RecipeStateError(`${this.path} was unregistered`, { path: this.path }));
     this.#wakeUp.call();
     if (!this.#isRunning) void this.#run();
   }
 
-  #wait(kind: Waiter['kind'], signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const settleBy =
-        <Args extends unknown[]>(settle: (...args: Args) => void) =>
-        (...args: Args): void => {
-          this.#waiters.delete(waiter);
-          stop?.();
-          settle(...args);
-        };
-      const waiter: Waiter = { kind, resolve: settleBy(() => resolve()), reject: settleBy(reject) };
-      this.#waiters.add(waiter);
-      const stop = signal && onAbort(signal, () => waiter.reject(signal.reason));
-    });
-  }
-
-  /** Settles those who wait for something of that kind, or all: with the error, if there is one. */
-  #settle(kind: Waiter['kind'] | undefined, error?: unknown): void {
-    for (const waiter of [...this.#waiters]) {
-      if (kind !== undefined && waiter.kind !== kind) continue;
-      if (error === undefined) waiter.resolve();
-      else waiter.reject(error);
-    }
+  #reject(kind: Wanted<T>['kind'], error: unknown): void {
+    this.#waiters.reject(error, (goal) => goal === kind);
   }
 
   // One story: make it, watch it, write what it lacks, sleep until something has changed.
@@ -219,8 +204,8 @@ export class Registration<T> {
   }
 
   #onEnd(): void {
-    this.#settle('registered', new ClientClosedError(`the client was closed: ${this.path}`, { path: this.path }));
-    this.#settle(undefined);
+    this.#reject('registered', new ClientClosedError(`the client was closed: ${this.path}`, { path: this.path }));
+    this.#waiters.resolve();
     if (this.#wanted.kind === 'left' || this.#sessions.size === 0) this.#options.onEnd();
   }
 
@@ -246,7 +231,7 @@ export class Registration<T> {
       // By now the client is closed, or something else is wanted.
       if (hasCode(error, 'CLIENT_CLOSED') || this.#wanted.kind !== kind) return 'done';
       if (this.#waiters.size === 0) this.#options.onError(error);
-      this.#settle(kind, error);
+      this.#reject(kind, error);
       if (kind === 'registered') await this.#wakeUp.sleep();
       return 'refused';
     }
@@ -257,8 +242,9 @@ export class Registration<T> {
     const restMs = this.#dueAt - this.#client.clock.now();
     if (!this.#isDue && this.#written === wanted.data) {
       if (this.#watchedIn !== this.#client.sessionId) return this.#watch(wanted);
+      if (this.#recreateAt !== undefined) return this.#awaitSuccessor(this.#recreateAt);
       // Also those who wanted it away before somebody wanted it again.
-      this.#settle(undefined);
+      this.#waiters.resolve();
       await this.#wakeUp.sleep();
     } else if (restMs > 0 && this.#waiters.size === 0) {
       // Only a reconnect has asked for it, and not what somebody waits for.
@@ -268,13 +254,21 @@ export class Registration<T> {
     }
   }
 
+  async #awaitSuccessor(until: number): Promise<void> {
+    const restMs = until - this.#client.clock.now();
+    if (restMs > 0) await this.#wakeUp.sleep({ timeoutMs: restMs });
+    else this.#registerAgain();
+  }
+
   async #register({ data }: Registered<T>): Promise<void> {
     this.#isDue = false;
+    this.#recreateAt = undefined;
     this.#firstSession ??= this.#client.sessionId;
     this.#sent.add(data);
     try {
       const path = this.#znode?.path ?? (isSequential(this.#mode) ? undefined : this.path);
       const stat = path === undefined ? undefined : await this.#client.checkExists(path);
+      this.#hasPredecessor ||= stat !== undefined && this.#znode === undefined;
       if (path === undefined || stat === undefined) {
         await this.#make(data);
       } else if (this.#isAsWanted(stat)) {
@@ -300,7 +294,8 @@ export class Registration<T> {
 
   async #write(path: string, data: Uint8Array): Promise<void> {
     try {
-      await this.#client.setData(path, data);
+      this.#writtenZxid = undefined;
+      this.#writtenZxid = (await this.#client.setData(path, data)).mzxid;
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
       await this.#make(data);
@@ -322,7 +317,9 @@ export class Registration<T> {
     const mode = isNumbered && this.#znode !== undefined ? CreateMode.EPHEMERAL : this.#mode;
     this.#sessions.add(isEphemeral(mode) ? this.#client.sessionId : NO_SESSION);
     const create = this.#client.create().withMode(mode).creatingParentContainersIfNeeded().storingStat();
+    this.#writtenZxid = undefined;
     const { path, stat } = await create.forPath(this.#znode?.path ?? this.path, data);
+    this.#writtenZxid = stat.mzxid;
     this.#znode = { path, czxid: stat.czxid };
     // What was left of earlier sessions has made room for it, or goes with them.
     this.#sessions.clear();
@@ -361,12 +358,11 @@ export class Registration<T> {
     try {
       for (const each of paths) {
         const stat = await this.#client.checkExists(each);
-        const isOurs = stat !== undefined && this.#sessions.has(stat.ephemeralOwner);
-        if (isOurs) await this.#delete(each, stat);
+        if (stat !== undefined && (await this.#isOurs(each, stat))) await this.#delete(each, stat);
       }
     } catch (error) {
-      // Somebody has written to it meanwhile.
-      if (hasCode(error, 'BAD_VERSION')) return;
+      // Somebody has changed it meanwhile: look again.
+      if (hasCode(error, 'BAD_VERSION', 'NO_NODE')) return;
       throw error;
     }
     this.#sessions.clear();
@@ -374,7 +370,25 @@ export class Registration<T> {
     this.#written = undefined;
   }
 
+  async #isOurs(path: string, { ephemeralOwner, mzxid }: Stat): Promise<boolean> {
+    if (!this.#sessions.has(ephemeralOwner)) return false;
+    if (ephemeralOwner !== NO_SESSION || mzxid === this.#writtenZxid) return true;
+    // We don't know the zxid of a write that got no reply, or that an earlier session delivered late.
+    const mayBeOurs = this.#writtenZxid === undefined || this.#firstSession !== this.#client.sessionId;
+    return mayBeOurs && this.#sent.has((await this.#client.getData(path)).data);
+  }
+
   // What others write, and what comes late.
+
+  /** A persistent znode has no owner: only the time of registration tells a successor from an edit. */
+  #isOfSuccessor(data: Uint8Array, { instance }: Registered<T>): boolean {
+    try {
+      return this.#options.serializer.deserialize(data).registrationTimeUTC > instance.registrationTimeUTC;
+    } catch {
+      // Unreadable data are no registration. Readers report them.
+      return false;
+    }
+  }
 
   #isOfAnother({ ephemeralOwner }: Stat): boolean {
     return ephemeralOwner !== NO_SESSION && !this.#options.ownSessions.has(ephemeralOwner);
@@ -391,6 +405,7 @@ export class Registration<T> {
     const mayBeLate = this.#options.isWatched || this.#firstSession !== this.#client.sessionId;
     // Before the request, so that an event that overtakes our waking up is not forgotten.
     this.#watchedIn = this.#client.sessionId;
+    this.#recreateAt = undefined;
     try {
       const { data, stat } = await this.#client.getData(path, { watcher: this.#onEvent });
       if (this.#wanted !== wanted) return;
@@ -398,6 +413,7 @@ export class Registration<T> {
       if (data.equals(wanted.data)) return;
       if (mayBeLate && this.#sent.has(data)) this.#registerAgain();
       else if (this.#options.isWatched && data.length > 0) this.#adopt(path, data);
+      else if (stat.ephemeralOwner === NO_SESSION && this.#isOfSuccessor(data, wanted)) this.#giveWay(path);
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) {
         this.#watchedIn = undefined;
@@ -409,7 +425,8 @@ export class Registration<T> {
         this.#watchedIn = undefined;
         return;
       }
-      // Whoever else deletes it wants it to be away: it is made again when the connection is.
+      this.#recreateAt = this.#client.clock.now() + (this.#hasPredecessor ? 0 : SUCCESSOR_WAIT_MS);
+      this.#hasPredecessor = false;
       if (!this.#options.isWatched) return;
       this.#options.onError(new NoNodeError(`somebody has deleted the instance ${path}`, { path, cause: error }));
     }

@@ -6,9 +6,9 @@
  * instance, are left out and end nothing (CURATOR-574).
  */
 import { type CuratorFramework, type EventSource, nameOf, parentOf, shareClasses } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type CacheCallOptions, CacheView } from '../cache-view.ts';
+import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
 import { PathChildrenCache } from '../path-children-cache.ts';
-import type { RecipeState } from '../recipe-state.ts';
 import type { Serializer } from '../serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -36,7 +36,7 @@ export interface ServiceCacheParts<T> {
  * balance(cache.getInstances());
  * ```
  */
-export class ServiceCache<T = unknown> implements AsyncDisposable {
+export class ServiceCache<T = unknown> extends CacheView {
   readonly path: string;
   readonly #cache: PathChildrenCache<ServiceInstance<T>>;
   readonly #maintenance: PathChildrenCache;
@@ -48,10 +48,12 @@ export class ServiceCache<T = unknown> implements AsyncDisposable {
 
   constructor({ client, path, serializer, onClose, ...parts }: ServiceCacheParts<T>) {
     const { maintenancePath = maintenancePathOf(parentOf(path), nameOf(path)) } = parts;
-    this.#events = eventsOf(client);
+    const instances = new PathChildrenCache(client, path, { serializer });
+    super(instances);
+    this.#events = eventsOf(client, ['cacheChanged']);
     this.path = path;
     this.#onClose = onClose;
-    this.#cache = new PathChildrenCache(client, path, { serializer });
+    this.#cache = instances;
     this.#maintenance = new PathChildrenCache(client, maintenancePath, { cacheData: false });
     const tell = () => {
       this.#instances = undefined;
@@ -61,10 +63,6 @@ export class ServiceCache<T = unknown> implements AsyncDisposable {
       for (const event of ['childAdded', 'childUpdated', 'childRemoved'] as const) cache.on(event, tell);
       cache.on('error', (error) => tellError(this.#events, client, error));
     }
-  }
-
-  get state(): RecipeState {
-    return this.#cache.state;
   }
 
   /** As they are known here, sorted by the names of their znodes; also those that are not enabled, or in maintenance: `enabled` is false. */
@@ -80,7 +78,8 @@ export class ServiceCache<T = unknown> implements AsyncDisposable {
         .getCurrentData()
         .map(({ value }) => value)
         .filter(isInstance),
-      this.#maintenance.getCurrentData().map(({ path }) => nameOf(path)),
+      // A forgotten start needs one warning, with the path of the service.
+      this.state === 'LATENT' ? [] : this.#maintenance.getCurrentData().map(({ path }) => nameOf(path)),
     );
     return this.#instances;
   }
@@ -97,23 +96,21 @@ export class ServiceCache<T = unknown> implements AsyncDisposable {
   }
 
   /** Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`. */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const started = this.#start(options);
-    started.catch(() => undefined);
-    return started;
+  override start(options: CacheCallOptions = {}): Promise<this> {
+    return mayBeIgnored(this.#start(options));
   }
 
-  /** As `CuratorCache.close`. */
-  async close(): Promise<void> {
+  override async rebuild(options: CacheCallOptions = {}): Promise<void> {
+    const isMaintenanceReadable = this.#maintenance.state === 'STARTED';
+    await Promise.all([super.rebuild(options), isMaintenanceReadable && this.#maintenance.rebuild(options)]);
+  }
+
+  override async close(): Promise<void> {
     this.#onClose();
     await Promise.all([this.#cache.close(), this.#maintenance.close()]);
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  async #start(options: { readonly signal?: AbortSignal | undefined }): Promise<this> {
+  async #start(options: CacheCallOptions): Promise<this> {
     // A refusal is an `error` event. It keeps nobody from finding the service.
     const maintenanceKnown = this.#maintenance.start(options).catch(() => undefined);
     try {
@@ -122,7 +119,8 @@ export class ServiceCache<T = unknown> implements AsyncDisposable {
       this.#isStarted = true;
       return this;
     } catch (error) {
-      await this.#maintenance.close();
+      // A second call of `start` fails too, and must close nothing.
+      if (this.state === 'CLOSED') void this.close();
       throw error;
     }
   }

@@ -9,6 +9,7 @@
 import {
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   type EventSource,
   hasCode,
   joinPath,
@@ -88,7 +89,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     checkRecipe(client, typeof basePath === 'object' ? basePath?.basePath : basePath);
     checkOptions('new ServiceDiscovery(client, basePath, options)', options, OPTIONS);
     if (options.thisInstance !== undefined) checkNames(options.thisInstance);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, []);
     this.#client = client;
     this.#paths = typeof basePath === 'string' ? inFolder(basePath) : basePath;
     this.#serializer = options.serializer ?? new JsonInstanceSerializer();
@@ -141,8 +142,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    */
   async registerService(
     instance: ServiceInstance<T>,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
+    const signal = checkSignalOption('registerService(instance, options)', options);
     this.#assertStarted();
     signal?.throwIfAborted();
     checkNames(instance);
@@ -166,8 +168,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    */
   async updateService(
     instance: ServiceInstance<T>,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
+    const signal = checkSignalOption('updateService(instance, options)', options);
     this.#assertStarted();
     signal?.throwIfAborted();
     const path = this.#pathOf(instance);
@@ -196,8 +199,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    */
   async startMaintenance(
     instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
+    const signal = checkSignalOption('startMaintenance(instance, options)', options);
     try {
       await this.#client.create(this.#maintenancePathOf(instance), { containers: true, signal });
     } catch (error) {
@@ -208,23 +212,26 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   /** Ends what {@link startMaintenance} began. It is no error if nobody did. */
   async endMaintenance(
     instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
+    const signal = checkSignalOption('endMaintenance(instance, options)', options);
     await this.#client.delete(this.#maintenancePathOf(instance), { quietly: true, signal });
   }
 
   // Asking.
 
   /** The names of all services that have, or had, an instance; sorted. */
-  async queryForNames({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+  async queryForNames(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+    const signal = checkSignalOption('queryForNames(options)', options);
     return this.#childrenOf(this.#paths.basePath, signal);
   }
 
   /** All instances of a service, by the names of their znodes. What can't be read is an `error` event, unless it is empty. */
   async queryForInstances(
     name: string,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<ServiceInstance<T>[]> {
+    const signal = checkSignalOption('queryForInstances(name, options)', options);
     const folder = this.#paths.getPathForInstances(name);
     const names = await this.#childrenOf(folder, signal);
     const found = await Promise.all(names.map((id) => this.#readOrReport(joinPath(folder, id), signal)));
@@ -242,8 +249,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   async queryForInstance(
     name: string,
     id: string,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<ServiceInstance<T> | undefined> {
+    const signal = checkSignalOption('queryForInstance(name, id, options)', options);
     const instance = await this.#read(joinPath(this.#paths.getPathForInstances(name), id), signal);
     if (instance === undefined) return undefined;
     const stat = await this.#client.checkExists(this.#maintenancePathOf(instance), { signal });

@@ -2,9 +2,17 @@
  * Gives an instance of one service to each call that needs one (Curator's `ServiceProvider`): a strategy chooses among the instances of a
  * {@link ServiceCache} that are enabled, not down, and wanted by all filters. Made once for a service and kept: it holds a watch.
  */
-import { type CuratorFramework, checkOptions, onAbort, optionNames, shareClasses } from 'zookeeper-client-ts';
+import {
+  type CuratorFramework,
+  checkOptions,
+  onAbort,
+  optionNames,
+  shareClasses,
+  warnOfMistake,
+} from 'zookeeper-client-ts';
 import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { CacheView } from '../cache-view.ts';
+import { RecipeStateError } from '../recipe-state.ts';
 import { WakeUp } from '../wake-up.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
 import { type ProviderStrategy, RoundRobinStrategy } from './provider-strategy.ts';
@@ -31,6 +39,11 @@ export interface GetInstanceOptions {
   readonly key?: string | undefined;
 }
 
+const PROVIDER_OPTIONS = optionNames<keyof ServiceProviderOptions>({
+  strategy: true,
+  filters: true,
+  downInstancePolicy: true,
+});
 const OPTIONS = optionNames<keyof GetInstanceOptions>({ key: true });
 const WAIT_OPTIONS = optionNames<keyof (GetInstanceOptions & AcquireOptions)>({
   key: true,
@@ -47,7 +60,7 @@ const LOOK_AGAIN_MS = 1_000;
  * const instance = billing.getInstance();
  * ```
  */
-export class ServiceProvider<T = unknown> implements AsyncDisposable {
+export class ServiceProvider<T = unknown> extends CacheView {
   readonly #client: CuratorFramework;
   readonly #cache: ServiceCache<T>;
   readonly #random: () => number;
@@ -67,6 +80,8 @@ export class ServiceProvider<T = unknown> implements AsyncDisposable {
 
   /** See `ServiceDiscovery.serviceProvider`. @throws InvalidArgumentError for a policy that makes no sense */
   constructor(client: CuratorFramework, cache: ServiceCache<T>, options: ServiceProviderOptions<T> = {}) {
+    super(cache);
+    checkOptions('serviceProvider(name, options)', options, PROVIDER_OPTIONS);
     const { strategy = new RoundRobinStrategy(), filters = [], downInstancePolicy } = options;
     this.#client = client;
     this.#cache = cache;
@@ -75,10 +90,6 @@ export class ServiceProvider<T = unknown> implements AsyncDisposable {
     this.#byKey = strategy instanceof WeightedStrategy ? strategy : new WeightedStrategy();
     this.#filters = filters;
     this.#downInstances = new DownInstances(client.clock, downInstancePolicy);
-  }
-
-  get state(): RecipeState {
-    return this.#cache.state;
   }
 
   /** All that may be given at present. What a filter throws reaches the caller. */
@@ -136,24 +147,10 @@ export class ServiceProvider<T = unknown> implements AsyncDisposable {
       | [name: 'instancesChanged', listener: (instances: readonly ServiceInstance<T>[]) => void]
       | [name: 'error', listener: (error: unknown) => void]
   ): () => void {
+    if (name !== 'instancesChanged' && name !== 'error')
+      warnOfMistake(`a provider has no event ${JSON.stringify(name)}: did you mean instancesChanged?`, this.on);
     if (name === 'error') return this.#cache.on(name, listener);
     return this.#cache.on('cacheChanged', () => listener(this.getAllInstances()));
-  }
-
-  /** Resolves to the provider when the instances are known; rejects as {@link ServiceCache.start}. */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
-    const started = this.#cache.start(options).then(() => this);
-    started.catch(() => undefined);
-    return started;
-  }
-
-  /** As {@link ServiceCache.close}. */
-  close(): Promise<void> {
-    return this.#cache.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #choose({ key }: GetInstanceOptions): ServiceInstance<T> | undefined {
