@@ -3,6 +3,7 @@ import { type CuratorFramework, warnOfMistake } from 'zookeeper-client-ts';
 import { kindOf, type LineName, lineNameOf, SEMAPHORE_MUTEX, UnknownContenderError } from './line.ts';
 import type { KnownList } from './line-view.ts';
 import type { PlainNameOption } from './plain-contender.ts';
+import { reportUnknownChildren } from './unknown-children.ts';
 
 interface Own extends PlainNameOption {
   readonly lineName: LineName;
@@ -15,9 +16,6 @@ const SEMAPHORE_FOLDERS: readonly string[] = ['locks', 'leases'];
 
 /** The paths at which each client has warned of an older program. The warning names a znode, so its text never repeats. */
 const warnedPaths = new WeakMap<CuratorFramework, Set<string>>();
-
-/** The recipes that have reported unknown znodes, by their `report`. A lock has a new contender for each `acquire`. */
-const strangersReported = new WeakSet<Own['report']>();
 
 export class ContenderWarnings {
   readonly #client: CuratorFramework;
@@ -32,10 +30,7 @@ export class ContenderWarnings {
 
   checkList({ strangers: children, kinds }: KnownList): void {
     const strangers = children.filter((name) => !SEMAPHORE_FOLDERS.includes(name));
-    if (strangers.length > 0 && !strangersReported.has(this.#own.report)) {
-      strangersReported.add(this.#own.report);
-      this.#own.report(new UnknownContenderError(this.#path, strangers));
-    }
+    reportUnknownChildren(this.#own.report, UnknownContenderError, this.#path, strangers);
     // A plain name says nothing about its kind.
     if (this.#own.plainName === undefined) this.#warnOfKinds(new Set([kindOf[this.#own.lineName], ...kinds]));
   }

@@ -74,12 +74,12 @@ export interface CuratorCacheOptions<T = Uint8Array> {
 
 const OPTIONS = optionNames<keyof CuratorCacheOptions>({
   serializer: true,
-  singleNode: true,
-  compressedData: true,
-  cacheData: true,
-  keepOnClose: true,
+  singleNode: 'flag',
+  compressedData: 'flag',
+  cacheData: 'flag',
+  keepOnClose: 'flag',
   selector: true,
-  createPath: true,
+  createPath: 'flag',
 });
 
 /** Event name → the arguments of its listeners. */

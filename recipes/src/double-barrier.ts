@@ -27,7 +27,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import type { AcquireOptions, AcquireTimeoutError } from './acquire-timeout.ts';
+import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, checkTimeout } from './acquire-timeout.ts';
 import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
 import { doneUnlessSlow } from './closing.ts';
 import { childrenOf, UnknownContenderError } from './line.ts';
@@ -35,6 +35,7 @@ import { deleteNowOrLater, OwnedZnode } from './owned-znode.ts';
 import { type Ownership, OwnershipLostError } from './ownership.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { RecipeStateError } from './recipe-state.ts';
+import { reportUnknownChildren } from './unknown-children.ts';
 
 /** A member who waits, or is in. */
 interface Member {
@@ -82,7 +83,6 @@ export class DistributedDoubleBarrier {
   readonly #memberPath: string;
   readonly #readyPath: string;
   #place: Place = { kind: 'outside' };
-  #strangersReported = false;
 
   /** @param memberQty how many it takes to open it; more may enter */
   constructor(client: CuratorFramework, path: string, memberQty: number) {
@@ -148,6 +148,9 @@ export class DistributedDoubleBarrier {
    * @throws AcquireTimeoutError, ClientClosedError, what the server refuses; RecipeStateError if this member is not inside
    */
   async leave(options: AcquireOptions = {}): Promise<void> {
+    // Before anything ends: a refused call leaves the member inside.
+    checkAcquireOptions('leave', options);
+    checkTimeout(options.timeoutMs);
     const place = this.#place;
     if (place.kind !== 'inside') throw this.#misuse('leave');
     this.#place = { kind: 'leaving' };
@@ -267,10 +270,7 @@ export class DistributedDoubleBarrier {
   async #members(signal: AbortSignal): Promise<string[]> {
     const children = await childrenOf(this.#client, this.path, { signal });
     const strangers = children.filter((name) => name !== READY && !MEMBER.test(name));
-    if (strangers.length > 0 && !this.#strangersReported) {
-      this.#strangersReported = true;
-      this.#report(new UnknownContenderError(this.path, strangers));
-    }
+    reportUnknownChildren(this.#report, UnknownContenderError, this.path, strangers);
     return children.filter((name) => MEMBER.test(name));
   }
 

@@ -14,6 +14,7 @@ import { childrenOf, lineUp, UnknownContenderError } from './line.ts';
 import type { LineLock } from './line-lock.ts';
 import { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
+import { reportUnknownChildren } from './unknown-children.ts';
 import { WakeUp } from './wake-up.ts';
 
 /** A limit that may change: a `SharedCount`, say. */
@@ -29,7 +30,6 @@ export interface LeaseTakerParts {
   readonly exclusion: LineLock | undefined;
   readonly data: Uint8Array | string | undefined;
   readonly report: (error: unknown) => void;
-  readonly reportStrangers: (error: UnknownContenderError) => void;
 }
 
 export interface LeaseWish {
@@ -237,10 +237,10 @@ export class LeaseTaker {
   }: {
     readonly watcher?: (event: WatchedEvent) => void;
   } = {}): Promise<readonly string[]> {
-    const { client, reportStrangers } = this.#parts;
+    const { client, report } = this.#parts;
     const { signal } = this.#wish;
     const { names, strangers } = lineUp(await childrenOf(client, this.#leasesPath, { signal, watcher }), LEASE);
-    if (strangers.length > 0) reportStrangers(new UnknownContenderError(this.#leasesPath, strangers));
+    reportUnknownChildren(report, UnknownContenderError, this.#leasesPath, strangers);
     return names;
   }
 

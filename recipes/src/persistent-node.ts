@@ -69,10 +69,10 @@ const OPTIONS = optionNames<keyof PersistentNodeOptions>({
   mode: true,
   data: true,
   serializer: true,
-  protect: true,
+  protect: 'flag',
   ttlMs: true,
-  parents: true,
-  keepOnClose: true,
+  parents: 'flag',
+  keepOnClose: 'flag',
 });
 
 /** Event name → the arguments of its listeners. */
@@ -132,6 +132,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PersistentNodeOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new PersistentNode(client, path, options)', options, OPTIONS);
+    if (typeof (options.ttlMs ?? 0) !== 'number') throw new InvalidArgumentError('ttlMs', 'not a number of ms');
     this.#events = eventsOf(client, ['nodeCreated']);
     this.#client = client;
     this.path = path;
@@ -253,7 +254,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     const unsubscribes = [this.#client.on('state', this.#wakeUp.call), this.#client.on('lifecycle', this.#wakeUp.call)];
     try {
       await this.#whileOnline(() => this.#state !== 'STARTED' || this.#keep());
-      if (this.#options.keepOnClose !== true) await this.#whileOnline(() => this.#remove());
+      if (!this.#options.keepOnClose) await this.#whileOnline(() => this.#remove());
     } catch (error) {
       // Closed with its client, whose session takes the ephemerals with it; nothing else ends the story.
       this.#end(error);
@@ -356,7 +357,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   /** Undefined while the number or the protection of the name is unknown. */
   get #knownPath(): string | undefined {
-    const isNamed = !isSequential(this.#mode) && this.#options.protect !== true;
+    const isNamed = !isSequential(this.#mode) && !this.#options.protect;
     return this.#actualPath ?? (isNamed ? this.path : undefined);
   }
 

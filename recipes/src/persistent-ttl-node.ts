@@ -39,7 +39,7 @@ export interface PersistentTtlNodeOptions<T = Uint8Array>
 const OPTIONS = optionNames<keyof PersistentTtlNodeOptions>({
   data: true,
   serializer: true,
-  parents: true,
+  parents: 'flag',
   ttlMs: true,
   touchFactor: true,
   childNodeName: true,

@@ -34,7 +34,7 @@ export interface PersistentWatcherOptions {
   readonly recursive?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof PersistentWatcherOptions>({ recursive: true });
+const OPTIONS = optionNames<keyof PersistentWatcherOptions>({ recursive: 'flag' });
 
 /** Event name → the arguments of its listeners. */
 export interface PersistentWatcherEvents extends ErrorEvents {

@@ -38,7 +38,7 @@ import {
   type LeaseWish,
   type SharedCountReader,
 } from './lease-taker.ts';
-import { childrenOf, lineUp, type UnknownContenderError } from './line.ts';
+import { childrenOf, lineUp } from './line.ts';
 import { type LineLock, scopesOf } from './line-lock.ts';
 import { LineView } from './line-view.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
@@ -72,7 +72,6 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   readonly #isFixed: boolean;
   readonly #data: Uint8Array | string | undefined;
   readonly #events: EventSource<ErrorEvents>;
-  #strangersReported = false;
 
   /** @param maxLeases the limit, or what tells it: then a change counts from the next lease on */
   constructor(
@@ -191,15 +190,8 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
       exclusion: this.exclusion,
       data: this.#data,
       report: this.#report,
-      reportStrangers: this.#reportStrangers,
     };
   }
-
-  readonly #reportStrangers = (error: UnknownContenderError): void => {
-    if (this.#strangersReported) return;
-    this.#strangersReported = true;
-    this.#report(error);
-  };
 
   readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
 }

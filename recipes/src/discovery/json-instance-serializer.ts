@@ -14,7 +14,7 @@
  * What must always hold: what others have written and this version doesn't know is written again as it was read (whole numbers beyond
  * 2^53 lose digits, as everywhere in JSON here).
  */
-import { InvalidArgumentError, shareClasses } from 'zookeeper-client-ts';
+import { checkOptions, InvalidArgumentError, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { json, type Serializer } from '../serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';
@@ -27,12 +27,15 @@ export interface JsonInstanceSerializerOptions<T> {
   readonly compatible?: boolean | undefined;
 }
 
+const OPTIONS = optionNames<keyof JsonInstanceSerializerOptions<unknown>>({ parsePayload: true, compatible: 'flag' });
+
 /** See the top of the file. Reading throws TypeError for what is no instance. */
 export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceInstance<T>> {
   readonly #options: JsonInstanceSerializerOptions<T>;
   readonly #json = json<unknown>();
 
   constructor(options: JsonInstanceSerializerOptions<T> = {}) {
+    checkOptions('new JsonInstanceSerializer(options)', options, OPTIONS);
     this.#options = options;
   }
 

@@ -53,7 +53,7 @@ export interface ServiceDiscoveryOptions<T = unknown> {
 const OPTIONS = optionNames<keyof ServiceDiscoveryOptions>({
   thisInstance: true,
   serializer: true,
-  watchInstances: true,
+  watchInstances: 'flag',
 });
 
 /**

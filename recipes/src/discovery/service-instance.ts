@@ -2,7 +2,7 @@
  * One instance of a service, as it is announced to others (Curator's `ServiceInstance`): a plain object, never changed. To say something
  * else of it, make another: `{ ...instance, enabled: false }`, which also carries on what this version doesn't know of it.
  */
-import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, InvalidArgumentError, optionNames } from 'zookeeper-client-ts';
 import { checkWhole } from '../recipe-arguments.ts';
 import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';
@@ -48,12 +48,28 @@ export interface ServiceInstance<T = unknown> {
 /** What {@link makeServiceInstance} can't guess, and what it need not. */
 export type ServiceInstanceOptions<T> = Partial<ServiceInstance<T>> & Pick<ServiceInstance<T>, 'name'>;
 
+const OPTIONS = optionNames<keyof ServiceInstance>({
+  name: true,
+  id: true,
+  address: true,
+  port: true,
+  sslPort: true,
+  payload: true,
+  payloadClass: true,
+  registrationTimeUTC: true,
+  serviceType: true,
+  uriSpec: true,
+  otherMembers: true,
+  enabled: 'flag',
+});
+
 /**
  * An instance with Curator's defaults: a random `id`, the first `address` of this machine that others may reach, registered now, DYNAMIC,
  * enabled.
  * @throws InvalidArgumentError if the name or the id can't be that of a znode, or a port is none
  */
 export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions<T>): ServiceInstance<T> {
+  checkOptions('makeServiceInstance(options)', options, OPTIONS);
   const {
     id = crypto.randomUUID(),
     address = localAddress(),
@@ -62,7 +78,7 @@ export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions
     enabled = true,
   } = options;
   const ports = { port: toPort(options.port, 'port'), sslPort: toPort(options.sslPort, 'sslPort') };
-  const instance = { ...options, ...ports, id, address, registrationTimeUTC, serviceType, enabled };
+  const instance = { ...options, ...ports, id, address, registrationTimeUTC, serviceType, enabled: Boolean(enabled) };
   checkNames(instance);
   return instance;
 }
