@@ -44,7 +44,12 @@ import { DeleteBuilder, type DeleteOptions, deleteZnode } from './operations/del
 import { type EnsurePathOptions, ensurePath } from './operations/ensure-path.ts';
 import { ExistsBuilder, type ExistsOptions, existsZnode } from './operations/exists.ts';
 import { GetAclBuilder, type GetAclOptions, getZnodeAcl, type ZnodeAcl } from './operations/get-acl.ts';
-import { GetChildrenBuilder, getZnodeChildren, type ZnodeChildren } from './operations/get-children.ts';
+import {
+  GetChildrenBuilder,
+  type GetChildrenOptions,
+  getZnodeChildren,
+  type ZnodeChildren,
+} from './operations/get-children.ts';
 import { GetDataBuilder, type GetDataOptions, getZnodeData, type ZnodeData } from './operations/get-data.ts';
 import { Namespace } from './operations/namespace.ts';
 import type { OperationScope } from './operations/operation-scope.ts';
@@ -411,8 +416,11 @@ export class CuratorFramework implements AsyncDisposable {
 
   /** The names of a znode's children, or with `storingStat` those and its own `Stat`. */
   getChildren(): GetChildrenBuilder;
-  getChildren(path: string, options: ReadOptions & { readonly storingStat: true }): Promise<ZnodeChildren>;
-  getChildren(path: string, options?: ReadOptions & { readonly storingStat?: false | undefined }): Promise<string[]>;
+  getChildren(path: string, options: GetChildrenOptions & { readonly storingStat: true }): Promise<ZnodeChildren>;
+  getChildren(
+    path: string,
+    options?: GetChildrenOptions & { readonly storingStat?: false | undefined },
+  ): Promise<string[]>;
   getChildren(
     ...given: [] | [path: string, options?: (ReadOptions & StoringStat) | undefined]
   ): GetChildrenBuilder | Promise<string[] | ZnodeChildren> {

@@ -30,6 +30,7 @@ export interface CallPlan<Request, Response, Result> {
   /** The path as the user gave it, for errors. */
   readonly path: string | undefined;
   readonly options: CallOptions;
+  readonly replyBytesMax?: number | undefined;
   /** Makes the result, in the answer's place among the events: here a watch is noted. What it throws, the call rejects with. */
   readonly onOk: (response: Response) => Result;
   /** The same for a code other than OK. Without it, the call rejects with the error for that code. */
@@ -70,6 +71,10 @@ export class Call<Request, Response, Result> implements SessionRequest {
 
   get path(): string | undefined {
     return this.#plan.path;
+  }
+
+  get replyBytesMax(): number | undefined {
+    return this.#plan.replyBytesMax;
   }
 
   get settled(): boolean {

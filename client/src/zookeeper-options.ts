@@ -10,6 +10,12 @@ export interface WatchOptions extends CallOptions {
   readonly watcher?: Watcher | undefined;
 }
 
+/** How to list children. */
+export interface ListOptions extends WatchOptions {
+  /** Accepts a list of up to so many bytes, even if the client's own `replyBytesMax` is lower. */
+  readonly replyBytesMax?: number | undefined;
+}
+
 /** Demands a version: the call is refused with `BadVersionError` if the znode has another. Any version without it. */
 export interface VersionOptions extends CallOptions {
   readonly version?: number | undefined;
@@ -46,7 +52,7 @@ const BY_OPERATION: ReadonlyMap<OpCode, ReadonlySet<string>> = new Map([
   [OpCode.setACL, VERSION],
   [OpCode.exists, WATCH],
   [OpCode.getData, WATCH],
-  [OpCode.getChildren2, WATCH],
+  [OpCode.getChildren2, optionNames<keyof ListOptions>({ ...CALL, watcher: true, replyBytesMax: true })],
   [OpCode.addWatch, optionNames<keyof WatchOptions | 'recursive'>({ ...CALL, watcher: true, recursive: true })],
   [OpCode.removeWatches, optionNames<keyof RemoveWatchesOptions>({ ...CALL, watcher: true, type: true, local: true })],
   [

@@ -76,6 +76,7 @@ import {
 } from './zookeeper-multi.ts';
 import {
   checkCallOptions,
+  type ListOptions,
   type RemoveWatchesOptions,
   type VersionOptions,
   type WatchOptions,
@@ -421,11 +422,12 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /** The names of the znode's children, in no particular order. If the call fails, no watch is left. */
-  async getChildren(path: string, options: WatchOptions = {}): Promise<{ children: string[]; stat: Stat }> {
+  async getChildren(path: string, options: ListOptions = {}): Promise<{ children: string[]; stat: Stat }> {
     const { watcher } = options;
     const request = this.#toRead('child', this.#toServer(path), watcher);
     return this.#callWatching({
       operation: operations.getChildren2,
+      replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
       request,
       path,
       options,

@@ -5,6 +5,7 @@ import { hasCode } from '../errors.ts';
 import { checkOptions, optionNames } from '../mistakes.ts';
 import { isRefused } from '../retry.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
+import { LONGEST_REPLY_BYTES } from '../session/reply-reader.ts';
 import type { ZooKeeper } from '../zookeeper.ts';
 import { checkVersion } from '../zookeeper-arguments.ts';
 import { Modifiers } from './modifiers.ts';
@@ -89,7 +90,7 @@ async function checkTree(
 ): Promise<void> {
   checkUnprotected(scope, path);
   try {
-    const { children } = await zk.getChildren(path, { signal });
+    const { children } = await zk.getChildren(path, { signal, replyBytesMax: LONGEST_REPLY_BYTES });
     for (const child of children) await checkTree(scope, zk, joinPath(path, child), signal);
   } catch (error) {
     if (!hasCode(error, 'NO_NODE')) throw error;
@@ -117,7 +118,7 @@ async function deleteTree(
   checkUnprotected(scope, path);
   for (;;) {
     try {
-      const { children } = await zk.getChildren(path, { signal });
+      const { children } = await zk.getChildren(path, { signal, replyBytesMax: LONGEST_REPLY_BYTES });
       for (const child of children) await deleteTree(scope, zk, joinPath(path, child), -1, signal);
       await zk.delete(path, { signal, version });
       return;

@@ -12,7 +12,14 @@ export interface ZnodeChildren {
   readonly stat: Stat;
 }
 
-const OPTIONS = optionNames<keyof ReadOptions | 'storingStat'>({
+/** How to list children. */
+export interface GetChildrenOptions extends ReadOptions {
+  /** Accepts a list of up to so many bytes, even if the client's own `replyBytesMax` is lower. */
+  readonly replyBytesMax?: number | undefined;
+}
+
+const OPTIONS = optionNames<keyof GetChildrenOptions | 'storingStat'>({
+  replyBytesMax: true,
   watcher: true,
   watched: 'flag',
   storingStat: 'flag',
@@ -23,12 +30,13 @@ const OPTIONS = optionNames<keyof ReadOptions | 'storingStat'>({
 export async function getZnodeChildren(
   scope: OperationScope,
   path: string,
-  options: ReadOptions,
+  options: GetChildrenOptions,
 ): Promise<ZnodeChildren> {
   checkOptions('getChildren(path, options)', options, OPTIONS);
   const target = { path: scope.namespace.toServer(path), type: WatcherType.Children };
   scope.schemaSet?.checkWatch(path, isWatching(options));
-  return readZnode(scope, target, options, (zk, call) => zk.getChildren(target.path, call));
+  const { replyBytesMax } = options;
+  return readZnode(scope, target, options, (zk, call) => zk.getChildren(target.path, { ...call, replyBytesMax }));
 }
 
 /** Fluent form of {@link ReadOptions} for getChildren; `forPath` does it. */

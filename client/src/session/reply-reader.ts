@@ -7,6 +7,9 @@ import { FrameReader, JuteReader, MarshallingError } from 'zookeeper-protocol-ts
 /** Of a ReplyHeader: xid, zxid, error code. */
 const HEADER_BYTES = 16;
 
+/** The most that the length of a frame can say. */
+export const LONGEST_REPLY_BYTES = 0x7fff_ffff;
+
 export class ReplyReader {
   readonly #frames: FrameReader;
   readonly #replyBytesMax: number;
@@ -16,7 +19,8 @@ export class ReplyReader {
 
   constructor(replyBytesMax: number) {
     this.#replyBytesMax = replyBytesMax;
-    this.#frames = new FrameReader({ frameBytesMax: replyBytesMax });
+    // `next` applies the limit.
+    this.#frames = new FrameReader({ frameBytesMax: LONGEST_REPLY_BYTES });
   }
 
   /** How long the last reply is if it was over the limit: then only its header was handed out. 0 for one that is whole. */
@@ -28,12 +32,16 @@ export class ReplyReader {
     this.#frames.push(bytes);
   }
 
-  /** The next reply, or undefined until more bytes arrive. @throws MarshallingError for a length that makes no sense */
-  next(): JuteReader | undefined {
+  /**
+   * The next reply, or undefined until more bytes arrive.
+   * @param bytesMax a higher limit for this reply
+   * @throws MarshallingError for a length that makes no sense
+   */
+  next(bytesMax = 0): JuteReader | undefined {
     if (this.#skipping > 0 && !this.#skip()) return undefined;
     const length = this.#frames.peekInt(0);
     this.#oversizedBytes = 0;
-    if (length === undefined || length <= this.#replyBytesMax) return this.#frames.nextReader();
+    if (length === undefined || length <= Math.max(this.#replyBytesMax, bytesMax)) return this.#frames.nextReader();
     const head = this.#frames.peek(4 + HEADER_BYTES);
     if (head === undefined) return undefined;
     this.#oversizedBytes = length;

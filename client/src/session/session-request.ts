@@ -10,6 +10,8 @@ export interface SessionRequest {
   readonly path: string | undefined;
   /** Present while somebody traces requests. */
   readonly trace?: RequestTrace | undefined;
+  /** Raises the session's limit for the reply to this request. */
+  readonly replyBytesMax?: number | undefined;
   /** The caller has given up on it: it is not sent any more, and its reply is dropped. */
   readonly settled: boolean;
   /** Writes the body. Called once for each attempt to send, which is at most one. */

@@ -328,7 +328,8 @@ export class Session {
     try {
       // A reply may end the connection.
       while (this.#isCurrent(link)) {
-        const reply = link.replies.next();
+        const due = this.#phase.kind === 'connected' ? this.#phase.inFlight[0] : undefined;
+        const reply = link.replies.next(due?.request.replyBytesMax);
         if (reply === undefined) return;
         this.#onFrame(link, reply);
       }
@@ -423,7 +424,7 @@ export class Session {
 
   #tooLarge(request: SessionRequest, bytes: number): FrameTooLargeError {
     return new FrameTooLargeError(
-      `the reply to ${describe(request)} has ${bytes} bytes, and at most ${this.#replyBytesMax} are accepted: raise frameBytesMax`,
+      `the reply to ${describe(request)} has ${bytes} bytes, and at most ${Math.max(this.#replyBytesMax, request.replyBytesMax ?? 0)} are accepted: raise frameBytesMax`,
       { path: request.path },
     );
   }
