@@ -1,14 +1,25 @@
 import { type CuratorFramework, hasCode, type Watcher, WatcherType } from 'zookeeper-client-ts';
 
-/** Takes away the watch that a `getChildren` may have left. Never rejects: `report` is told of what the servers refuse. */
-export async function removeChildWatch(
+interface Removal {
+  readonly watcher: Watcher;
+  /** Receives what the servers refuse. */
+  readonly report: (error: unknown) => void;
+}
+
+/** Removes the watch that a `getChildren` may have left. Never rejects. */
+export function removeChildWatch(client: CuratorFramework, path: string, removal: Removal): Promise<void> {
+  return removeWatcher(client, path, { ...removal, type: WatcherType.Children });
+}
+
+/** Removes the watches that a watcher may have on a path. Never rejects. */
+export async function removeWatcher(
   client: CuratorFramework,
   path: string,
-  { watcher, report }: { readonly watcher: Watcher; readonly report: (error: unknown) => void },
+  { watcher, report, type }: Removal & { readonly type?: WatcherType },
 ): Promise<void> {
   if (client.lifecycle !== 'STARTED') return;
   try {
-    await client.removeWatches(path, { watcher, type: WatcherType.Children, quietly: true });
+    await client.removeWatches(path, { watcher, type, quietly: true });
   } catch (error) {
     // It has gone with the session.
     if (!hasCode(error, 'CLIENT_CLOSED', 'SESSION_EXPIRED')) report(error);

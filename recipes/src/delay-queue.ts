@@ -32,7 +32,11 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
   readonly #client: CuratorFramework;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, QueueOptions<T>>) {
-    super(client, path, options, { order: byDueTime, msBeforeRefresh: MS_BEFORE_REFRESH });
+    super(client, path, options, {
+      recipe: 'DistributedDelayQueue',
+      order: byDueTime,
+      msBeforeRefresh: MS_BEFORE_REFRESH,
+    });
     this.#client = client;
   }
 

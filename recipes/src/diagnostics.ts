@@ -64,6 +64,8 @@ export interface QueueItemMessage extends SpanMessage {
 export interface QueueDepthMessage extends RecipeMessage {
   /** How many items this process last knew the queue to have. Undefined when it stops following the queue. */
   readonly depth: number | undefined;
+  /** When the oldest waiting item was stored, by the servers' clock. Undefined if none waits. */
+  readonly oldestAt?: Date | undefined;
 }
 
 /** Work whose start was published. */
@@ -105,5 +107,6 @@ function spanStarter<Message extends SpanMessage>(
 
 export const publishOwnership = publisher<OwnershipMessage>('zookeeper:ownership');
 export const publishQueueDepth = publisher<QueueDepthMessage>('zookeeper:queue-depth');
+export const isQueueDepthWanted = (): boolean => diagnostics.hasSubscribers('zookeeper:queue-depth');
 export const startAcquire = spanStarter<AcquireMessage>('zookeeper:acquire');
 export const startQueueItem = spanStarter<QueueItemMessage>('zookeeper:queue-item');

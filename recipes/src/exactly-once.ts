@@ -28,6 +28,9 @@ import { deleteNowOrLater } from './owned-znode.ts';
 /** Of a mark among the items, which is none. */
 export const MARK_PREFIX = 'producer-';
 
+/** The parent of the marks. */
+export const marksFolderOf = (queuePath: string): string => `${queuePath}-producers`;
+
 interface Mark {
   readonly path: string;
   readonly sessionId: SessionId;
@@ -100,7 +103,7 @@ export class ExactlyOnce {
     const id = randomUuid(client.random);
     const path = this.#hasNoFolder
       ? joinPath(this.#queuePath, `${MARK_PREFIX}${id}`)
-      : joinPath(`${this.#queuePath}-producers`, id);
+      : joinPath(marksFolderOf(this.#queuePath), id);
     try {
       await client.create(path, { mode: 'EPHEMERAL', data: '', compressed: false, containers: true });
     } catch (error) {

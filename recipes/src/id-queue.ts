@@ -5,9 +5,9 @@
 import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, shareClasses } from 'zookeeper-client-ts';
 import { ExactlyOnce } from './exactly-once.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
-import { childrenOf } from './line.ts';
-import { bySequence, idLabel, readListing } from './queue-names.ts';
+import { bySequence, compareItems, type ItemName, idLabel } from './queue-names.ts';
 import type { PutOptions } from './queue-producer.ts';
+import { QueueView, type ViewUser } from './queue-view.ts';
 import type { OptionsFor } from './serializer.ts';
 import { type ItemNotWaitingError, takeOut } from './waiting-item.ts';
 
@@ -15,7 +15,7 @@ import { type ItemNotWaitingError, takeOut } from './waiting-item.ts';
 export interface IdQueueOptions<T> extends QueueOptions<T> {
   /**
    * Whether `put` refuses an id that is in the queue: one whose item waits, or is in the hands of a consumer. It holds among all who put with this
-   * option. With delivery `at-most-once` an item is not in the queue any more when a consumer has it. Each transaction of puts lists the queue.
+   * option. With delivery `at-most-once` an item is not in the queue any more when a consumer has it.
    */
   readonly uniqueIds?: boolean | undefined;
 }
@@ -23,12 +23,16 @@ export interface IdQueueOptions<T> extends QueueOptions<T> {
 /** See the file's comment. `/` and `|` in an id count as `_`. */
 export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
   readonly #client: CuratorFramework;
+  readonly #user: ViewUser = { needsEveryChange: true };
+  /** Kept from the first `remove` on, so that later ones need no list. */
+  #view: QueueView | undefined;
+  #isClosed = false;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, IdQueueOptions<T>>) {
     const { uniqueIds = false } = options;
     if (typeof uniqueIds !== 'boolean')
       throw new InvalidArgumentError('uniqueIds', `${String(uniqueIds)} is not true or false`);
-    super(client, path, options, { order: bySequence, hasUniqueIds: uniqueIds });
+    super(client, path, options, { recipe: 'DistributedIdQueue', order: bySequence, hasUniqueIds: uniqueIds });
     this.#client = client;
   }
 
@@ -47,16 +51,36 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
    * before it are deleted.
    */
   async remove(id: string): Promise<number> {
-    const wanted = toLabel(id);
-    const { items } = readListing(await childrenOf(this.#client, this.path), bySequence);
+    const items = await this.#find(toLabel(id));
     const once = new ExactlyOnce(this.#client, this.path, this.report);
     let removed = 0;
     try {
-      for (const { name, label } of items) if (label === wanted && (await this.#remove(once, name))) removed++;
+      for (const { name } of items) if (await this.#remove(once, name)) removed++;
     } finally {
       await once.close();
     }
     return removed;
+  }
+
+  protected override async onClose(): Promise<void> {
+    this.#isClosed = true;
+    await this.#view?.exit(this.#user, this.report);
+  }
+
+  async #find(label: string): Promise<ItemName[]> {
+    // The events of all earlier changes arrive before this reply.
+    if ((await this.#client.checkExists(this.path)) === undefined) return [];
+    const enter = (user: ViewUser) => QueueView.enter(this.#client, { path: this.path, order: bySequence }, user);
+    if (!this.#isClosed) this.#view ??= enter(this.#user);
+    // The call is a user of its own, because it may outlast the queue.
+    const user = { ...this.#user };
+    const view = enter(user);
+    try {
+      await view.catchUp();
+      return view.items.withLabel(label).sort(compareItems);
+    } finally {
+      await view.exit(user, this.report);
+    }
   }
 
   async #remove(once: ExactlyOnce, name: string): Promise<boolean> {

@@ -50,7 +50,8 @@ export {
   type ConsumeOptions,
   type ErrorMode,
   type OnMessageOptions,
-  type QueueBacklog,
+  type QueueErrorContext,
+  type QueueEvents,
   type QueueOptions,
   UnknownItemError,
 } from './item-queue.ts';
@@ -84,10 +85,12 @@ export {
 } from './persistent-watcher.ts';
 export { DistributedPriorityQueue, type PriorityQueueOptions } from './priority-queue.ts';
 export { DistributedQueue } from './queue.ts';
+export type { QueueBacklog } from './queue-backlog.ts';
 export type { Delivery } from './queue-delivery.ts';
-export type { QueueMessage } from './queue-message.ts';
+export type { QueueMessage, TraceHeaders } from './queue-message.ts';
 export type { CallbackConsumer } from './queue-message-loop.ts';
 export type { PutOptions } from './queue-producer.ts';
+export { type TracingSerializer, withTrace } from './queue-trace.ts';
 export { InterProcessReadWriteLock, LockUpgradeError } from './read-write-lock.ts';
 export { type RecipeState, RecipeStateError } from './recipe-state.ts';
 export { attemptRevoke } from './revocation.ts';

@@ -9,29 +9,33 @@
 import {
   type CuratorFramework,
   checkOptions,
-  type EventSource,
+  EventSource,
+  hasCode,
   InvalidArgumentError,
   joinPath,
   optionNames,
   shareClasses,
+  startLimit,
   validatePath,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import { checkTimeout } from './acquire-timeout.ts';
-import { type ErrorEvents, eventsOf, tellError } from './error-events.ts';
-import { childrenOf } from './line.ts';
+import { doneUnlessOffline } from './closing.ts';
+import { startQueueItem } from './diagnostics.ts';
+import { isCalledFrom } from './lock-scope.ts';
 import { type AttemptLimit, RETRY_PAUSE_MS_MAX } from './queue-attempts.ts';
+import { BacklogGauge, type QueueBacklog } from './queue-backlog.ts';
 import { type ConsumedQueue, QueueConsumer } from './queue-consumer.ts';
 import type { Delivery } from './queue-delivery.ts';
 import { decodeItems, encodeItems } from './queue-items.ts';
 import type { QueueMessage, ReadItem } from './queue-message.ts';
 import { type CallbackConsumer, MessageLoop } from './queue-message-loop.ts';
-import { bySequence, ITEM_PREFIX, type QueueOrder, readListing } from './queue-names.ts';
+import { ITEM_PREFIX, type QueueOrder } from './queue-names.ts';
 import { type PutOptions, QueueProducer } from './queue-producer.ts';
+import { type StartSpan, type TracingSerializer, withSpans } from './queue-trace.ts';
 import { checkRecipe, checkWhole } from './recipe-arguments.ts';
 import { RecipeStateError } from './recipe-state.ts';
 import { bytes, deserialize, type Serializer } from './serializer.ts';
-import { UnreadableItems } from './unreadable-items.ts';
 
 /** What a queue is like. Those who share a path must agree on the serializer, on the delivery, and on `lockPath`. */
 export interface QueueOptions<T> {
@@ -67,7 +71,7 @@ export interface ConsumeOptions {
   readonly delivery?: Delivery | undefined;
   /**
    * How many znodes may be on their way or in hand, and not settled. 1 by default: an item is fetched when the one before is settled. Of many, the
-   * next ones are fetched together when half of them have been handed out.
+   * next ones are fetched together when half of them have been handed out. With `at-most-once` they are only read ahead, and stay in the queue.
    */
   readonly prefetch?: number | undefined;
   /**
@@ -122,13 +126,21 @@ export interface CloseQueueOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** What waits in a queue, for health checks. */
-export interface QueueBacklog {
-  /** How many items nobody has in hand. */
-  readonly waiting: number;
-  /** When the first of them was stored, by the servers' clock. Undefined if none waits. */
-  readonly oldestAt: Date | undefined;
+/** What an `error` event of a queue is about. */
+export interface QueueErrorContext {
+  /** The path of the queue. */
+  readonly queue: string;
+  /** The path of the item. Undefined if the error concerns no single item. */
+  readonly item: string | undefined;
 }
+
+/** Event name → the arguments of its listeners. */
+export interface QueueEvents extends Record<string, readonly unknown[]> {
+  readonly error: readonly [error: unknown, context: QueueErrorContext];
+}
+
+/** How long `close` waits for the servers after its time limit. */
+const CLOSE_GRACE_MS = 500;
 
 /** A child of a queue's path was found that is no item. It is ignored. Reported once. */
 export class UnknownItemError extends ZooKeeperError {
@@ -145,6 +157,8 @@ export class UnknownItemError extends ZooKeeperError {
 shareClasses({ UnknownItemError });
 
 interface QueueKind {
+  /** Its name in logs and metrics. `DistributedQueue` by default. */
+  readonly recipe?: string;
   readonly order: QueueOrder;
   /** When a consumer looks for items that come before those it knows: after so many, or so long. Never by default. */
   readonly itemsBeforeRefresh?: number | undefined;
@@ -159,16 +173,20 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly lockPath: string;
   readonly errorPath: string | undefined;
   readonly #client: CuratorFramework;
-  readonly #serializer: Serializer<T>;
+  readonly #recipe: string;
+  readonly #gauge: BacklogGauge;
+  readonly #serializer: Serializer<T> & Partial<TracingSerializer<T>>;
   readonly #producer: QueueProducer;
   /** Stores what consumers give back, also while the queue is full, or being closed. */
   readonly #returns: QueueProducer;
   readonly #consumed: ConsumedQueue<T>;
-  readonly #events: EventSource<ErrorEvents>;
+  readonly #events: EventSource<QueueEvents>;
   readonly #consumers = new Set<QueueConsumer<T>>();
   readonly #loops = new Set<MessageLoop<T>>();
   #strangersReported = false;
   #closed: Promise<void> | undefined;
+  /** Resolves `#closed`. */
+  #onClosed: () => void = () => undefined;
 
   protected constructor(client: CuratorFramework, path: string, options: QueueOptions<T>, kind: QueueKind) {
     checkRecipe(client, path);
@@ -176,14 +194,17 @@ export class ItemQueue<T> implements AsyncDisposable {
     const { maxItems = Number.POSITIVE_INFINITY, lockPath = `${path}-locks`, errorPath } = options;
     checkPaths({ path, lockPath, errorPath });
     if (maxItems !== Number.POSITIVE_INFINITY) checkWhole('maxItems', maxItems, AT_LEAST_ONE);
-    this.#events = eventsOf(client);
+    this.#events = new EventSource(undefined, (error) => client.reportError(error));
     this.path = path;
     this.lockPath = lockPath;
     this.errorPath = errorPath;
     this.#client = client;
     // Without a serializer T is what it is by default.
     this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
-    const { hasUniqueIds } = kind;
+    const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
+    this.#recipe = recipe;
+    const hasConsumers = () => this.#consumers.size > 0;
+    this.#gauge = new BacklogGauge(client, { recipe, path, lockPath, prefix: ITEM_PREFIX, hasConsumers });
     this.#producer = new QueueProducer(client, path, { maxItems, report: this.#report, hasUniqueIds });
     this.#returns = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report: this.#report });
     this.#consumed = {
@@ -192,7 +213,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       itemsBeforeRefresh: kind.itemsBeforeRefresh ?? Number.POSITIVE_INFINITY,
       msBeforeRefresh: kind.msBeforeRefresh ?? Number.POSITIVE_INFINITY,
       read: (path, data) => deserialize(this.#items, path, data),
-      requeue: (label, data) => this.#returns.put(`${ITEM_PREFIX}${label}`, data),
+      requeue: (label, data) => this.#putBack(label, data),
       reportStrangers: (names) => {
         if (this.#strangersReported) return;
         this.#strangersReported = true;
@@ -202,10 +223,10 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * `error`: what no caller hears of. A callback threw; an item can't be read (`DeserializationError`, with its path); there are children that
-   * are no items. Without a listener the client's `error` listeners hear it. Returns what removes the listener.
+   * `error`: an error that no caller receives, with queue and item as the second argument. A callback threw, an item can't be read, or
+   * a child is no item. Without a listener it goes to the client's `error` listeners. Returns a function that removes the listener.
    */
-  on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
+  on<Name extends keyof QueueEvents>(name: Name, listener: (...args: QueueEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 
@@ -216,7 +237,7 @@ export class ItemQueue<T> implements AsyncDisposable {
    */
   consume(options: ConsumeOptions = {}): AsyncIterable<QueueMessage<T>, undefined> {
     checkOptions('consume(options)', options, CONSUME_OPTIONS);
-    return { [Symbol.asyncIterator]: () => this.#newConsumer(options) };
+    return { [Symbol.asyncIterator]: () => withSpans(this.#newConsumer(options), this.#startSpan) };
   }
 
   /**
@@ -238,7 +259,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     checkWhole('prefetch', prefetch, AT_LEAST_ONE);
     const loop = new MessageLoop(consumer, {
       ...{ errorMode, concurrency, hasLimit },
-      ...{ clock: this.#client.clock, client: this.#client, report: this.#report },
+      ...{ clock: this.#client.clock, client: this.#client, report: this.#report, startSpan: this.#startSpan },
       newConsumer: () => this.#newConsumer({ ...consuming, prefetch: Math.max(prefetch, concurrency) }),
       onEnd: () => void this.#loops.delete(loop),
     });
@@ -251,21 +272,8 @@ export class ItemQueue<T> implements AsyncDisposable {
    * could not read counts; in a `DistributedDelayQueue`, what is not due yet does. An item that was requeued is a new one.
    */
   async backlog(): Promise<QueueBacklog> {
-    const client = this.#client;
-    // Locks first: an item that is acknowledged in between is not among the children any more.
-    const [locked, unreadable, children] = await Promise.all([
-      childrenOf(client, this.lockPath),
-      new UnreadableItems(client, this.path).names(),
-      childrenOf(client, this.path),
-    ]);
-    const others = new Set([...locked, ...unreadable]);
-    const waiting = readListing(children, bySequence).items.filter(({ name }) => !others.has(name));
-    for (const [index, { name }] of waiting.entries()) {
-      const stat = await client.checkExists(joinPath(this.path, name));
-      // Those before it have been taken in the meantime.
-      if (stat !== undefined) return { waiting: waiting.length - index, oldestAt: new Date(stat.ctime) };
-    }
-    return { waiting: 0, oldestAt: undefined };
+    this.#gauge.onUse();
+    return this.#gauge.measure();
   }
 
   /**
@@ -279,15 +287,26 @@ export class ItemQueue<T> implements AsyncDisposable {
   /**
    * Ends the consumers, and gives back what is not settled, when callbacks that are under way are over; refuses puts that have not been sent.
    * Resolves when that is done; without a connection, as soon as nothing is left that could be done without one. May be called again, also to set
-   * a `timeoutMs`. With delivery `at-most-once` there is nothing to give back: the callbacks go on, nobody waits for them, and a message whose
-   * callback throws then is lost.
+   * a `timeoutMs`. Callbacks with delivery `at-most-once` have no signal, and go on after that limit. Called from a callback, it does not
+   * wait for the calls of that `onMessage`; their messages are settled when they return.
    */
   close(options: CloseQueueOptions = {}): Promise<void> {
     checkOptions('close(options)', options, CLOSE_OPTIONS);
     const timeoutMs = checkTimeout(options.timeoutMs);
-    this.#closed ??= this.#close();
-    if (timeoutMs !== Number.POSITIVE_INFINITY) for (const loop of this.#loops) loop.interruptAfter(timeoutMs);
-    return this.#closed;
+    this.#closed ??= new Promise((resolve, reject) => {
+      this.#onClosed = resolve;
+      this.#close().then(resolve, reject);
+    });
+    const loops = [...this.#loops];
+    if (timeoutMs !== Number.POSITIVE_INFINITY) {
+      for (const loop of loops) loop.interruptAfter(timeoutMs);
+      const limit = startLimit(this.#client.clock, timeoutMs + CLOSE_GRACE_MS, this.#onClosed);
+      const cancel = () => limit.cancel();
+      this.#closed.then(cancel, cancel);
+    }
+    if (!loops.some(isCalledFrom)) return this.#closed;
+    const others = loops.map((loop) => Promise.race([loop.close(), loop.closedByCall]));
+    return Promise.race([this.#closed, Promise.all([...others, this.#producer.close()]).then(() => undefined)]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -296,11 +315,13 @@ export class ItemQueue<T> implements AsyncDisposable {
 
   /** For the queues: stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
   protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
+    this.#gauge.onUse();
     await this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
   }
 
   /** {@link store}, and resolves to the path of the znode: undefined if it was gone before its path was known. */
   protected async storeAndFind(label: string, values: readonly T[], options: PutOptions): Promise<string | undefined> {
+    this.#gauge.onUse();
     return this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
   }
 
@@ -309,19 +330,34 @@ export class ItemQueue<T> implements AsyncDisposable {
     return this.#report;
   }
 
+  /** For the queues: removes their own watches when the queue closes. Never rejects. */
+  protected async onClose(): Promise<void> {}
+
+  /** The item exists only in memory. So this outlasts an outage, and the queue's `close`. */
+  async #putBack(label: string, data: Uint8Array): Promise<void> {
+    try {
+      if (!this.#client.connected) await this.#client.blockUntilConnected();
+      await this.#returns.put(`${ITEM_PREFIX}${label}`, data);
+    } finally {
+      if (this.#closed !== undefined) await this.#returns.release();
+    }
+  }
+
   #encode(values: readonly T[]): Uint8Array {
     return encodeItems(values.map((value) => this.#serializer.serialize(value)));
   }
 
   async #close(): Promise<void> {
+    this.#gauge.close();
     // What a callback waits for may be room in this queue: that ends first.
     const refused = this.#producer.close();
     const loops = [...this.#loops];
-    await Promise.all(loops.map((loop) => loop.close()));
+    await Promise.all(loops.map((loop) => loop.end()));
     const ofLoops = new Set(loops.map((loop) => loop.consumer));
     const others = [...this.#consumers].filter((consumer) => !ofLoops.has(consumer));
     await Promise.all(others.map((consumer) => consumer.return()));
-    await Promise.all([refused, this.#returns.close()]);
+    const rest = [refused, this.#returns.release(), this.onClose()];
+    await Promise.all(rest.map((work) => doneUnlessOffline(this.#client, work)));
   }
 
   #newConsumer({ delivery = 'at-least-once', prefetch = 1, signal, ...trying }: ConsumeOptions): QueueConsumer<T> {
@@ -335,6 +371,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       onEnd: () => void this.#consumers.delete(consumer),
     });
     this.#consumers.add(consumer);
+    this.#gauge.onUse();
     return consumer;
   }
 
@@ -354,11 +391,37 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly #items: Serializer<readonly ReadItem<T>[]> = {
     serialize: (items) => encodeItems(items.map(({ payload }) => payload)),
     deserialize: (data) =>
-      decodeItems(data).map((payload) => ({ payload, value: this.#serializer.deserialize(payload) })),
+      decodeItems(data).map((payload) => ({
+        payload,
+        value: this.#serializer.deserialize(payload),
+        trace: this.#serializer.traceOf?.(payload),
+      })),
   };
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #startSpan: StartSpan = ({ path, trace }) => {
+    this.#gauge.onUse();
+    return startQueueItem(() => ({ recipe: this.#recipe, path: this.path, item: nameOf(path), trace }));
+  };
+
+  readonly #report = (error: unknown, item?: string): void => {
+    const client = this.#client;
+    const { path } = this;
+    if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
+    if (item !== undefined) {
+      client.log('warn', () => ({
+        line: `item ${nameOf(item)} of the queue ${path} failed: ${textOf(error)}`,
+        ...{ recipe: this.#recipe, path, item: nameOf(item) },
+      }));
+    }
+    if (this.#events.has('error')) this.#events.emit('error', error, { queue: path, item });
+    else client.reportError(error);
+  };
 }
+
+const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
+/** A callback may throw anything, even an object without `toString`. */
+const textOf = (error: unknown): string => (typeof error?.toString === 'function' ? String(error) : typeof error);
 
 /** What is kept in one of them must not turn up in another. */
 function checkPaths(paths: Readonly<Record<'path' | 'lockPath', string> & { errorPath: string | undefined }>): void {

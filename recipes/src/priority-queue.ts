@@ -29,7 +29,11 @@ export class DistributedPriorityQueue<T = Uint8Array> extends ItemQueue<T> {
         'minItemsBeforeRefresh',
         `${String(minItemsBeforeRefresh)} is not a whole number from 0 on`,
       );
-    super(client, path, options, { order: byName, itemsBeforeRefresh: Math.max(minItemsBeforeRefresh, 1) });
+    super(client, path, options, {
+      recipe: 'DistributedPriorityQueue',
+      order: byName,
+      itemsBeforeRefresh: Math.max(minItemsBeforeRefresh, 1),
+    });
   }
 
   /**

@@ -76,7 +76,7 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
 
   /** Undefined if it has to be tried again. */
   async #take(lock: ItemLock<T>): Promise<Taken<T> | undefined> {
-    const { client, lockPath } = this.#scope;
+    const { client, lockPath, view } = this.#scope;
     const { itemPath } = lock;
     this.#folder ??= client.createContainers(lockPath);
     await this.#folder;
@@ -90,11 +90,23 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
       client.op.check(itemPath),
       client.op.create(lock.path, { mode: 'EPHEMERAL', data: this.#id, compressed: false }),
     ];
-    // What is read leaves with it; the server executes it in this order.
+    // The reads follow without waiting for the reply, unless a competitor may make them useless.
     const onSent = () => {
-      reads = read();
+      if (!view?.isContended) reads = read();
     };
+    let isSentOnce = true;
+    const stopListening = client.zookeeper.on('session', () => {
+      isSentOnce = false;
+    });
     const [locking] = await Promise.allSettled([this.#locking.transaction(ops, onSent)]);
+    stopListening();
+    if (locking.status === 'rejected' && reads === undefined) {
+      const { reason } = locking;
+      if (hasCode(reason, 'NO_NODE') && refusedAt(reason) === 0) return { kind: 'gone' };
+      // After a lost reply the lock may be ours.
+      const isOthers = isSentOnce && hasCode(reason, 'NODE_EXISTS');
+      if (isOthers && view?.isTaken(lock.item.name)) return { kind: 'locked', onFreed: (run) => run() };
+    }
     let [looking, reading] = await (reads ?? read());
     // Sent again, behind what was read: that was nothing yet, or the lock of somebody before us, whose end has used up the watch.
     if (locking.status === 'fulfilled' && !(looking.status === 'fulfilled' && this.#isOurs(looking.value))) {
@@ -155,7 +167,7 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
       const settle = (settlement: Settlement) => lock.settle(settlement, { attempts, version: stat.version });
       return { kind: 'taken', path: lock.itemPath, items, held, settle };
     } catch (error) {
-      report(error);
+      report(error, lock.itemPath);
       if (errorPath === undefined) {
         await lock.giveBack();
         return { kind: 'unusable' };
@@ -290,6 +302,7 @@ class ItemLock<T> {
     }
     this.#isOver = true;
     this.#held?.end('RELEASED');
+    if (retry === undefined) this.#scope.onDeleted?.(this.item.name);
     this.#scope.onLeft(this.item.name, retry?.retryAt);
   }
 
@@ -327,7 +340,7 @@ class ItemLock<T> {
     this.#isEnding = true;
     const deleted = this.#deleteUnlessOver(client)
       // It has gone with its session, or stays for as long as that lives: nobody else can do anything about it.
-      .catch((error: unknown) => (isSessionOver(error) ? undefined : report(error)))
+      .catch((error: unknown) => (isSessionOver(error) ? undefined : report(error, this.itemPath)))
       .then(() => onLeft(this.item.name, this.#retryAt));
     await doneUnlessOffline(client, deleted);
   }

@@ -5,9 +5,11 @@
  * What must always hold:
  * - Nobody delivers what somebody else may have deleted. So if the answer to the deletion is lost, and the item is gone afterwards, it is
  *   not delivered, and that is reported.
+ * - Reading ahead changes nothing on the server. A watch discards the data when its znode changes.
  * - What can't be read is not deleted: it goes to `errorPath`, or stays. (Curator's consumer deletes it.)
  */
-import { ConnectionLossError, hasCode, joinPath } from 'zookeeper-client-ts';
+import { ConnectionLossError, hasCode, joinPath, type WatchedEvent, type ZnodeData } from 'zookeeper-client-ts';
+import { removeWatcher } from './child-watch.ts';
 import { refusedAt } from './exactly-once.ts';
 import { JointTransactions } from './joint-transactions.ts';
 import { type Attempts, countAttempt, retryTimeOf } from './queue-attempts.ts';
@@ -22,35 +24,46 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   readonly #stopListening: () => void;
   /** How often the connection has changed: an answer may have been lost if it did. */
   #changes = 0;
+  /** By path. A read that has failed resolves to undefined: `take` repeats it, and handles the error. */
+  readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
+  #isClosed = false;
 
   constructor(scope: DeliveryScope<T>) {
     this.#scope = scope;
     this.#deleting = new JointTransactions(scope.client);
-    this.#stopListening = scope.client.on('state', () => this.#changes++);
+    this.#stopListening = scope.client.on('state', () => {
+      this.#changes++;
+      this.#discardAhead();
+    });
   }
 
   async take(item: ItemName): Promise<Taken<T>> {
     const { client, read, report, errorPath } = this.#scope;
     const path = joinPath(this.#scope.path, item.name);
     try {
-      const { data, stat } = await client.getData(path);
+      const ahead = this.#ahead.get(path);
+      this.#ahead.delete(path);
+      const { data, stat } = (await ahead) ?? (await client.getData(path));
       let items: readonly ReadItem<T>[];
       let attempts: Attempts;
       try {
         items = read(path, data);
         attempts = decodeAttempts(data);
       } catch (error) {
-        report(error);
+        report(error, path);
         if (errorPath === undefined) return { kind: 'unusable' };
         await this.#moveAway(path, { errorPath, label: item.label, data, version: stat.version });
+        this.#scope.onDeleted?.(item.name);
+        this.#scope.onLeft(item.name);
         return { kind: 'gone' };
       }
       const retryAt = retryTimeOf(attempts, client.clock.wallTime());
-      if (retryAt !== undefined) {
+      if (retryAt !== undefined || this.#isClosed) {
         this.#scope.onLeft(item.name, retryAt);
         return { kind: 'gone' };
       }
       if (!(await this.#delete(path, stat.version))) return { kind: 'gone' };
+      this.#scope.onDeleted?.(item.name);
       const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, attempts);
       return { kind: 'taken', path, items, held: undefined, settle };
     } catch (error) {
@@ -61,8 +74,32 @@ export class AtMostOnce<T> implements ItemTaker<T> {
     }
   }
 
+  readAhead(items: readonly ItemName[]): void {
+    const { client } = this.#scope;
+    for (const { name } of items) {
+      const path = joinPath(this.#scope.path, name);
+      if (this.#ahead.has(path)) continue;
+      this.#ahead.set(
+        path,
+        client.getData(path, { watcher: this.#onChanged }).catch(() => undefined),
+      );
+    }
+  }
+
   close(): void {
+    this.#isClosed = true;
     this.#stopListening();
+    this.#discardAhead();
+  }
+
+  readonly #onChanged = ({ path }: WatchedEvent): void => void this.#ahead.delete(path);
+
+  #discardAhead(): void {
+    const { client, report } = this.#scope;
+    for (const [path, reading] of this.#ahead) {
+      void reading.then(() => removeWatcher(client, path, { watcher: this.#onChanged, report }));
+    }
+    this.#ahead.clear();
   }
 
   /** Whether we have deleted it. */
@@ -75,7 +112,10 @@ export class AtMostOnce<T> implements ItemTaker<T> {
       if (!hasCode(error, 'NO_NODE')) throw error;
       if (changes !== this.#changes) {
         const details = { path, cause: error };
-        this.#scope.report(new ConnectionLossError(`not delivered, for somebody else may have it: ${path}`, details));
+        this.#scope.report(
+          new ConnectionLossError(`not delivered, for somebody else may have it: ${path}`, details),
+          path,
+        );
       }
       return false;
     }

@@ -1,15 +1,15 @@
 /**
- * One who consumes a queue: keeps a list of what is there, has up to `prefetch` items on their way, and hands them out in their order.
+ * A consumer of a queue: claims items in its client's `QueueView`, takes them, and hands them out in their order.
  *
  * What must always hold:
- * - The children are listed when the known ones are used up and a watch says that there are others, not for each item. Where others may come
- *   before the known ones, that is after so many items, or so long, at the latest. The watch is set by the list itself, and everything is
- *   listed again after an outage and in another session (CURATOR-623).
- * - Items are handed out in the order of the list. One that somebody else has in hand is passed over, and looked at again when it is free.
- * - What is in hand and has not been settled is at most `prefetch` znodes. When so many are, no others are asked for until half of them have been
- *   handed out: those that are asked for in one turn cost the servers one transaction.
- * - With delivery `at-least-once`, nothing is handed out whose lock is in doubt. Whatever ends a consumer, what it has not handed out is
- *   given back.
+ * - An outdated view is listed again when its items are used up. Where new items may come first, it is also listed
+ *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
+ * - The consumer tries the first free item. It skips a locked one, and tries it again when the lock is gone.
+ * - At most `prefetch` znodes are taken and not settled. Then no others are taken until half of them are handed out,
+ *   because those that are taken in one turn share a transaction.
+ * - With `at-least-once`, no item is handed out whose lock is uncertain.
+ * - With `at-most-once`, an item is deleted only for a caller that waits for it.
+ * - A consumer that ends gives back what it has not handed out. No claim outlives the consumer or its session.
  */
 import {
   ClientClosedError,
@@ -21,7 +21,6 @@ import {
   type SessionScope,
   type Timer,
 } from 'zookeeper-client-ts';
-import { removeChildWatch } from './child-watch.ts';
 import { doneUnlessOffline } from './closing.ts';
 import type { Ownership } from './ownership.ts';
 import { AtLeastOnce } from './queue-at-least-once.ts';
@@ -29,7 +28,8 @@ import { AtMostOnce } from './queue-at-most-once.ts';
 import type { AttemptLimit } from './queue-attempts.ts';
 import type { Delivery, DeliveryScope, ItemTaker, Taken, TakenItem } from './queue-delivery.ts';
 import { type QueueMessage, ZnodeInHand } from './queue-message.ts';
-import { compareItems, type ItemName, type QueueOrder, readListing } from './queue-names.ts';
+import type { ItemName, QueueOrder } from './queue-names.ts';
+import { QueueView, type ViewUser } from './queue-view.ts';
 import { UnreadableItems } from './unreadable-items.ts';
 import { WakeUp } from './wake-up.ts';
 
@@ -59,9 +59,24 @@ const PAUSE_MS = 1_000;
 /** Timers wait no longer than this. */
 const WAIT_MS_MAX = 3_600_000;
 
-/** An item that we want, or have. */
+/** The consumer's state in one session. It owns the claims in the view. */
+interface SessionState<T> {
+  readonly view: QueueView;
+  /** By name, from the claim until the item is settled or turns out to be somebody else's. */
+  readonly slots: Map<string, Slot<T>>;
+  /** Each ends the claim of an item that waits for its next attempt. */
+  readonly postponed: Set<Timer>;
+  isOver: boolean;
+}
+
+/** An item that is being taken, or was taken. */
 interface Slot<T> {
   readonly item: ItemName;
+  readonly session: SessionState<T>;
+  /** The znode is known to be deleted. */
+  isGone: boolean;
+  /** Set when the taker holds the item no more. */
+  left: { readonly retryAt: number | undefined } | undefined;
   /** What keeps others from it, if anything does. */
   held: Ownership | undefined;
   /** Not handed out yet. Undefined until the servers have said what comes of it. */
@@ -89,20 +104,13 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   /** What `return` waits for. None of it rejects. */
   readonly #work = new Set<Promise<void>>();
   #isStarted = false;
-  /** Listed, and nothing done with them yet; the next one last. */
-  #backlog: ItemName[] = [];
-  #isListDue = true;
   #takenSinceList = 0;
   /** By the monotonic clock, ms. */
   #listedAt = 0;
-  /** By name, from when we want it until it is settled or turns out to be somebody else's. Of the present session. */
-  #inHand = new Map<string, Slot<T>>();
-  /** Names of items that others have in hand. */
-  readonly #locked = new Set<string>();
-  /** Names of items that can't be had, and were reported. */
-  readonly #unusable = new Set<string>();
-  /** Names of items that are to be tried again, and what will put them back. */
-  readonly #postponed = new Map<string, Timer>();
+  /** The slots of the present session. */
+  #slots = new Map<string, Slot<T>>();
+  /** Items that this consumer can't read, and has reported. */
+  readonly #unusable = new WeakSet<ItemName>();
   readonly #unreadable: UnreadableItems;
   /** From when half of what we may have in hand was handed out, until all hands are full. */
   #isFilling = true;
@@ -123,13 +131,14 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     return new Promise((resolve, reject) => {
       this.#waiters.push({ resolve, reject });
       this.#handOut();
+      this.#wakeUp.call();
     });
   }
 
   /** Ends it, and gives back all that is not settled. Resolves when that is done; without a connection at once. */
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.stop();
-    for (const { held } of this.#inHand.values()) this.#release(held);
+    for (const { held } of this.#slots.values()) this.#release(held);
     const done = async () => {
       while (this.#work.size > 0) await Promise.all(this.#work);
     };
@@ -149,8 +158,8 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     const { signal } = this.#options;
     if (signal?.aborted) return this.#finish({ kind: 'failed', error: signal.reason });
     this.#stopListening = [
-      client.on('state', this.#listSoon),
-      client.on('lifecycle', this.#listSoon),
+      client.on('state', this.#wakeUp.call),
+      client.on('lifecycle', this.#wakeUp.call),
       ...(signal ? [onAbort(signal, () => this.#finish({ kind: 'failed', error: signal.reason }))] : []),
     ];
     this.#track(this.#run());
@@ -160,7 +169,6 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     if (this.#end !== undefined) return;
     this.#end = end;
     for (const stop of this.#stopListening) stop();
-    for (const timer of this.#postponed.values()) timer.cancel();
     this.#ending.abort(new ClientClosedError(`nothing is consumed any more: ${this.#queue.path}`));
     for (const slot of this.#line.splice(0)) this.#giveBack(slot);
     this.#wakeUp.call();
@@ -172,184 +180,151 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    const { client } = this.#queue;
+    const { client, path, order, report, itemsBeforeRefresh, msBeforeRefresh } = this.#queue;
+    const user: ViewUser = {
+      needsEveryChange: Number.isFinite(itemsBeforeRefresh) || Number.isFinite(msBeforeRefresh),
+      onChange: () => {
+        if (this.#hasRoom) this.#wakeUp.call();
+      },
+      onStrangers: this.#queue.reportStrangers,
+    };
+    const lockPath = this.#options.delivery === 'at-least-once' ? this.#queue.lockPath : undefined;
+    const view = QueueView.enter(client, { path, order, lockPath }, user);
     while (this.#end === undefined) {
       this.#wakeUp.clear();
       try {
         if (client.lifecycle === 'LATENT') await this.#wakeUp.sleep();
-        else await client.withSession((scope) => this.#consumeIn(scope), { mode: 'FAIL', signal: this.#ending.signal });
+        else
+          await client.withSession((scope) => this.#consumeIn(scope, view), {
+            mode: 'FAIL',
+            signal: this.#ending.signal,
+          });
       } catch (error) {
         if (hasCode(error, 'SESSION_FAILED') || this.#end !== undefined) continue;
         if (!isRetryable(error) && !hasCode(error, 'NOT_READ_ONLY')) this.#finish({ kind: 'failed', error });
         else await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       }
     }
-    const { path, report } = this.#queue;
-    await removeChildWatch(client, path, { watcher: this.#listSoon, report });
+    await view.exit(user, report);
   }
 
-  async #consumeIn(session: SessionScope<CuratorFramework>): Promise<void> {
-    const { client, signal } = session;
-    this.#inHand = new Map();
-    this.#locked.clear();
-    this.#isListDue = true;
-    const taker = this.#takerIn(session, this.#inHand);
-    const stop = onAbort(signal, this.#wakeUp.call);
+  async #consumeIn(scope: SessionScope<CuratorFramework>, view: QueueView): Promise<void> {
+    const session: SessionState<T> = { view, slots: new Map(), postponed: new Set(), isOver: false };
+    this.#slots = session.slots;
+    const taker = this.#takerIn(scope, session);
+    const stop = onAbort(scope.signal, this.#wakeUp.call);
     try {
-      while (this.#end === undefined && !signal.aborted) await this.#lookFor(client, taker);
+      while (this.#end === undefined && !scope.signal.aborted) await this.#lookFor(session, taker);
     } finally {
       stop();
       taker.close();
+      session.isOver = true;
+      for (const timer of session.postponed) timer.cancel();
+      view.releaseAll(session);
     }
   }
 
-  #takerIn({ client, sessionId }: SessionScope<CuratorFramework>, inHand: Map<string, Slot<T>>): ItemTaker<T> {
+  #takerIn({ client, sessionId }: SessionScope<CuratorFramework>, { view, slots }: SessionState<T>): ItemTaker<T> {
     const { path, lockPath, errorPath, read, requeue, report } = this.#queue;
-    // It may be there still, and nobody's.
+    const onDeleted = (name: string): void => {
+      const slot = slots.get(name);
+      if (slot !== undefined) slot.isGone = true;
+    };
     const onLeft = (name: string, retryAt?: number): void => {
-      const slot = inHand.get(name);
-      if (inHand.delete(name) && slot !== undefined) {
-        if (retryAt === undefined) this.#onFree(slot.item);
-        else this.#postpone(slot.item, retryAt);
-      }
-      this.#tellIfOver();
+      const slot = slots.get(name);
+      if (slot === undefined) return;
+      slot.left = { retryAt };
+      // Otherwise `take` is still under way, and its result decides.
+      if (slot.messages !== undefined) this.#vacate(slot);
     };
     const { limit } = this.#options;
-    const scope = { path, lockPath, errorPath, read, requeue, report, limit, sessionId, onLeft };
+    const scope = { path, lockPath, errorPath, read, requeue, report, limit, sessionId, view, onDeleted, onLeft };
     return this.#options.delivery === 'at-least-once'
       ? new AtLeastOnce({ ...scope, client })
       : new AtMostOnce({ ...scope, client: this.#queue.client });
   }
 
-  async #lookFor(client: CuratorFramework, taker: ItemTaker<T>): Promise<void> {
+  /** Takes as many items as there is room for. Then lists the queue, or sleeps. */
+  async #lookFor(session: SessionState<T>, taker: ItemTaker<T>): Promise<void> {
     const { prefetch } = this.#options;
+    const { client } = this.#queue;
+    const { view } = session;
     this.#wakeUp.clear();
+    // A request would wait for the connection, and might be sent after the consumer has ended.
+    if (!client.connected) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
     this.#isFilling ||= this.#line.length <= prefetch / 2;
-    if (this.#isListWanted) await this.#list(client);
-    while (this.#hasRoom && !this.#isListWanted) {
-      const item = this.#nextDue();
-      if (item === undefined) break;
-      this.#backlog.pop();
-      this.#take(taker, item);
+    while (this.#hasRoom) {
+      const [item] = this.#nextItems(session, 1);
+      if (this.#isRefreshDue(view, item)) {
+        this.#takenSinceList = 0;
+        await view.refresh();
+        this.#listedAt = client.clock.now();
+        return;
+      }
+      const waitMs = view.waitMsFor(item);
+      if (item === undefined) return this.#wakeUp.sleep();
+      if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
+      this.#take(session, taker, item);
     }
-    if (this.#inHand.size >= prefetch) this.#isFilling = false;
-    if (!this.#isListWanted) await this.#wakeUp.sleep(this.#untilDue());
+    if (session.slots.size >= prefetch) this.#isFilling = false;
+    // Other consumers would take most of what this one reads ahead.
+    if (view.isForOne && session.slots.size > 0) {
+      taker.readAhead?.(this.#nextItems(session, prefetch - session.slots.size).filter((item) => this.#isDue(item)));
+    }
+    await this.#wakeUp.sleep();
   }
 
   get #hasRoom(): boolean {
-    const isPossible = this.#end === undefined && this.#queue.client.state !== 'READ_ONLY';
-    return isPossible && this.#isFilling && this.#inHand.size < this.#options.prefetch;
+    const { delivery, prefetch } = this.#options;
+    if (this.#end !== undefined || this.#slots.size >= prefetch) return false;
+    const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#line.length < this.#waiters.length;
+    return isWanted && this.#queue.client.state !== 'READ_ONLY';
   }
 
-  get #isListWanted(): boolean {
-    if (!this.#isListDue || !this.#hasRoom) return false;
+  #isRefreshDue(view: QueueView, next: ItemName | undefined): boolean {
+    if (view.needsRefresh) return true;
     const { client, itemsBeforeRefresh, msBeforeRefresh } = this.#queue;
     const isOld = this.#takenSinceList >= itemsBeforeRefresh || client.clock.now() - this.#listedAt >= msBeforeRefresh;
-    return isOld || this.#nextDue() === undefined;
+    return view.isOutdated && (isOld || next === undefined || !this.#isDue(next));
   }
 
-  #nextDue(): ItemName | undefined {
-    const next = this.#backlog.at(-1);
-    return next !== undefined && next.dueAt <= this.#queue.client.clock.wallTime() ? next : undefined;
+  #isDue({ dueAt }: ItemName): boolean {
+    return dueAt <= this.#queue.client.clock.wallTime();
   }
 
-  #untilDue(): { readonly timeoutMs?: number } {
-    const next = this.#backlog.at(-1);
-    if (next === undefined || !this.#hasRoom) return {};
-    return { timeoutMs: Math.min(Math.max(next.dueAt - this.#queue.client.clock.wallTime(), 0), WAIT_MS_MAX) };
-  }
-
-  async #list(client: CuratorFramework): Promise<void> {
-    const { path, order, reportStrangers } = this.#queue;
-    // Before the request: what happens from here on makes another list due.
-    this.#isListDue = false;
-    this.#takenSinceList = 0;
-    this.#listedAt = client.clock.now();
-    try {
-      const { items, strangers } = readListing(await client.getChildren(path, { watcher: this.#listSoon }), order);
-      if (strangers.length > 0) reportStrangers(strangers);
-      const listed = new Set(items.map(({ name }) => name));
-      for (const names of [this.#locked, this.#unusable]) {
-        for (const name of names) if (!listed.has(name)) names.delete(name);
-      }
-      for (const [name, timer] of this.#postponed) {
-        if (listed.has(name)) continue;
-        timer.cancel();
-        this.#postponed.delete(name);
-      }
-      this.#backlog = items.filter(({ name }) => !this.#isAccounted(name)).reverse();
-    } catch (error) {
-      this.#isListDue = true;
-      if (!hasCode(error, 'NO_NODE')) throw error;
-      // The server deletes containers that are empty.
-      await client.createContainers(path);
+  #nextItems({ view, slots }: SessionState<T>, count: number): ItemName[] {
+    const items: ItemName[] = [];
+    for (const item of view.items.free()) {
+      if (items.length >= count) break;
+      if (!this.#unusable.has(item) && !slots.has(item.name)) items.push(item);
     }
+    return items;
   }
 
-  /** Nobody has it in hand any more. If it is still there, it was given back, and comes at its place, without another list. */
-  #onFree(item: ItemName): void {
-    this.#listSoon();
-    if (this.#end !== undefined || this.#backlog.length === 0) return;
-    const { client, path, report } = this.#queue;
-    const look = async (): Promise<void> => {
-      try {
-        if ((await client.checkExists(joinPath(path, item.name))) !== undefined) this.#putBack(item);
-      } catch (error) {
-        // The next list shows it.
-        if (!isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED')) report(error);
-      }
+  // Taking items, and handing them out.
+
+  #take(session: SessionState<T>, taker: ItemTaker<T>, item: ItemName): void {
+    const slot: Slot<T> = {
+      item,
+      session,
+      isGone: false,
+      left: undefined,
+      held: undefined,
+      messages: undefined,
+      storeAgain: () => [],
     };
-    this.#track(look());
-  }
-
-  /** Others go on meanwhile. */
-  #postpone(item: ItemName, retryAt: number): void {
-    const { name } = item;
-    if (this.#end !== undefined || this.#postponed.has(name)) return;
-    const { clock } = this.#queue.client;
-    const timer = clock.after(Math.max(retryAt - clock.wallTime(), 0), () => {
-      this.#postponed.delete(name);
-      this.#putBack(item);
-    });
-    this.#postponed.set(name, timer);
-    // There is room for another one.
-    this.#wakeUp.call();
-  }
-
-  /** It is in the queue, and nothing is to be done with it now. */
-  #isAccounted(name: string): boolean {
-    return [this.#inHand, this.#locked, this.#unusable, this.#postponed].some((names) => names.has(name));
-  }
-
-  #putBack(item: ItemName): void {
-    const { name } = item;
-    const isKnown = this.#isAccounted(name) || this.#backlog.some((other) => other.name === name);
-    if (isKnown || this.#end !== undefined) return;
-    // The next one is the last.
-    const at = this.#backlog.findLastIndex((other) => compareItems(other, item) > 0);
-    this.#backlog.splice(at + 1, 0, item);
-    this.#wakeUp.call();
-  }
-
-  readonly #listSoon = (): void => {
-    this.#isListDue = true;
-    this.#wakeUp.call();
-  };
-
-  // Getting them, and handing them out.
-
-  #take(taker: ItemTaker<T>, item: ItemName): void {
-    const inHand = this.#inHand;
-    const slot: Slot<T> = { item, held: undefined, messages: undefined, storeAgain: () => [] };
-    inHand.set(item.name, slot);
+    session.view.items.claim(item, session);
+    session.slots.set(item.name, slot);
     this.#line.push(slot);
     this.#takenSinceList++;
+    const startedAt = this.#queue.client.clock.now();
     const taking = async () => {
       try {
-        this.#onTaken(slot, await taker.take(item), inHand);
+        this.#onTaken(slot, await taker.take(item), startedAt);
       } catch (error) {
-        this.#drop(slot, inHand);
+        this.#leaveLine(slot);
         this.#onFailed(item, error);
+        this.#vacate(slot);
       }
       this.#handOut();
       this.#wakeUp.call();
@@ -357,26 +332,33 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#track(taking());
   }
 
-  #onTaken(slot: Slot<T>, taken: Taken<T>, inHand: Map<string, Slot<T>>): void {
-    const { name } = slot.item;
-    if (taken.kind === 'taken') return this.#onOurs(slot, taken, inHand);
-    this.#drop(slot, inHand);
+  #onTaken(slot: Slot<T>, taken: Taken<T>, startedAt: number): void {
+    const { item, session } = slot;
+    const { view } = session;
+    if (taken.kind !== 'taken') this.#leaveLine(slot);
     switch (taken.kind) {
+      case 'taken':
+        view.onSuccess(startedAt);
+        if (slot.left !== undefined) this.#vacate(slot);
+        return this.#onOurs(slot, taken);
       case 'gone':
-        return;
+        if (slot.left === undefined) {
+          view.onCollision(startedAt);
+          slot.isGone = true;
+        }
+        return this.#vacate(slot);
       case 'unusable':
-        this.#unusable.add(name);
-        this.#track(this.#unreadable.note(name).catch(this.#queue.report));
-        return;
+        this.#unusable.add(item);
+        this.#track(this.#unreadable.note(item.name).catch(this.#reporterOf(item)));
+        return this.#vacate(slot);
       case 'locked':
-        this.#locked.add(name);
-        return taken.onFreed(() => {
-          if (this.#locked.delete(name)) this.#onFree(slot.item);
-        });
+        view.onCollision(startedAt);
+        session.slots.delete(item.name);
+        return taken.onFreed(() => view.release(item, session));
     }
   }
 
-  #onOurs(slot: Slot<T>, { items, ...of }: TakenItem<T>, inHand: Map<string, Slot<T>>): void {
+  #onOurs(slot: Slot<T>, { items, ...of }: TakenItem<T>): void {
     const hasErrorPath = this.#queue.errorPath !== undefined;
     slot.held = of.held;
     // What is deleted already needs no common end.
@@ -386,23 +368,45 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
     if (items.length > 0) return;
-    this.#drop(slot, inHand);
     // A znode without items, which nobody waits for.
-    this.#track(of.settle({ requeued: [], rejected: [] }).catch(this.#queue.report));
+    this.#leaveLine(slot);
+    const settling = of.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
+    this.#track(settling.then(() => this.#vacate(slot)));
   }
 
-  #onFailed({ name }: ItemName, error: unknown): void {
-    if (isRetryable(error) || hasCode(error, 'NOT_READ_ONLY')) return this.#listSoon();
-    if (hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
+  #onFailed(item: ItemName, error: unknown): void {
+    if (isRetryable(error) || hasCode(error, 'NOT_READ_ONLY', 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
     // Anything else would be said of every item.
     const isItsOwn = hasCode(error, 'DATA_INCONSISTENCY', 'FRAME_TOO_LARGE');
     if (!isItsOwn) return this.#finish({ kind: 'failed', error });
-    this.#unusable.add(name);
-    this.#queue.report(error);
+    this.#unusable.add(item);
+    this.#reporterOf(item)(error);
   }
 
-  #drop(slot: Slot<T>, inHand: Map<string, Slot<T>>): void {
-    inHand.delete(slot.item.name);
+  #reporterOf({ name }: ItemName): (error: unknown) => void {
+    return (error) => this.#queue.report(error, joinPath(this.#queue.path, name));
+  }
+
+  /** Makes room for another item, and ends the claim: now, or when the item's next attempt is due. */
+  #vacate(slot: Slot<T>): void {
+    const { item, session, isGone, left } = slot;
+    const { view, slots, postponed } = session;
+    if (slots.get(item.name) !== slot) return;
+    slots.delete(item.name);
+    if (left?.retryAt === undefined || session.isOver) view.release(item, session, { isGone });
+    else {
+      const { clock } = this.#queue.client;
+      const timer = clock.after(Math.max(left.retryAt - clock.wallTime(), 0), () => {
+        postponed.delete(timer);
+        view.release(item, session);
+      });
+      postponed.add(timer);
+    }
+    this.#wakeUp.call();
+    this.#tellIfOver();
+  }
+
+  #leaveLine(slot: Slot<T>): void {
     const index = this.#line.indexOf(slot);
     if (index >= 0) this.#line.splice(index, 1);
   }
@@ -420,7 +424,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       const value = slot.messages.shift();
       if (slot.messages.length === 0) {
         this.#shiftLine();
-        if (slot.held === undefined) this.#inHand.delete(slot.item.name);
+        if (slot.held === undefined) this.#vacate(slot);
       }
       if (value !== undefined) this.#waiters.shift()?.resolve({ done: false, value });
     }
@@ -444,11 +448,13 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   // Giving back.
 
   /** What was not handed out. Of what was deleted already, another one is stored. */
-  #giveBack({ held, messages = [], storeAgain }: Slot<T>): void {
+  #giveBack(slot: Slot<T>): void {
+    const { item, held, messages = [], storeAgain } = slot;
     this.#release(held);
     const { length } = messages.splice(0);
     if (held !== undefined || length === 0) return;
-    for (const storing of storeAgain(length)) this.#track(storing.catch(this.#queue.report));
+    for (const storing of storeAgain(length)) this.#track(storing.catch(this.#reporterOf(item)));
+    this.#vacate(slot);
   }
 
   #release(held: Ownership | undefined): void {
@@ -464,6 +470,6 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   }
 
   #tellIfOver(): void {
-    if (this.#end !== undefined && this.#work.size === 0 && this.#inHand.size === 0) this.#options.onEnd();
+    if (this.#end !== undefined && this.#work.size === 0 && this.#slots.size === 0) this.#options.onEnd();
   }
 }

@@ -5,6 +5,7 @@ import type { AttemptLimit } from './queue-attempts.ts';
 import { encodeItems } from './queue-items.ts';
 import type { ReadItem, Settlement } from './queue-message.ts';
 import { ITEM_PREFIX, type ItemName } from './queue-names.ts';
+import type { QueueView } from './queue-view.ts';
 
 /**
  * - `at-least-once`: an item is locked, delivered, and deleted when it is acknowledged. Whoever crashes in between, or loses the session,
@@ -25,11 +26,16 @@ export interface DeliveryScope<T> {
   readonly read: (path: string, data: Uint8Array) => readonly ReadItem<T>[];
   /** Puts something into the queue again. */
   readonly requeue: (label: string, data: Uint8Array) => Promise<void>;
-  readonly report: (error: unknown) => void;
+  /** @param item the path of the item that the error is about */
+  readonly report: (error: unknown, item?: string) => void;
   /** How often items are tried, if there is a limit. */
   readonly limit?: AttemptLimit | undefined;
-  /** An item that we had in hand is in hand no more. With a time, it is still there, and not to be tried before. */
+  /** The consumer holds the item no more. With a time, the item is still there, and must not be tried before. */
   readonly onLeft: (name: string, retryAt?: number) => void;
+  /** The consumer has deleted the item. Called before `onLeft`. */
+  readonly onDeleted?: (name: string) => void;
+  /** What is known of other consumers. It saves requests for items that they get. */
+  readonly view?: Pick<QueueView, 'isContended' | 'isTaken'>;
 }
 
 /** It is ours. */
@@ -55,6 +61,8 @@ export type Taken<T> =
 export interface ItemTaker<T> {
   /** Rejects with what waiting may cure, and with SessionFailedError. */
   take(item: ItemName): Promise<Taken<T>>;
+  /** Reads items that will probably be taken next. They stay in the queue. */
+  readAhead?(items: readonly ItemName[]): void;
   close(): void;
 }
 

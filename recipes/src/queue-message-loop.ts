@@ -12,12 +12,13 @@ import { isCalledFrom, runHolding } from './lock-scope.ts';
 import { isInterruption } from './ownership.ts';
 import type { QueueConsumer } from './queue-consumer.ts';
 import type { QueueMessage, Verdict } from './queue-message.ts';
+import type { StartSpan } from './queue-trace.ts';
 import { pause } from './wake-up.ts';
 
 /** Its messages are settled by what the call comes to. */
 export type CallbackConsumer<T> = (
   value: T,
-  message: Pick<QueueMessage<T>, 'path' | 'held'>,
+  message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>,
 ) => void | PromiseLike<void>;
 
 export interface MessageLoopOptions<T> {
@@ -29,7 +30,9 @@ export interface MessageLoopOptions<T> {
   readonly clock: Clock;
   /** Without it, the end waits for a connection. */
   readonly client?: CuratorFramework | undefined;
-  readonly report: (error: unknown) => void;
+  /** @param item the path of the item that the error is about */
+  readonly report: (error: unknown, item?: string) => void;
+  readonly startSpan?: StartSpan | undefined;
   readonly newConsumer: () => QueueConsumer<T>;
   readonly onEnd: () => void;
 }
@@ -56,6 +59,9 @@ export class MessageLoop<T> {
   /** Resolves when what they had in hand has been given back without them. */
   readonly #interrupted: Promise<void>;
   #onInterrupted: () => void = () => undefined;
+  #onClosedByCall: () => void = () => undefined;
+  /** Resolves when one of the calls closes the loop. Another callback that waited for that call could deadlock. */
+  readonly closedByCall = new Promise<void>((resolve) => (this.#onClosedByCall = resolve));
 
   constructor(consume: CallbackConsumer<T>, options: MessageLoopOptions<T>) {
     this.#consume = consume;
@@ -79,9 +85,15 @@ export class MessageLoop<T> {
    * within a call it waits for none.
    */
   async close(): Promise<void> {
+    const ended = this.end();
+    if (isCalledFrom(this)) this.#onClosedByCall();
+    else await ended;
+  }
+
+  /** {@link close}, but it also waits for the call that it is called from. */
+  async end(): Promise<void> {
     this.#consumer.stop();
     this.#closing.abort();
-    if (isCalledFrom(this)) return;
     await Promise.race([this.#whenOver(), this.#interrupted]);
   }
 
@@ -98,7 +110,9 @@ export class MessageLoop<T> {
   }
 
   async #whenOver(): Promise<void> {
-    await Promise.allSettled(this.#calls);
+    // A call that ends the loop before its first `await` is not among the calls yet.
+    do await Promise.allSettled(this.#calls);
+    while (this.#calls.size > 0);
     const { client } = this.#options;
     await (client === undefined ? this.#running : doneUnlessOffline(client, this.#running));
   }
@@ -139,19 +153,25 @@ export class MessageLoop<T> {
 
   /** Never rejects. False if the call has failed, and may be repeated at once. */
   async #handle(message: QueueMessage<T>): Promise<boolean> {
-    const { value, path, held } = message;
+    const { value, path, held, trace } = message;
     let verdict: Verdict | 'release' = 'ack';
     let isDone = true;
-    const call = runHolding(this, held, async () => await this.#consume(value, { path, held }));
+    const span = this.#options.startSpan?.(message);
+    const work = async () => await this.#consume(value, { path, held, ...(trace && { trace }) });
+    const call = runHolding(this, held, () => span?.run(work) ?? work());
     this.#calls.add(call);
     try {
       await call;
     } catch (error) {
       isDone = false;
-      if (held === undefined || !isInterruption(held.signal, error)) this.#options.report(error);
+      if (held === undefined || !isInterruption(held.signal, error)) {
+        span?.end({ error });
+        this.#options.report(error, path);
+      }
       // It was interrupted, and has not failed: it is delivered again.
       verdict = held?.signal.aborted ? 'release' : verdictOf[this.#options.errorMode];
     }
+    span?.end();
     this.#calls.delete(call);
     const settling = this.#settle(message, verdict).finally(() => this.#settling.delete(settling));
     this.#settling.add(settling);
@@ -168,7 +188,7 @@ export class MessageLoop<T> {
       else await message[verdict]();
       return true;
     } catch (error) {
-      this.#options.report(error);
+      this.#options.report(error, message.path);
       // It may still be locked, for nobody.
       await message.held?.release();
       return false;

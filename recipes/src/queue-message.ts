@@ -6,11 +6,16 @@
 import type { Ownership } from './ownership.ts';
 import { RecipeStateError } from './recipe-state.ts';
 
+/** Trace headers, such as `traceparent`. */
+export type TraceHeaders = Readonly<Record<string, string>>;
+
 /** A message of a queue. Each has to be settled, by one of its methods: what isn't counts against `prefetch`. */
 export interface QueueMessage<T> {
   readonly value: T;
   /** The znode that it came in. */
   readonly path: string;
+  /** The producer's trace headers, if the serializer carries them: see `withTrace`. */
+  readonly trace?: TraceHeaders | undefined;
   /**
    * With delivery `at-least-once`, what keeps others from it: an ephemeral lock, whose signal fires before anybody else can get it, and whose
    * token is higher each time that it is delivered. `release()` gives it back as it is. Undefined with `at-most-once`: the znode is gone.
@@ -52,6 +57,7 @@ export interface Settlement {
 export interface ReadItem<T> {
   readonly payload: Uint8Array;
   readonly value: T;
+  readonly trace?: TraceHeaders | undefined;
 }
 
 export interface ZnodeInHandOptions<T> {
@@ -74,8 +80,9 @@ export class ZnodeInHand<T> {
   constructor(options: ZnodeInHandOptions<T>) {
     const { items, path, held } = options;
     this.#options = options;
-    this.messages = items.map(({ value }, index) => ({
+    this.messages = items.map(({ value, trace }, index) => ({
       value,
+      ...(trace && { trace }),
       path,
       held,
       ack: () => this.#decide(index, 'ack'),

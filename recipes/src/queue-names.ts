@@ -30,6 +30,8 @@ export interface ItemName {
 
 /** What a kind of queue makes of labels. */
 export interface QueueOrder {
+  /** What the names begin with. {@link ITEM_PREFIX} by default. */
+  readonly prefix?: string;
   rankOf(label: string): string | number;
   dueAtOf(label: string): number;
 }
@@ -91,9 +93,10 @@ export const compareItems = (a: ItemName, b: ItemName): number =>
 
 /** Undefined if it is no item's. */
 export function readItemName(name: string, order: QueueOrder): ItemName | undefined {
-  if (!name.startsWith(ITEM_PREFIX)) return undefined;
+  const { prefix = ITEM_PREFIX } = order;
+  if (!name.startsWith(prefix)) return undefined;
   const sequence = sequenceOf(name);
   if (sequence === undefined) return undefined;
-  const label = name.slice(ITEM_PREFIX.length, name.length - sequenceSuffix(sequence).length);
+  const label = name.slice(prefix.length, name.length - sequenceSuffix(sequence).length);
   return { name, label, sequence, rank: order.rankOf(label), dueAt: order.dueAtOf(label) };
 }

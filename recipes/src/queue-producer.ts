@@ -7,8 +7,7 @@
  *   doesn't duplicate an item (`exactly-once.ts`).
  * - Items are stored in the order in which they were put, also over lost connections.
  * - One item that is refused doesn't take others with it.
- * - With a bound, whoever puts waits while the queue has that many children. Each producer looks before each transaction, so several of them
- *   may together go beyond it by what they send at the same time.
+ * - With a limit, puts wait while the queue has that many items (`queue-room.ts`).
  * - Every put settles: also when its signal fires, when the queue is closed, and when the client is.
  */
 import {
@@ -20,17 +19,14 @@ import {
   onAbort,
   type TransactionOp,
 } from 'zookeeper-client-ts';
-import { removeChildWatch } from './child-watch.ts';
 import { doneUnlessOffline } from './closing.ts';
-import { ExactlyOnce, MARK_PREFIX } from './exactly-once.ts';
+import { ExactlyOnce, refusedAt } from './exactly-once.ts';
+import { BATCH_ITEMS_MAX, QueueRoom } from './queue-room.ts';
 import { RecipeStateError } from './recipe-state.ts';
 import { createdPath, findStored } from './stored-items.ts';
 import { DuplicateIdError, type KnownIds, UniqueIds } from './unique-ids.ts';
-import { UnreadableItems } from './unreadable-items.ts';
-import { WakeUp } from './wake-up.ts';
 
-/** Limits of one transaction: a server refuses frames of 1 MiB, and others want to be served as well. */
-const BATCH_ITEMS_MAX = 512;
+/** The limit of one transaction: a server refuses frames of 1 MiB. */
 const BATCH_BYTES_MAX = 256 * 1024;
 /** What an operation takes beside data and path, roughly. */
 const OPERATION_BYTES = 64;
@@ -57,20 +53,28 @@ interface Put {
   readonly data: Uint8Array;
   /** Whether the item is looked for if the answer with its path was lost. */
   readonly findsPath: boolean;
+  readonly signal: AbortSignal | undefined;
+  /** Its batch was refused, perhaps because of another item: it gets a transaction of its own. */
+  isAlone: boolean;
   readonly resolve: (path: string | undefined) => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** Operations around the items of a transaction: the first for unique ids, the last for the room. */
+interface Conditions {
+  readonly first: TransactionOp | undefined;
+  readonly last: TransactionOp | undefined;
 }
 
 /** Stores items below one path. */
 export class QueueProducer {
   readonly #client: CuratorFramework;
   readonly #path: string;
-  readonly #maxItems: number;
   readonly #report: (error: unknown) => void;
   readonly #once: ExactlyOnce;
   readonly #ids: UniqueIds | undefined;
-  readonly #unreadable: UnreadableItems;
-  readonly #wakeUp: WakeUp;
+  /** Undefined without a limit. */
+  readonly #room: QueueRoom | undefined;
   /** Not sent yet, oldest first. */
   #waiting: Put[] = [];
   /** Those that have not settled. */
@@ -81,12 +85,11 @@ export class QueueProducer {
   constructor(client: CuratorFramework, path: string, { maxItems, report, hasUniqueIds }: QueueProducerOptions) {
     this.#client = client;
     this.#path = path;
-    this.#maxItems = maxItems;
     this.#report = report;
     this.#once = new ExactlyOnce(client, path, report);
     this.#ids = hasUniqueIds ? new UniqueIds(client, path) : undefined;
-    this.#unreadable = new UnreadableItems(client, path);
-    this.#wakeUp = new WakeUp(client.clock);
+    const wanted = () => this.#waiting.length;
+    this.#room = Number.isFinite(maxItems) ? new QueueRoom(client, path, { maxItems, wanted, report }) : undefined;
   }
 
   /**
@@ -127,12 +130,15 @@ export class QueueProducer {
   /** What has not been sent is refused; what is under way settles as it will. Resolves when that is done. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#refuseWaiting(new RecipeStateError(`the queue ${this.#path} is closed`, { path: this.#path }));
-    this.#wakeUp.call();
-    await doneUnlessOffline(this.#client, this.#running);
-    for (const path of [this.#path, this.#unreadable.folder])
-      await removeChildWatch(this.#client, path, { watcher: this.#wakeUp.call, report: this.#report });
-    await this.#once.close();
+    this.#refuseWaiting(this.#closedError());
+    this.#room?.onWithdrawn();
+    await doneUnlessOffline(this.#client, this.release());
+  }
+
+  /** Waits until all puts have settled, then removes the producer's mark and watches. Later puts create them again. */
+  async release(): Promise<void> {
+    while (this.#running !== undefined) await this.#running;
+    await Promise.all([this.#once.close(), this.#room?.close(), this.#ids?.close(this.#report)]);
   }
 
   async #put(
@@ -140,12 +146,12 @@ export class QueueProducer {
     data: Uint8Array,
     { signal, findsPath }: PutOptions & Pick<Put, 'findsPath'>,
   ): Promise<string | undefined> {
-    if (this.#isClosed) throw new RecipeStateError(`the queue ${this.#path} is closed`, { path: this.#path });
+    if (this.#isClosed) throw this.#closedError();
     signal?.throwIfAborted();
     let stop: (() => void) | undefined;
     try {
       return await new Promise((resolve, reject) => {
-        const put = { name, data, findsPath, resolve, reject };
+        const put = { name, data, findsPath, signal, isAlone: false, resolve, reject };
         stop = signal && onAbort(signal, () => this.#withdraw(put, signal.reason));
         this.#waiting.push(put);
         this.#start();
@@ -157,8 +163,12 @@ export class QueueProducer {
 
   #withdraw(put: Put, reason: unknown): void {
     this.#waiting = this.#waiting.filter((each) => each !== put);
-    this.#wakeUp.call();
+    this.#room?.onWithdrawn();
     put.reject(reason);
+  }
+
+  #closedError(): RecipeStateError {
+    return new RecipeStateError(`the queue ${this.#path} is closed`, { path: this.#path });
   }
 
   #refuseWaiting(reason: unknown): void {
@@ -176,11 +186,13 @@ export class QueueProducer {
   async #run(): Promise<void> {
     while (this.#waiting.length > 0) {
       try {
-        const room = await this.#room();
-        const batch = this.#nextBatch(room);
-        if (batch.length > 0) await (this.#ids ? this.#storeNew(batch, this.#ids) : this.#store(batch));
+        const { items, guard } = (await this.#room?.find()) ?? { items: BATCH_ITEMS_MAX };
+        const known = items > 0 ? await this.#ids?.look() : undefined;
+        const next = this.#nextBatch(items);
+        const batch = known === undefined ? next : this.#refuseDuplicates(next, known);
+        if (batch.length > 0) await this.#store(batch, { first: known?.unchanged, last: guard });
       } catch (error) {
-        // Whether there is room can't be told: that holds for all who wait.
+        // The room or the ids can't be read: that holds for all waiting puts.
         this.#refuseWaiting(error);
       }
     }
@@ -191,46 +203,50 @@ export class QueueProducer {
   #nextBatch(room: number): Put[] {
     let count = 0;
     let size = 0;
-    for (const { name, data } of this.#waiting.slice(0, Math.min(room, BATCH_ITEMS_MAX))) {
+    for (const { name, data, isAlone } of this.#waiting.slice(0, Math.min(room, BATCH_ITEMS_MAX))) {
       size += data.length + name.length + this.#path.length + OPERATION_BYTES;
       if (count > 0 && size > BATCH_BYTES_MAX) break;
       count++;
+      if (isAlone) break;
     }
     return this.#waiting.splice(0, count);
   }
 
-  /** Refuses those whose ids are there. Never rejects. */
-  async #storeNew(batch: readonly Put[], ids: UniqueIds): Promise<void> {
-    let known: KnownIds;
-    try {
-      known = await ids.look();
-    } catch (error) {
-      for (const { reject } of batch) reject(error);
-      return;
-    }
-    const added: Put[] = [];
+  /** Returns the other puts. */
+  #refuseDuplicates(batch: readonly Put[], known: KnownIds): Put[] {
+    const added = new Map<string, Put>();
     for (const put of batch) {
-      if (known.names.has(put.name)) {
+      if (known.has(put.name) || added.has(put.name)) {
         const path = joinPath(this.#path, put.name);
         put.reject(new DuplicateIdError(`an item with this id is in the queue: ${path}`, { path }));
-      } else added.push(put);
-      known.names.add(put.name);
+      } else added.set(put.name, put);
     }
-    if (added.length > 0) await this.#store(added, [known.unchanged]);
+    return [...added.values()];
   }
 
-  /** Never rejects. @param conditions what the transaction begins with */
-  async #store(batch: readonly Put[], conditions: readonly TransactionOp[] = []): Promise<void> {
+  /** The puts of a failed transaction wait again, or are rejected. */
+  #onFailed(batch: readonly Put[], { last }: Conditions, error: unknown): void {
+    if (this.#ids?.isOutdated(error)) this.#ids.onOutdated();
+    else if (last === undefined || !this.#room?.onRefused(error)) {
+      if (batch.length === 1 || isRetryable(error) || hasCode(error, 'CLIENT_CLOSED')) {
+        for (const { reject } of batch) reject(error);
+        return;
+      }
+      for (const put of batch) put.isAlone = true;
+    }
+    this.#waiting.unshift(...batch.filter(({ signal }) => !signal?.aborted));
+    if (this.#isClosed) this.#refuseWaiting(this.#closedError());
+  }
+
+  /** Never rejects. */
+  async #store(batch: readonly Put[], conditions: Conditions): Promise<void> {
     let results: readonly MultiResult[];
     try {
       results = await this.#create(batch, conditions);
     } catch (error) {
-      if (this.#ids?.isOutdated(error)) return this.#storeNew(batch, this.#ids);
-      const isRefused = !isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED');
-      if (batch.length > 1 && isRefused) for (const put of batch) await this.#store([put], conditions);
-      else for (const { reject } of batch) reject(error);
-      return;
+      return this.#onFailed(batch, conditions, error);
     }
+    this.#ids?.onStored();
     if (results.length === 0 && batch.some(({ findsPath }) => findsPath)) await this.#tellFound(batch);
     else for (const [index, { resolve }] of batch.entries()) resolve(createdPath(results[index]));
   }
@@ -246,54 +262,22 @@ export class QueueProducer {
     }
   }
 
-  async #create(batch: readonly Put[], conditions: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
+  async #create(batch: readonly Put[], { first, last }: Conditions): Promise<readonly MultiResult[]> {
     const { op } = this.#client;
     const ops: TransactionOp[] = batch.map(({ name, data }) =>
       op.create(joinPath(this.#path, name), { mode: 'PERSISTENT_SEQUENTIAL', data }),
     );
+    const all = [first, ...ops, last].filter((each) => each !== undefined);
+    const start = first === undefined ? 0 : 1;
     for (;;) {
       try {
-        return (await this.#once.transaction([...conditions, ...ops])).slice(conditions.length);
+        return (await this.#once.transaction(all)).slice(start);
       } catch (error) {
-        if (!hasCode(error, 'NO_NODE') || this.#ids?.isOutdated(error)) throw error;
+        // `ExactlyOnce` puts one operation before ours.
+        if (!hasCode(error, 'NO_NODE') || refusedAt(error) !== start + 1) throw error;
         // The queue's own znode, which the server may have deleted when it was empty.
         await this.#client.createContainers(this.#path);
       }
-    }
-  }
-
-  /** How many items may be stored now; waits while there is none. 0 if meanwhile nobody wants to. */
-  async #room(): Promise<number> {
-    if (this.#maxItems === Number.POSITIVE_INFINITY) return this.#maxItems;
-    const room = this.#maxItems - ((await this.#client.checkExists(this.#path))?.numChildren ?? 0);
-    return room > 0 ? room : await this.#waitForRoom();
-  }
-
-  async #waitForRoom(): Promise<number> {
-    const stop = [this.#client.on('state', this.#wakeUp.call), this.#client.on('lifecycle', this.#wakeUp.call)];
-    try {
-      for (;;) {
-        this.#wakeUp.clear();
-        if (this.#waiting.length === 0) return 0;
-        const room = this.#maxItems - (await this.#countChildren());
-        if (room > 0) return room;
-        // What was withdrawn while the servers were asked has called.
-        await this.#wakeUp.sleep();
-      }
-    } finally {
-      for (const each of stop) each();
-    }
-  }
-
-  async #countChildren(): Promise<number> {
-    try {
-      const names = await this.#client.getChildren(this.#path, { watcher: this.#wakeUp.call });
-      const items = names.filter((name) => !name.startsWith(MARK_PREFIX));
-      if (items.length < this.#maxItems) return items.length;
-      return items.length - (await this.#unreadable.countAmong(new Set(items), this.#wakeUp.call));
-    } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return 0;
-      throw error;
     }
   }
 }

@@ -9,17 +9,39 @@
  * be lost: whoever needs more takes a {@link DistributedQueue}. Waiting for an item survives that the server deletes the empty container
  * (CURATOR-308).
  */
-import { type CuratorFramework, hasCode, joinPath, onAbort, sequenceOf, shareClasses } from 'zookeeper-client-ts';
+import {
+  type CuratorFramework,
+  hasCode,
+  isRetryable,
+  joinPath,
+  onAbort,
+  shareClasses,
+  type Timer,
+} from 'zookeeper-client-ts';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from './acquire-timeout.ts';
-import { removeChildWatch } from './child-watch.ts';
 import { doneUnlessOffline } from './closing.ts';
 import { ExactlyOnce } from './exactly-once.ts';
+import { BacklogGauge } from './queue-backlog.ts';
+import { bySequence, type ItemName } from './queue-names.ts';
 import { type PutOptions, QueueProducer } from './queue-producer.ts';
+import { QueueView, type ViewUser } from './queue-view.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { RecipeStateError } from './recipe-state.ts';
 import { WakeUp } from './wake-up.ts';
 
 const ITEM_PREFIX = 'qn-';
+const ORDER = { ...bySequence, prefix: ITEM_PREFIX };
+/** How long a call that has given up still waits for a request that is under way. */
+const GRACE_MS = 500;
+
+/** A call of `take` or `poll`. */
+interface Taker {
+  /** False if it resolves to undefined when the queue is empty. */
+  readonly waits: boolean;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (data: Buffer | undefined) => void;
+  readonly reject: (error: unknown) => void;
+}
 
 /** Java's `element` and `remove` are {@link peek} and {@link poll} that throw: here undefined says that there is nothing. */
 export class SimpleDistributedQueue implements AsyncDisposable {
@@ -27,39 +49,67 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #producer: QueueProducer;
   readonly #once: ExactlyOnce;
-  /** Listed, and not tried yet; the next one last. */
-  #backlog: string[] = [];
-  /** Items are taken one after the other, as {@link ExactlyOnce} needs it. Never rejects. */
-  #turn: Promise<void> = Promise.resolve();
-  /** Of those who wait for an item. */
-  readonly #wakeUps = new Set<WakeUp>();
+  readonly #gauge: BacklogGauge;
+  readonly #wakeUp: WakeUp;
+  readonly #user: ViewUser;
+  /** Kept from the first read until `close`. */
+  #view: QueueView | undefined;
+  /** Oldest first. They are served one at a time, as {@link ExactlyOnce} needs it. */
+  readonly #takers = new Set<Taker>();
+  /** Present while takers are served. Never rejects. */
+  #running: Promise<void> | undefined;
+  /** Whether a taker that does not wait has come since the last list. */
+  #hasNewPoll = false;
   #isClosed = false;
 
   constructor(client: CuratorFramework, path: string) {
     checkRecipe(client, path);
     this.path = path;
     this.#client = client;
-    const report = (error: unknown) => client.reportError(error);
+    const report = this.#report;
+    this.#wakeUp = new WakeUp(client.clock);
+    this.#user = { needsEveryChange: false, onChange: this.#wakeUp.call };
+    const hasConsumers = () => this.#takers.size > 0;
+    this.#gauge = new BacklogGauge(client, {
+      recipe: 'SimpleDistributedQueue',
+      path,
+      prefix: ITEM_PREFIX,
+      hasConsumers,
+    });
     this.#producer = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report });
     this.#once = new ExactlyOnce(client, path, report);
   }
 
   /** Stores an item: as `DistributedQueue.put`. */
   offer(data: Uint8Array, options: PutOptions = {}): Promise<void> {
+    this.#gauge.onUse();
     return this.#producer.put(ITEM_PREFIX, data, options);
   }
 
   /** The first item, which stays where it is. Undefined if there is none. */
   async peek(): Promise<Buffer | undefined> {
-    for (const name of (await this.#list()).reverse()) {
-      try {
-        return (await this.#client.getData(joinPath(this.path, name))).data;
-      } catch (error) {
-        // Somebody has taken it.
-        if (!hasCode(error, 'NO_NODE')) throw error;
+    if (!this.#isClosed) this.#view ??= this.#enter(this.#user);
+    // The call is a user of its own, because it may outlast the queue.
+    const user = { needsEveryChange: true };
+    const view = this.#enter(user);
+    try {
+      for (;;) {
+        // The events of all earlier changes arrive before this reply.
+        await this.#client.checkExists(this.path);
+        await view.catchUp();
+        const [item] = view.items.free();
+        if (item === undefined) return undefined;
+        try {
+          return (await this.#client.getData(joinPath(this.path, item.name))).data;
+        } catch (error) {
+          // Somebody has taken it.
+          if (!hasCode(error, 'NO_NODE')) throw error;
+          if (view.items.has(item.name)) view.outdate();
+        }
       }
+    } finally {
+      await view.exit(user, this.#report);
     }
-    return undefined;
   }
 
   /** Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as {@link take} does. */
@@ -67,7 +117,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     checkAcquireOptions('poll', options);
     const { timeoutMs = 0, signal } = options;
     signal?.throwIfAborted();
-    if (timeoutMs === 0) return this.#takeFirst();
+    if (timeoutMs === 0) return this.#enqueue({ waits: false, signal });
     try {
       return await this.take({ timeoutMs, signal });
     } catch (error) {
@@ -84,93 +134,148 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   async take(options: AcquireOptions = {}): Promise<Buffer> {
     checkAcquireOptions('take', options);
     const { timeoutMs, signal } = options;
-    return withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, (signal) => this.#take(signal));
+    const wait = (signal: AbortSignal) => this.#enqueue({ waits: true, signal });
+    // A taker that waits gets an item, or is rejected.
+    return (await withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, wait)) as Buffer;
   }
 
   /** Refuses what waits. Resolves when what is under way has settled; without a connection at once. May be called again. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#wakeAll();
-    await this.#producer.close();
-    await doneUnlessOffline(this.#client, this.#turn);
-    const report = (error: unknown) => this.#client.reportError(error);
-    await removeChildWatch(this.#client, this.path, { watcher: this.#wakeAll, report });
-    await this.#once.close();
+    this.#gauge.close();
+    this.#wakeUp.call();
+    const release = async () => {
+      await this.#running;
+      await Promise.all([this.#view?.exit(this.#user, this.#report), this.#once.close()]);
+    };
+    await Promise.all([this.#producer.close(), doneUnlessOffline(this.#client, release())]);
+    this.#rejectAll(this.#closedError());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #take(signal: AbortSignal): Promise<Buffer> {
-    const wakeUp = new WakeUp(this.#client.clock);
-    const stop = [
-      this.#client.on('state', wakeUp.call),
-      this.#client.on('lifecycle', wakeUp.call),
-      onAbort(signal, wakeUp.call),
-    ];
-    this.#wakeUps.add(wakeUp);
-    try {
-      for (;;) {
-        wakeUp.clear();
-        signal.throwIfAborted();
-        const data = await this.#takeFirst();
-        if (data !== undefined) return data;
-        await wakeUp.sleep();
-      }
-    } finally {
-      this.#wakeUps.delete(wakeUp);
-      for (const each of stop) each();
-    }
+  #enter(user: ViewUser): QueueView {
+    return QueueView.enter(this.#client, { path: this.path, order: ORDER }, user);
   }
 
-  #takeFirst(): Promise<Buffer | undefined> {
-    const taken = this.#turn.then(() => this.#tryInOrder());
-    const onSettled = () => undefined;
-    this.#turn = taken.then(onSettled, onSettled);
-    return taken;
-  }
-
-  async #tryInOrder(): Promise<Buffer | undefined> {
-    for (;;) {
-      if (this.#isClosed) throw new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
-      if (this.#backlog.length === 0) this.#backlog = await this.#list();
-      const name = this.#backlog.pop();
-      if (name === undefined) return undefined;
-      const path = joinPath(this.path, name);
-      try {
-        const { data, stat } = await this.#client.getData(path);
-        await this.#once.transaction([this.#client.op.delete(path, { version: stat.version })]);
-        return data;
-      } catch (error) {
-        if (hasCode(error, 'BAD_VERSION')) this.#backlog.push(name);
-        // Somebody else has taken it.
-        else if (!hasCode(error, 'NO_NODE')) throw error;
-      }
-    }
-  }
-
-  /** The next one last. Whoever waits is woken when there is another list. */
-  async #list(): Promise<string[]> {
-    for (;;) {
-      try {
-        const names = await this.#client.getChildren(this.path, { watcher: this.#wakeAll });
-        const items = names.flatMap((name) => {
-          const sequence = name.startsWith(ITEM_PREFIX) ? sequenceOf(name) : undefined;
-          return sequence === undefined ? [] : [{ name, sequence }];
+  #enqueue(call: Pick<Taker, 'waits' | 'signal'>): Promise<Buffer | undefined> {
+    const { signal } = call;
+    if (this.#isClosed) throw this.#closedError();
+    this.#gauge.onUse();
+    return new Promise((resolve, reject) => {
+      let grace: Timer | undefined;
+      const leaving =
+        <T>(settle: (result: T) => void) =>
+        (result: T) => {
+          this.#takers.delete(taker);
+          grace?.cancel();
+          stopListening?.();
+          settle(result);
+        };
+      const taker: Taker = { ...call, resolve: leaving(resolve), reject: leaving(reject) };
+      const stopListening =
+        signal &&
+        onAbort(signal, () => {
+          const giveUp = () => taker.reject(signal.reason);
+          const [first] = this.#takers;
+          // A short time limit still gets an item that is there.
+          if (taker === first || isTimeUp(signal)) grace = this.#client.clock.after(GRACE_MS, giveUp);
+          else giveUp();
+          this.#wakeUp.call();
         });
-        // By their distance: the numbers may have wrapped.
-        return items.sort((a, b) => (b.sequence - a.sequence) | 0).map(({ name }) => name);
-      } catch (error) {
-        if (!hasCode(error, 'NO_NODE')) throw error;
-        await this.#client.createContainers(this.path);
-      }
+      this.#takers.add(taker);
+      this.#hasNewPoll ||= !call.waits;
+      this.#wakeUp.call();
+      this.#running ??= this.#run();
+    });
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    this.#view ??= this.#enter(this.#user);
+    while (this.#takers.size > 0) await this.#step(this.#view).catch((error: unknown) => this.#rejectAll(error));
+    this.#running = undefined;
+  }
+
+  /** Lists the queue, takes an item, or sleeps. */
+  async #step(view: QueueView): Promise<void> {
+    if (this.#isClosed) throw this.#closedError();
+    this.#wakeUp.clear();
+    const [first] = this.#takers;
+    if (first?.signal?.aborted && !isTimeUp(first.signal)) return first.reject(first.signal.reason);
+    const [item] = view.items.free();
+    if (view.needsRefresh || (item === undefined && view.isOutdated)) return view.refresh();
+    const waitMs = view.waitMsFor(item);
+    if (item !== undefined) {
+      return waitMs === 0 || first?.signal?.aborted
+        ? this.#take(view, item)
+        : this.#wakeUp.sleep({ timeoutMs: waitMs });
+    }
+    if (this.#hasNewPoll) {
+      this.#hasNewPoll = false;
+      // An event may be on its way: only the server can say that the queue is empty.
+      return view.outdate();
+    }
+    for (const { waits, signal, resolve, reject } of this.#takers) {
+      if (signal?.aborted) reject(signal.reason);
+      else if (!waits) resolve(undefined);
+    }
+    if (this.#takers.size > 0) await this.#wakeUp.sleep();
+  }
+
+  /** Deletes the item for the first taker. Never rejects. */
+  async #take(view: QueueView, item: ItemName): Promise<void> {
+    const client = this.#client;
+    const path = joinPath(this.path, item.name);
+    const startedAt = client.clock.now();
+    let isGone = false;
+    view.items.claim(item, this);
+    try {
+      const { data, stat } = await client.getData(path);
+      if (this.#takers.size === 0) return;
+      await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
+      isGone = true;
+      view.onSuccess(startedAt);
+      const [taker] = this.#takers;
+      if (taker !== undefined) taker.resolve(data);
+      // The reply came after the last taker had given up. The item gets a new name: the sequence may have restarted.
+      else await this.#putBack(data).catch(this.#report);
+    } catch (error) {
+      if (hasCode(error, 'BAD_VERSION')) return;
+      // An item that the servers refuse is skipped until the next list.
+      isGone = !isRetryable(error);
+      const [taker] = this.#takers;
+      if (hasCode(error, 'NO_NODE')) view.onCollision(startedAt);
+      else (taker?.reject ?? this.#report)(error);
+    } finally {
+      view.release(item, this, { isGone });
     }
   }
 
-  readonly #wakeAll = (): void => {
-    for (const wakeUp of this.#wakeUps) wakeUp.call();
+  async #putBack(data: Buffer): Promise<void> {
+    // The queue's own producer may be closed.
+    const producer = new QueueProducer(this.#client, this.path, {
+      maxItems: Number.POSITIVE_INFINITY,
+      report: this.#report,
+    });
+    await producer.put(ITEM_PREFIX, data).finally(() => producer.close());
+  }
+
+  #rejectAll(error: unknown): void {
+    for (const { reject } of this.#takers) reject(error);
+  }
+
+  #closedError(): RecipeStateError {
+    return new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
+  }
+
+  readonly #report = (error: unknown): void => {
+    if (!hasCode(error, 'CLIENT_CLOSED')) this.#client.reportError(error);
   };
 }
+
+const isTimeUp = ({ reason }: AbortSignal): boolean => hasCode<AcquireTimeoutError>(reason, 'ACQUIRE_TIMEOUT');
 
 shareClasses({ SimpleDistributedQueue });

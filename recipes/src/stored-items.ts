@@ -5,7 +5,7 @@
  * needs to.
  */
 import { type CuratorFramework, hasCode, joinPath, type MultiResult, type Zxid } from 'zookeeper-client-ts';
-import { childrenOf } from './line.ts';
+import { namesIn } from './queue-listing.ts';
 import { bySequence, ITEM_PREFIX, readListing } from './queue-names.ts';
 
 /** What was stored: its name lacks the sequence number. */
@@ -25,7 +25,7 @@ export async function findStored(
   { zxid, stored }: { readonly zxid: Zxid; readonly stored: readonly StoredItem[] },
 ): Promise<(string | undefined)[]> {
   const wanted = new Set(stored.map(({ name }) => name));
-  const { items } = readListing(await childrenOf(client, path), bySequence);
+  const { items } = readListing(await namesIn(client, path), bySequence);
   const found: (StoredItem & { readonly path: string })[] = [];
   for (const { name: child, label } of items) {
     const name = `${ITEM_PREFIX}${label}`;

@@ -8,8 +8,9 @@
  */
 import { type CuratorFramework, hasCode, shareClasses, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { refusedAt } from './exactly-once.ts';
-import { childrenOf } from './line.ts';
-import { bySequence, ITEM_PREFIX, readListing } from './queue-names.ts';
+import { Backoff } from './queue-backoff.ts';
+import { bySequence, ITEM_PREFIX } from './queue-names.ts';
+import { QueueView, type ViewUser } from './queue-view.ts';
 
 /** An item with that id is in the queue: it waits, or a consumer has it in hand. Nothing was stored. */
 export class DuplicateIdError extends ZooKeeperError {
@@ -21,8 +22,8 @@ shareClasses({ DuplicateIdError });
 
 /** What is in the queue. */
 export interface KnownIds {
-  /** Names of items, without their numbers. */
-  readonly names: Set<string>;
+  /** Whether an item has this name, without its number. */
+  readonly has: (name: string) => boolean;
   /** To be the first operation of the transaction that stores others. */
   readonly unchanged: TransactionOp;
 }
@@ -31,22 +32,32 @@ export class UniqueIds {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #versionPath: string;
+  readonly #user: ViewUser = { needsEveryChange: true };
+  readonly #backoff: Backoff;
+  #view: QueueView | undefined;
+  #lookedAt = 0;
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
     this.#path = path;
     this.#versionPath = `${path}-ids`;
+    this.#backoff = new Backoff(client);
   }
 
   async look(): Promise<KnownIds> {
     const client = this.#client;
+    const pauseMs = this.#backoff.remainingMs();
+    if (pauseMs > 0) await new Promise<void>((resolve) => client.clock.after(pauseMs, resolve));
+    this.#lookedAt = client.clock.now();
+    this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
+    const view = this.#view;
     // Or an item that was acknowledged through another server would still be there.
     await client.sync(this.#path);
     const version = await this.#version();
     // Behind the version: it has all that was stored before.
-    const { items } = readListing(await childrenOf(client, this.#path), bySequence);
+    await view.catchUp();
     return {
-      names: new Set(items.map(({ label }) => `${ITEM_PREFIX}${label}`)),
+      has: (name) => view.items.withLabel(name.slice(ITEM_PREFIX.length)).length > 0,
       unchanged: client.op.setData(this.#versionPath, '', { version, compressed: false }),
     };
   }
@@ -54,6 +65,23 @@ export class UniqueIds {
   /** Whether a transaction of `ExactlyOnce` was refused because somebody else has stored something. */
   isOutdated(error: unknown): boolean {
     return hasCode(error, 'BAD_VERSION', 'NO_NODE') && refusedAt(error) === 1;
+  }
+
+  /** The transaction after the last look was applied. */
+  onStored(): void {
+    this.#backoff.onSuccess(this.#lookedAt);
+  }
+
+  /** Another producer was faster. */
+  onOutdated(): void {
+    this.#backoff.onCollision(this.#lookedAt);
+  }
+
+  /** Removes the watches. Never rejects. */
+  async close(report: (error: unknown) => void): Promise<void> {
+    const view = this.#view;
+    this.#view = undefined;
+    await view?.exit(this.#user, report);
   }
 
   async #version(): Promise<number> {

@@ -5,7 +5,7 @@
  *     <path>-unreadable/<name of the item>     persistent, empty; deleted by a producer that finds the item gone
  */
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
-import { childrenOf } from './line.ts';
+import { ANY_LENGTH, namesIn } from './queue-listing.ts';
 
 export class UnreadableItems {
   readonly #client: CuratorFramework;
@@ -28,26 +28,31 @@ export class UnreadableItems {
   /** The names that are marked. The items of some may be gone. */
   async names(): Promise<string[]> {
     try {
-      return await childrenOf(this.#client, this.#folder);
+      return await namesIn(this.#client, this.#folder);
     } catch (error) {
       if (hasCode(error, 'NO_AUTH')) return [];
       throw error;
     }
   }
 
-  /** How many of these items are marked. The watcher is told when another one is. */
-  async countAmong(names: ReadonlySet<string>, watcher: Watcher): Promise<number> {
-    let marked: string[];
-    try {
-      await this.#client.createContainers(this.#folder);
-      marked = await this.#client.getChildren(this.#folder, { watcher });
-    } catch (error) {
-      if (hasCode(error, 'NO_AUTH', 'NO_NODE')) return 0;
-      throw error;
+  /** {@link names}. The watcher is notified of the next change. */
+  async watch(watcher: Watcher): Promise<Set<string>> {
+    for (;;) {
+      try {
+        await this.#client.createContainers(this.#folder);
+        return new Set(await this.#client.getChildren(this.#folder, { ...ANY_LENGTH, watcher }));
+      } catch (error) {
+        if (hasCode(error, 'NO_AUTH')) return new Set();
+        // The server deletes containers that are empty.
+        if (!hasCode(error, 'NO_NODE')) throw error;
+      }
     }
-    const gone = marked.filter((name) => !names.has(name));
+  }
+
+  /** Deletes the marks whose items are gone. */
+  async prune(marked: ReadonlySet<string>, items: Pick<ReadonlySet<string>, 'has'>): Promise<void> {
+    const gone = [...marked].filter((name) => !items.has(name));
     await Promise.all(gone.map((name) => this.#client.delete(joinPath(this.#folder, name), { quietly: true })));
-    return marked.length - gone.length;
   }
 
   get folder(): string {

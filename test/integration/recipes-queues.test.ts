@@ -614,15 +614,15 @@ describe('delivery at-most-once', () => {
     expect(await childrenOf(client, '/errors')).toHaveLength(1);
   });
 
-  it('stores again what was fetched and not handed out', async () => {
+  it('leaves in its place what was read ahead and not handed out', async () => {
     const client = await newClient();
     const queue = newQueue(client);
     await Promise.all([...'abcd'].map((value) => queue.put(value)));
     const consumer = consumerOf(queue, { delivery: 'at-most-once', prefetch: 4 });
     await takeOne(consumer);
-    await expect.poll(() => childrenOf(client, '/queue')).toEqual([]);
+    expect(await childrenOf(client, '/queue')).toHaveLength(3);
     await consumer.return?.();
-    expect((await drain(consumerOf(queue), 3)).toSorted()).toEqual(['b', 'c', 'd']);
+    expect(await drain(consumerOf(queue), 3)).toEqual(['b', 'c', 'd']);
   });
 
   it('does not deliver what somebody else may have, and tells that', async () => {
