@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|leaks …]`: the server's figures, beside
+ * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`: the server's figures, beside
  * Apache ZooKeeper's in the same run where that is installed (Debian's package `libzookeeper-java`), those of three servers
  * (`ensembles.ts`), the client's, beside those of others (`client.ts`), and the recipes', beside Java Curator's (`recipes.ts`).
  * Quote the ratios: machines differ, and are shared.
@@ -7,6 +7,7 @@
 import { clients } from './client.ts';
 import { ensembles } from './ensembles.ts';
 import { goals } from './goals.ts';
+import { growth } from './growth.ts';
 import { leaks } from './leaks.ts';
 import {
   createRequest,
@@ -20,6 +21,7 @@ import {
 } from './load.ts';
 import { recipes } from './recipes.ts';
 import { type Make, MeasuredServer, makes } from './servers.ts';
+import { waiters } from './waiters.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 5);
 
@@ -204,6 +206,8 @@ const measurements: Record<string, () => Promise<void>> = {
   million,
   client: () => clients(ROUNDS),
   recipes: () => recipes(ROUNDS),
+  growth,
+  waiters,
   goals: () => goals(ROUNDS),
   ensemble: () => ensembles(ROUNDS),
   leaks: async () => {

@@ -63,7 +63,7 @@ export class MeasuredServer implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async start(make: Make, folder?: string): Promise<MeasuredServer> {
+  static async start(make: Make, folder?: string, more: Record<string, unknown> = {}): Promise<MeasuredServer> {
     const home = folder ?? (await mkdtemp(join(tmpdir(), 'bench-server-')));
     const port = await freePort();
     const file = join(home, 'zoo.cfg');
@@ -75,7 +75,7 @@ export class MeasuredServer implements AsyncDisposable {
       maxClientCnxns: 0,
       '4lw.commands.whitelist': 'srvr,mntr',
     };
-    const lines = Object.entries({ ...settings, 'admin.enableServer': false }).map(
+    const lines = Object.entries({ ...settings, ...more, 'admin.enableServer': false }).map(
       ([key, value]) => `${key}=${value}\n`,
     );
     await writeFile(file, lines.join(''));
