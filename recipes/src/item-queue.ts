@@ -62,6 +62,7 @@ const OPTIONS = optionNames<keyof QueueOptions<unknown> | 'minItemsBeforeRefresh
 });
 
 const ATTEMPTS_MAX = 2 ** 31 - 1;
+const CONCURRENCY_MAX = 10_000;
 const RETRY_PAUSE_MS = 1_000;
 const AT_LEAST_ONE = { min: 1, max: Number.MAX_SAFE_INTEGER };
 
@@ -96,7 +97,7 @@ export type ErrorMode = 'requeue' | 'delete' | 'reject';
 export interface OnMessageOptions extends Omit<ConsumeOptions, 'signal'> {
   /** `requeue` by default, as in Curator; `reject` moves it to `errorPath`. */
   readonly errorMode?: ErrorMode | undefined;
-  /** How many calls may run at the same time. 1 by default. `prefetch` is at least as high. */
+  /** How many calls may run at the same time. 1 by default, 10,000 at most. `prefetch` is at least as high. */
   readonly concurrency?: number | undefined;
 }
 
@@ -255,7 +256,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       throw new InvalidArgumentError('errorMode', 'the queue has no errorPath for what is rejected');
     if (errorMode !== 'requeue' && hasLimit)
       throw new InvalidArgumentError('maxAttempts', `with errorMode ${errorMode} there is one attempt`);
-    checkWhole('concurrency', concurrency, AT_LEAST_ONE);
+    checkWhole('concurrency', concurrency, { min: 1, max: CONCURRENCY_MAX });
     checkWhole('prefetch', prefetch, AT_LEAST_ONE);
     const loop = new MessageLoop(consumer, {
       ...{ errorMode, concurrency, hasLimit },

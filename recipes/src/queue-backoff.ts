@@ -6,7 +6,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 
 /** The longest pause. */
-export const BACKOFF_MS_MAX = 1_000;
+const BACKOFF_MS_MAX = 1_000;
 const WIDENING = 4;
 const NARROWING = 0.7;
 
@@ -40,7 +40,8 @@ export class Backoff {
   onCollision(startedAt: number): void {
     if (startedAt < this.#widenedAt) return;
     const now = this.#client.clock.now();
-    this.#windowMs = Math.min(Math.max(this.#windowMs, now - startedAt, 1) * WIDENING, BACKOFF_MS_MAX);
+    // The shortest pause outlasts a competitor's attempt, which takes about as long as this one did.
+    this.#windowMs = Math.min(Math.max(this.#windowMs, 2 * (now - startedAt), 1) * WIDENING, BACKOFF_MS_MAX);
     this.#until = undefined;
     this.#widenedAt = now;
     this.#changedAt = now;

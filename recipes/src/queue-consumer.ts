@@ -262,7 +262,9 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
         return;
       }
       const waitMs = view.waitMsFor(item);
-      if (item === undefined) return this.#wakeUp.sleep();
+      // After a collision one attempt goes first: a whole batch would probably collide again.
+      const isProbing = view.hasJustCollided && this.#line.some(({ messages }) => messages === undefined);
+      if (item === undefined || isProbing) return this.#wakeUp.sleep();
       if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
       this.#take(session, taker, item);
     }

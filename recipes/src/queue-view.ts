@@ -59,6 +59,7 @@ export class QueueView {
   #outages = 0;
   #isOutdated = true;
   #isContended = false;
+  #hasJustCollided = false;
   #needsEveryChange = false;
   #refreshing: Promise<void> | undefined;
   /** Events that arrived while a list was under way. The list may be older than they are. */
@@ -116,6 +117,11 @@ export class QueueView {
     return this.#isContended;
   }
 
+  /** Whether the last attempt has lost its item to another client. */
+  get hasJustCollided(): boolean {
+    return this.#hasJustCollided && this.#mode === 'live';
+  }
+
   /** Whether no other consumer is known, in this client or in another one. */
   get isForOne(): boolean {
     return this.#users.size === 1 && !this.#isContended;
@@ -156,12 +162,14 @@ export class QueueView {
 
   /** An attempt has got its item. @param startedAt by the monotonic clock */
   onSuccess(startedAt: number): void {
+    this.#hasJustCollided = false;
     this.#backoff.onSuccess(startedAt);
   }
 
   /** An attempt has found its item locked or gone. */
   onCollision(startedAt: number): void {
     this.#isContended = true;
+    this.#hasJustCollided = true;
     this.#backoff.onCollision(startedAt);
   }
 

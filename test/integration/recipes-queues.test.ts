@@ -688,7 +688,8 @@ describe('onMessage', () => {
     await stopping;
     expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000004']);
     expect(await childrenOf(client, '/queue-locks')).toEqual([]);
-    expect(() => queue.onMessage(consume, { concurrency: 0 })).toThrow(/concurrency/);
+    for (const concurrency of [0, 10_001])
+      expect(() => queue.onMessage(consume, { concurrency })).toThrow(/concurrency/);
   });
 
   it('gives back what is in hand when the time for closing is up, and waits no longer', async () => {

@@ -1,5 +1,7 @@
 /** For the unit tests of queues: a queue of texts at `/queue`, and its messages one by one. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { onTestFinished } from 'vitest';
+import { CuratorFramework, RetryNTimes, type ZookeeperCompatibility } from 'zookeeper-client-ts';
 import {
   type ConsumeOptions,
   DistributedQueue,
@@ -47,3 +49,30 @@ export const left = (run: ClientWorld) => ({
   locks: run.childrenAt('/queue-locks').length,
   errors: run.childrenAt('/errors').length,
 });
+
+/** Collects the messages of a diagnostics channel until the test ends. */
+export function messagesOf<Message>(channel: string): Message[] {
+  const messages: Message[] = [];
+  const collect = (message: unknown) => void messages.push(message as Message);
+  subscribe(channel, collect);
+  onTestFinished(() => void unsubscribe(channel, collect));
+  return messages;
+}
+
+/** Connects further clients, each in a process of its own. */
+export async function moreClients(run: ClientWorld, count: number, servers: ZookeeperCompatibility = 'LATEST') {
+  const clients = Array.from({ length: count }, (_, index) =>
+    CuratorFramework.builder()
+      .connectString('s1:2181')
+      .retryPolicy(new RetryNTimes(0, 0))
+      .ensembleTracker(false)
+      .zookeeperCompatibility(servers)
+      .ports(run.world.spawn(`more${index}`, { usesPromises: true }).clientPorts)
+      .build(),
+  );
+  await run.perform(() => Promise.all(clients.map((client) => client.start().blockUntilConnected())));
+  return clients;
+}
+
+/** The texts '0', '1' and so on. */
+export const numbers = (count: number): string[] => Array.from({ length: count }, (_, index) => `${index}`);
