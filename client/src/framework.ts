@@ -171,8 +171,9 @@ export class CuratorFramework implements AsyncDisposable {
 
   // Lifecycle.
 
+  /** A client of {@link withSession} is STOPPED when its session is over. */
   get lifecycle(): Lifecycle {
-    return this.#connection.lifecycle;
+    return this.#parts.session?.signal.aborted ? 'STOPPED' : this.#connection.lifecycle;
   }
 
   /**
@@ -211,7 +212,7 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   get connected(): boolean {
-    return this.#connection.connected;
+    return this.lifecycle === 'STARTED' && this.#connection.connected;
   }
 
   /** The present session; another one after the session was lost. Knows nothing of namespaces and retries. */
@@ -234,7 +235,7 @@ export class CuratorFramework implements AsyncDisposable {
    * failures that no caller hears of; `lifecycle`: started, stopped.
    */
   on<Name extends keyof FrameworkEvents>(event: Name, listener: (...args: FrameworkEvents[Name]) => void): () => void {
-    return this.#connection.on(event, listener);
+    return this.#parts.session?.on(this.#connection, event, listener) ?? this.#connection.on(event, listener);
   }
 
   /**
@@ -248,7 +249,8 @@ export class CuratorFramework implements AsyncDisposable {
   ): Promise<True> {
     const { timeoutMs, signal } = checkWait('blockUntilConnected(options)', options);
     this.#connection.assertStarted();
-    if (await this.#connection.awaitConnection({ timeoutMs, signal })) return true as True;
+    if (await this.#wait((signal) => this.#connection.awaitConnection({ timeoutMs, signal }), signal))
+      return true as True;
     throw this.#connection.connectionLoss(timeoutMs ?? 0);
   }
 
@@ -265,8 +267,12 @@ export class CuratorFramework implements AsyncDisposable {
     const { timeoutMs, signal } = checkWait('waitForState(state, options)', options);
     this.#connection.assertStarted();
     const isAwaited = (now: ConnectionState) => now === state || (state === 'CONNECTED' && now === 'RECONNECTED');
-    if (await this.#connection.awaitState(isAwaited, { timeoutMs, signal })) return;
+    if (await this.#wait((signal) => this.#connection.awaitState(isAwaited, { timeoutMs, signal }), signal)) return;
     throw new OperationTimeoutError(`the client was not ${state} within ${timeoutMs} ms; now it is ${this.state}`);
+  }
+
+  #wait<T>(wait: (signal: AbortSignal | undefined) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    return this.#parts.session?.during(wait, signal) ?? wait(signal);
   }
 
   /**
@@ -285,6 +291,7 @@ export class CuratorFramework implements AsyncDisposable {
 
   /** For recipes: tells the listeners of `error` what no caller hears of; without any it is logged. */
   reportError(error: unknown): void {
+    if (this.lifecycle === 'STOPPED' && hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
     this.#connection.reportError(error);
   }
 
@@ -337,7 +344,7 @@ export class CuratorFramework implements AsyncDisposable {
     options: WithSessionOptions = {},
   ): Promise<T> {
     const toClient = (session: BoundSession) => new CuratorFramework({ ...this.#parts, session, isView: true });
-    return withSession(this.#connection, toClient, work, options);
+    return withSession(this.#connection, toClient, work, options, this.#parts.session);
   }
 
   // Operations.

@@ -6,7 +6,8 @@
  */
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from './errors.ts';
-import type { Attempt, FrameworkConnection } from './framework-connection.ts';
+import { callListener } from './event-source.ts';
+import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
 import { checkOptions, optionNames } from './mistakes.ts';
 import { onAbort } from './on-abort.ts';
 import type { ZooKeeper } from './zookeeper.ts';
@@ -21,7 +22,7 @@ shareClasses({ SessionFailedError });
 
 /** What the work gets. */
 export interface SessionScope<Client> {
-  /** The client, bound to the session: once that is over, every operation rejects with {@link SessionFailedError}. */
+  /** The client, bound to the session: once that is over, every operation rejects with {@link SessionFailedError}, and its recipes end. */
   readonly client: Client;
   readonly sessionId: SessionId;
   /** Aborted when the session is over, with a {@link SessionFailedError}, or with `ClientClosedError` when the client is closed. */
@@ -70,6 +71,39 @@ export class BoundSession {
     });
   }
 
+  /** A wait that the caller's signal ends, and the end of the session as well. */
+  async during<T>(wait: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const signals = signal === undefined ? [this.signal] : [signal, this.signal];
+    for (const each of signals) each.throwIfAborted();
+    const either = new AbortController();
+    const stops = signals.map((each) => onAbort(each, () => either.abort(each.reason)));
+    try {
+      return await wait(either.signal);
+    } finally {
+      for (const stop of stops) stop();
+    }
+  }
+
+  /** A listener of the bound client. It ends with the session; the last `lifecycle` event, STOPPED, ends the client's recipes. */
+  on<Name extends keyof FrameworkEvents>(
+    connection: FrameworkConnection,
+    event: Name,
+    listener: (...args: FrameworkEvents[Name]) => void,
+  ): () => void {
+    const stopListening = connection.on(event, listener);
+    const stopWaiting = onAbort(this.signal, () => {
+      stopListening();
+      if (event !== 'lifecycle' || connection.lifecycle === 'STOPPED') return;
+      // The name of the event has been checked, which the compiler doesn't carry over to the listener.
+      const onLifecycle = listener as (...args: readonly unknown[]) => void;
+      callListener({ report: (error) => connection.reportError(error) }, onLifecycle, 'STOPPED');
+    });
+    return () => {
+      stopListening();
+      stopWaiting();
+    };
+  }
+
   /** @throws the reason why the session is over, if it is */
   assertAlive(zookeeper: ZooKeeper): void {
     this.#endUnlessIn(zookeeper);
@@ -100,19 +134,21 @@ export class BoundSession {
 /**
  * Runs `work` in one session, and again in the next one if it was over before the work was.
  * @param toClient makes the view of the client that is bound to the session
+ * @param outer the session that the calling client is bound to, if it is
  */
 export async function withSession<Client, T>(
   connection: FrameworkConnection,
   toClient: (session: BoundSession) => Client,
   work: (scope: SessionScope<Client>) => Promise<T>,
   options: WithSessionOptions,
+  outer: BoundSession | undefined,
 ): Promise<T> {
   checkOptions('withSession(work, options)', options, OPTIONS);
   const { mode = 'RETRY', signal } = options;
   if (mode !== 'RETRY' && mode !== 'FAIL')
     throw new InvalidArgumentError('mode', `${String(mode)} is not RETRY or FAIL`);
   for (let attemptNumber = 1; ; attemptNumber++) {
-    const session = new BoundSession(await connection.retry(async (zk) => zk, { signal }));
+    const session = new BoundSession(await nextSession(connection, outer, signal));
     try {
       const { id: sessionId } = session;
       const result = await work({ client: toClient(session), sessionId, signal: session.signal, attemptNumber });
@@ -126,4 +162,20 @@ export async function withSession<Client, T>(
       session.leave();
     }
   }
+}
+
+/** A bound client has no next session. It says that it is closed, because callers answer `SessionFailedError` with another try. */
+function nextSession(
+  connection: FrameworkConnection,
+  outer: BoundSession | undefined,
+  signal: AbortSignal | undefined,
+): Promise<ZooKeeper> {
+  if (outer === undefined) return connection.retry(async (zk) => zk, { signal });
+  return outer
+    .retry(connection, async (zk) => zk, signal)
+    .catch((cause: unknown) => {
+      throw hasCode(cause, 'SESSION_FAILED')
+        ? new ClientClosedError('the client has ended with its session', { cause })
+        : cause;
+    });
 }
