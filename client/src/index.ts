@@ -91,7 +91,15 @@ export {
 } from './framework-options.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
 export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
-export { checkOptions, checkSignalOption, nameOfKind, optionNames, toWarning, warnOfMistake } from './mistakes.ts';
+export {
+  checkFlag,
+  checkOptions,
+  checkSignalOption,
+  nameOfKind,
+  optionNames,
+  toWarning,
+  warnOfMistake,
+} from './mistakes.ts';
 export { onAbort } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';
 export { type CompressionProvider, DataInconsistencyError } from './operations/compression.ts';

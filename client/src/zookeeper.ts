@@ -477,6 +477,7 @@ export class ZooKeeper implements AsyncDisposable {
     options: CallOptions & { recursive?: boolean | undefined } = {},
   ): Promise<void> {
     const serverPath = this.#toServer(path);
+    checkCallOptions(OpCode.addWatch, options);
     const { recursive = false } = options;
     checkBoolean(recursive, 'recursive');
     checkWatcher(watcher, { isRequired: true });
@@ -521,6 +522,7 @@ export class ZooKeeper implements AsyncDisposable {
     const { watcher, type = WatcherType.Any, local = false } = options;
     checkWatcherType(type);
     checkBoolean(local, 'local');
+    if (options.timeoutMs !== undefined) checkMs(options.timeoutMs, 'timeoutMs');
     const serverPath = this.#toServer(path);
     const { removed, unneeded } = this.#watches.remove(serverPath, type, watcher);
     if (removed.length === 0) throw new NoWatcherError(`no such watch: ${path}`, { path });

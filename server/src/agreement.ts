@@ -129,7 +129,7 @@ export class Agreement implements QuorumStreamOwner {
     const onDeadline = (): void => this.#user.askForTurn();
     this.#elections = new ElectionConnections({
       ...{ self, ensemble, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
-      ...{ multiAddressEnabled: ports?.multiAddressEnabled === true, onDeadline, onMessage, onUnreachable },
+      ...{ multiAddressEnabled: ports?.multiAddressEnabled ?? false, onDeadline, onMessage, onUnreachable },
     });
   }
 

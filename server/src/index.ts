@@ -1,6 +1,7 @@
 export { type AdminServerConfig, ConfigError, type PrometheusConfig, type ServerConfig } from './config.ts';
 export { InvariantError } from './invariant.ts';
 export { AdminServerError } from './node/admin-http.ts';
+export { parseZooCfg } from './node/parse-zoo-cfg.ts';
 export { type ServerAddress, ZooKeeperServer, type ZooKeeperServerOptions } from './node/zookeeper-server.ts';
 export type {
   Address,
@@ -23,4 +24,3 @@ export type {
 export { Server, type ServerOptions } from './server.ts';
 export { MemoryDisk } from './storage/memory-disk.ts';
 export { StorageError } from './storage/storage-error.ts';
-export { parseZooCfg } from './zoo-cfg.ts';

@@ -19,7 +19,7 @@ export interface SchemaJsonOptions {
   readonly useDefaultSchema?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof SchemaJsonOptions>({ validators: true, useDefaultSchema: true });
+const OPTIONS = optionNames<keyof SchemaJsonOptions>({ validators: true, useDefaultSchema: 'flag' });
 
 /**
  * @param json the text, or what `JSON.parse` has made of it

@@ -93,7 +93,7 @@ const CONTENDER = /[/-](?:lock-|latch-|lease-|__READ__|__WRIT__)$/;
 
 const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 
-const OPTIONS = optionNames<'useDefaultSchema'>({ useDefaultSchema: true });
+const OPTIONS = optionNames<'useDefaultSchema'>({ useDefaultSchema: 'flag' });
 
 export class SchemaSet {
   readonly schemas: readonly Schema[];

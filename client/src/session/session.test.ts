@@ -132,6 +132,17 @@ describe('handshake', () => {
     expect(states).toEqual(['ConnectedReadOnly']);
   });
 
+  test('a read-only server serves, although it cannot close the former session', () => {
+    const former = { id: SESSION_ID, password: PASSWORD };
+    const { machine, session } = startSession({ former, canBeReadOnly: true });
+    for (const state of ['CONNECTING', 'CONNECTED_READ_ONLY']) {
+      machine.link.open();
+      machine.link.receive(accepted({ readOnly: true }));
+      expect(session.state).toBe(state);
+    }
+    expect(session.leftover).toBe(former);
+  });
+
   test('a response cut into single bytes is one response', () => {
     const { machine, session } = startSession();
     machine.link.open();
@@ -451,6 +462,19 @@ describe('time', () => {
     machine.link.receive(notified('/a').subarray(0, 1));
     machine.advance(10_000);
     expect(session.state).toBe('CONNECTED');
+  });
+
+  test('events keep no connection beyond the lease, also after a stall', () => {
+    const { machine, session } = startConnected();
+    const { leaseEnd } = session;
+    for (const [stallMs, state] of [
+      [25_000, 'CONNECTED'],
+      [5000, 'NOT_CONNECTED'],
+    ] as const) {
+      machine.freeze(stallMs);
+      machine.link.receive(notified('/a'));
+      expect([session.state, session.leaseEnd]).toEqual([state, leaseEnd]);
+    }
   });
 
   test('bytes that a frozen process finds too late do not save the connection', () => {

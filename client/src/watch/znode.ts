@@ -1,7 +1,7 @@
 /** A znode as a value: what watch streams tell of, and what tests make without a server. */
 import { NO_SESSION, type Stat, shareClasses, toJson, toZxid, withJson } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { nameOfKind } from '../mistakes.ts';
+import { checkOptions, nameOfKind } from '../mistakes.ts';
 import { checkPath } from '../zookeeper-arguments.ts';
 
 /** A znode in logs. */
@@ -36,6 +36,10 @@ export class Znode {
    * @throws InvalidArgumentError if it is no path, or JSON can't hold the data
    */
   static of(path: string, data?: unknown, stat: Partial<Stat> = {}): Znode {
+    checkOptions('Znode.of(path, data, stat)', stat, new Set([...Object.keys(NEW_STAT), 'dataLength']));
+    for (const [name, value] of Object.entries(stat)) {
+      if (typeof value === 'string') throw new InvalidArgumentError(`stat.${name}`, 'a number is needed, not a string');
+    }
     const bytes = toData(data);
     return new Znode(checkPath(path), {
       data: bytes,

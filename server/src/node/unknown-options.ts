@@ -1,5 +1,5 @@
-import { areSimilar } from 'zookeeper-protocol-ts';
-import { completeConfig } from '../config.ts';
+import { areSimilar, isMisreadFlag } from 'zookeeper-protocol-ts';
+import { ConfigError, completeConfig } from '../config.ts';
 
 /** What zoo.cfg, Curator and other servers call the options of ours. */
 const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
@@ -19,11 +19,10 @@ const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ['jute.maxbuffer', 'frameBytesMax'],
 ]);
 
+const DEFAULTS = completeConfig({ dataDir: '', clientPort: 0 });
+
 /** What a server can be told by a program. */
-export const SERVER_OPTIONS: ReadonlySet<string> = new Set([
-  ...Object.keys(completeConfig({ dataDir: '', clientPort: 0 })),
-  'runLog',
-]);
+export const SERVER_OPTIONS: ReadonlySet<string> = new Set([...Object.keys(DEFAULTS), 'runLog']);
 
 /** A server has too many options for one line. */
 const NAMES_TOLD_MAX = 10;
@@ -31,7 +30,8 @@ const NAMES_TOLD_MAX = 10;
 const told = new Set<string>();
 
 /**
- * An option that there isn't would be ignored without a word: a warning of the process says so, once.
+ * Emits one warning of the process for each option that has an unknown name, or a value of the wrong type.
+ * @throws ConfigError for a value that would be misread, such as `skipAcl: 'false'`
  * @param start what was called with them, whose caller the warning names
  */
 export function warnOfUnknownOptions(
@@ -40,17 +40,32 @@ export function warnOfUnknownOptions(
   { names, start }: { names: ReadonlySet<string>; start: (...args: never[]) => unknown },
 ): void {
   const given: unknown = options;
-  if (typeof given === 'number') {
-    warn(`${call} takes an object with options, and ignores a number: did you mean { clientPort: ${given} }?`, start);
+  if (typeof given !== 'object') {
+    const isPort = typeof given === 'number' && names.has('clientPort');
+    const advice = isPort ? `: did you mean { clientPort: ${given} }?` : '';
+    return warn(`${call} takes an object with options, and ignores a ${typeof given}${advice}`, start);
   }
-  for (const name in Object(options)) {
-    if (names.has(name)) continue;
+  for (const name in options) {
+    if (names.has(name)) {
+      checkValue(call, name, Reflect.get(options, name), start);
+      continue;
+    }
     const other = OTHER_WORDS.get(name);
     const meant = other !== undefined && names.has(other) ? other : [...names].find((known) => areSimilar(known, name));
     const all = names.size > NAMES_TOLD_MAX ? '' : `: there are ${[...names].join(', ')}`;
     const advice = meant === undefined ? all : `: did you mean ${meant}?`;
     warn(`${call} has no option ${JSON.stringify(name)}, which is ignored${advice}`, start);
   }
+}
+
+/** An option has the type of its default. */
+function checkValue(call: string, name: string, value: unknown, start: (...args: never[]) => unknown): void {
+  const type = typeof Reflect.get(DEFAULTS, name);
+  if ((type !== 'boolean' && type !== 'number') || value === undefined || typeof value === type) return;
+  if (type === 'boolean' && isMisreadFlag(value)) {
+    throw new ConfigError(`${name}: the text ${JSON.stringify(value)} would count as true: pass a boolean`);
+  }
+  warn(`the option ${name} of ${call} takes a ${type}, not a value of type ${typeof value}`, start);
 }
 
 function warn(message: string, above: (...args: never[]) => unknown): void {

@@ -7,6 +7,7 @@ import {
   operations,
   shareClasses,
 } from 'zookeeper-protocol-ts';
+import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
 /** Operations as the client calls them. A transaction counts as well as each operation in it. */
 const OPERATIONS = {
@@ -34,6 +35,8 @@ export interface TestingRequests {
   /** Only those for this znode and what is below it, as the server names it. Default: all. */
   readonly path?: string | undefined;
 }
+
+const REQUEST_OPTIONS = new Set<keyof TestingRequests>(['path']);
 
 /** What becomes of a request. */
 export type Effect =
@@ -129,9 +132,14 @@ export class Faults {
 
   choose(
     operation: TestingOperation | undefined,
-    { path }: TestingRequests,
+    requests: TestingRequests,
     { isOnce }: { isOnce: boolean },
   ): FaultyRequests {
+    warnOfUnknownOptions(`${isOnce ? 'next' : 'every'}(operation, requests)`, requests, {
+      names: REQUEST_OPTIONS,
+      start: this.choose,
+    });
+    const { path } = requests;
     const types = typesOf(operation);
     const below = path === undefined || path === '/' ? '/' : `${path}/`;
     const isFor = (parts: RequestParts): boolean =>

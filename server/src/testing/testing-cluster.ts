@@ -1,5 +1,5 @@
 import { type SessionId, shareClasses, toServerId } from 'zookeeper-protocol-ts';
-import { completeConfig, type ServerConfig } from '../config.ts';
+import { ConfigError, completeConfig, type ServerConfig } from '../config.ts';
 import type { Database } from '../database.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
@@ -120,6 +120,11 @@ export class TestingCluster implements AsyncDisposable {
       names: OPTIONS,
       start: TestingCluster.start,
     });
+    for (const [name, count] of Object.entries({ voters, observers: options.observers ?? 0 })) {
+      // `3 + '1'` would start 31 servers.
+      if (typeof count !== 'number')
+        throw new ConfigError(`${name}: a number is needed, not a value of type ${typeof count}`);
+    }
     const cluster = new TestingCluster(voters, options);
     try {
       await Promise.all(cluster.#servers.map((server) => cluster.#start(server)));
@@ -182,7 +187,10 @@ export class TestingCluster implements AsyncDisposable {
    * @returns its number, when the servers serve with it as {@link established} says
    * @throws TestingClusterStateError when that doesn't come true within 30 s
    */
-  async newLeader({ not }: { readonly not: number }): Promise<number> {
+  async newLeader(options: { readonly not: number }): Promise<number> {
+    warnOfUnknownOptions('newLeader(options)', options, { names: new Set(['not']), start: this.newLeader });
+    const { not } = options;
+    if (typeof not !== 'number') throw new ConfigError('newLeader({ not }) needs the number of a server');
     this.#server(not);
     await this.#established(undefined, not);
     return this.leader;

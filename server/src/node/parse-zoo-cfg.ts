@@ -1,0 +1,14 @@
+/** The parser of zoo.cfg as programs call it. The parser itself is part of the core, which can't emit a warning of the process. */
+import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../zoo-cfg.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
+
+const OPTIONS = new Set<keyof ZooCfgOptions>(['file', 'properties', 'readMyid', 'readDynamicConfig', 'chooseFolder']);
+
+/**
+ * Reads the text of a zoo.cfg.
+ * @throws ConfigError naming the setting and its place
+ */
+export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg {
+  warnOfUnknownOptions('parseZooCfg(text, options)', options, { names: OPTIONS, start: parseZooCfg });
+  return parse(text, options);
+}
