@@ -9,6 +9,8 @@ const alias = {
   'zookeeper-client-ts/rx': source('./client/src/rx.ts'),
   'zookeeper-client-ts': source('./client/src/index.ts'),
   'zookeeper-recipes-ts/rx': source('./recipes/src/rx.ts'),
+  'zookeeper-recipes-ts/prom-client': source('./recipes/src/telemetry/prom-client.ts'),
+  'zookeeper-recipes-ts/opentelemetry': source('./recipes/src/telemetry/opentelemetry.ts'),
   'zookeeper-recipes-ts': source('./recipes/src/index.ts'),
   'zookeeper-server-ts/testing': source('./server/src/testing/testing-server.ts'),
   'zookeeper-server-ts': source('./server/src/index.ts'),

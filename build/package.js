@@ -25,7 +25,7 @@ const PACKAGES = Object.fromEntries(
     join(COMPILED, 'entry', source.replace(/\.ts$/, '')),
   ]),
 );
-const ENTRY_POINTS = ['index', 'server', 'testing', 'testing-setup', 'rx', 'protocol'];
+const ENTRY_POINTS = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
 const COMMANDS = {
   zkserver: 'server/bin/zkserver.js',
   zktxnlog: 'server/bin/zktxnlog.js',
@@ -76,7 +76,7 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    external: [/^(debug|retry|rxjs)\b/],
+    external: [/^(debug|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),
     },

@@ -17,7 +17,10 @@ const packages = {
     imports: ['zookeeper-protocol-ts', 'rxjs', 'retry', 'debug/src/common.js'],
     doors: ['index.ts', 'rx.ts', 'cli/main.ts'],
   },
-  recipes: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/rx', 'rxjs'], doors: ['index.ts', 'rx.ts'] },
+  recipes: {
+    imports: ['zookeeper-client-ts', 'zookeeper-client-ts/rx', 'rxjs', 'prom-client', '@opentelemetry/api'],
+    doors: ['index.ts', 'rx.ts', 'telemetry/prom-client.ts', 'telemetry/opentelemetry.ts'],
+  },
   server: {
     imports: ['zookeeper-protocol-ts'],
     doors: ['index.ts', 'node/main.ts', 'node/txnlog-tool.ts', 'node/snapshot-tool.ts', 'testing/testing-server.ts'],
@@ -29,7 +32,7 @@ type PackageName = keyof typeof packages;
 const machine = [
   /^(server\/src\/node|client\/src\/cli)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
-  /^recipes\/src\/diagnostics\.ts$/,
+  /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^recipes\/src\/lock-scope\.ts$/,
   // networkInterfaces: where others can reach this machine.

@@ -6,6 +6,7 @@
  *     tracing:zookeeper:request:{start,end,asyncStart,asyncEnd,error}    each request of a call, as `tracingChannel` has it
  *     zookeeper:session             each change of a session (ZooKeeper's KeeperState)
  *     zookeeper:connection-state    each change of a client's connection state
+ *     zookeeper:client              a client was started or closed, or its connection state changed
  *     zookeeper:retry               each failed attempt of the framework's
  */
 // The whole module: in a Node that lacks one of the names, the entry point's check must come first.
@@ -44,6 +45,13 @@ export interface ConnectionStateMessage {
   readonly previous: ConnectionState | undefined;
   /** 0 without a session. */
   readonly sessionId: SessionId;
+}
+
+/** The message of `zookeeper:client`. */
+export interface ClientMessage {
+  /** The same in all messages of one client. */
+  readonly client: symbol;
+  readonly status: 'connected' | 'disconnected' | 'closed';
 }
 
 /** The message of `zookeeper:retry`. */
@@ -101,4 +109,5 @@ function publisher<Message extends object>(name: string): (toMessage: () => Mess
 
 export const publishSession = publisher<SessionMessage>('zookeeper:session');
 export const publishConnectionState = publisher<ConnectionStateMessage>('zookeeper:connection-state');
+export const publishClient = publisher<ClientMessage>('zookeeper:client');
 export const publishRetry = publisher<RetryMessage>('zookeeper:retry');

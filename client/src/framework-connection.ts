@@ -20,7 +20,7 @@ import {
   isConnectedState,
 } from './connection-state.ts';
 import { type Authorization, Credentials } from './credentials.ts';
-import { publishConnectionState, publishRetry } from './diagnostics.ts';
+import { publishClient, publishConnectionState, publishRetry } from './diagnostics.ts';
 import type { EnsembleProvider } from './ensemble/ensemble-provider.ts';
 import { EnsembleTracker } from './ensemble/ensemble-tracker.ts';
 import {
@@ -133,6 +133,7 @@ export class FrameworkConnection {
   readonly #credentials: Credentials;
   /** A connection that doesn't count yet, because the server has not accepted the credentials. */
   #unannounced: Extract<ConnectionStateInput, { kind: 'connected' }> | undefined;
+  readonly #identity = Symbol('client');
   readonly #chart = new ConnectionStateChart();
   /** Between the chart and the listeners, if that was asked for. */
   readonly #breaker: CircuitBreaker | undefined;
@@ -227,6 +228,7 @@ export class FrameworkConnection {
     this.#options.ensembleProvider.start?.();
     this.#openHandle();
     this.#lifecycle = 'STARTED';
+    publishClient(() => ({ client: this.#identity, status: 'disconnected' }));
     this.#events.emit('lifecycle', 'STARTED');
   }
 
@@ -243,6 +245,7 @@ export class FrameworkConnection {
     this.#closed = closed;
     this.#closedInTime = this.#withinClosingTime(closed);
     this.#interruptions.run();
+    publishClient(() => ({ client: this.#identity, status: 'closed' }));
     this.#events.emit('lifecycle', 'STOPPED');
     return closed;
   }
@@ -458,6 +461,7 @@ export class FrameworkConnection {
     const previous = this.#lastDelivered;
     this.#lastDelivered = state;
     this.#log.writeState(state);
+    publishClient(() => ({ client: this.#identity, status: isConnectedState(state) ? 'connected' : 'disconnected' }));
     publishConnectionState(() => ({ state, previous, sessionId: this.sessionId }));
     this.#events.emit('state', state, previous);
   }

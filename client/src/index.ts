@@ -37,7 +37,13 @@ export {
 export { closeOnSignals } from './close-on-signals.ts';
 export type { ConnectionState, ConnectionStateErrorPolicy } from './connection-state.ts';
 export type { Authorization } from './credentials.ts';
-export type { ConnectionStateMessage, RequestMessage, RetryMessage, SessionMessage } from './diagnostics.ts';
+export type {
+  ClientMessage,
+  ConnectionStateMessage,
+  RequestMessage,
+  RetryMessage,
+  SessionMessage,
+} from './diagnostics.ts';
 export { type EnsembleProvider, FixedEnsembleProvider } from './ensemble/ensemble-provider.ts';
 export {
   AuthFailedError,

@@ -88,7 +88,8 @@ export function debugLogger(namespace: string): Logger {
   const isSelected = (): boolean => {
     const { DEBUG = '' } = process.env;
     if (DEBUG !== (createDebug.namespaces ?? '')) createDebug.enable(DEBUG);
-    return write.enabled;
+    // Undefined until `DEBUG` has been set.
+    return write.enabled === true;
   };
   return toLogger(
     (level, line) => {

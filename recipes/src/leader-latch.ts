@@ -11,6 +11,7 @@
 import {
   ClientClosedError,
   type CuratorFramework,
+  checkFlag,
   checkOptions,
   checkSignalOption,
   type EventSource,
@@ -249,6 +250,7 @@ export class LeaderLatch implements AsyncDisposable {
    * at once. May be called twice, also before `start`, or while that is under way.
    */
   close({ notify = this.#closeMode === 'NOTIFY_LEADER', after }: CloseLatchOptions = {}): Promise<void> {
+    checkFlag('close(options)', 'notify', notify);
     this.#noteCallOfListener();
     if (after === undefined) this.#stopWaitingForWork();
     this.#closed ??= this.#close({ notify, after });

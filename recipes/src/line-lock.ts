@@ -9,7 +9,14 @@
  *   at work, and only it knows when that is over.
  * - Only what was acquired can be released (CURATOR-337): there is no `release` but on the handle.
  */
-import { type CuratorFramework, checkOptions, type EventSource, joinPath, optionNames } from 'zookeeper-client-ts';
+import {
+  type CuratorFramework,
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  joinPath,
+  optionNames,
+} from 'zookeeper-client-ts';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from './acquire-timeout.ts';
 import { Contender } from './contenders.ts';
 import type { GrantingRecipe } from './diagnostics.ts';
@@ -138,7 +145,8 @@ export class LineLock implements InterProcessLock<Ownership> {
   }
 
   /** The znodes of all who hold or wait, here and elsewhere, in their order. Of a side of a read-write lock, only of that side. */
-  async getParticipantNodes({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+    const signal = checkSignalOption('getParticipantNodes(options)', options);
     const { lineName, plainName } = this.#options;
     const { names } = lineUp(await childrenOf(this.#client, this.path, { signal }), lineName, plainName);
     return names

@@ -41,7 +41,9 @@ async function nameFirstOnTimeout<Grant>(
   } catch (error) {
     if (finding === undefined || !hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT')) throw error;
     const first = await unlessLate(client.clock, finding);
-    throw first === undefined ? error : new AcquireTimeoutError(error.path ?? '', error.timeoutMs, undefined, first);
+    const { path = '', timeoutMs } = error;
+    if (first === 'late') throw new AcquireTimeoutError(path, timeoutMs, new Error('the server does not answer'));
+    throw first === undefined ? error : new AcquireTimeoutError(path, timeoutMs, undefined, first);
   } finally {
     stop();
   }
@@ -50,9 +52,9 @@ async function nameFirstOnTimeout<Grant>(
 /** How long a time-out waits for a look-up that needs a second request. */
 const LOOK_UP_MS = 100;
 
-function unlessLate<T>(clock: Clock, finding: Promise<T>): Promise<T | undefined> {
+function unlessLate<T>(clock: Clock, finding: Promise<T>): Promise<T | 'late'> {
   return new Promise((resolve) => {
-    const timer = clock.after(LOOK_UP_MS, () => resolve(undefined));
+    const timer = clock.after(LOOK_UP_MS, () => resolve('late'));
     void finding.then((found) => {
       timer.cancel();
       resolve(found);

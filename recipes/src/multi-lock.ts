@@ -12,6 +12,7 @@
 import {
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   InvalidArgumentError,
   nameOfKind,
   optionNames,
@@ -34,7 +35,7 @@ export interface MultiLockOptions {
   readonly inPathOrder?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: true });
+const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag' });
 
 /**
  * ```ts
@@ -73,7 +74,8 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
   }
 
   /** Undefined, and nothing is held, if one of them would have to be waited for. */
-  tryAcquire({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<HeldTogether | undefined> {
+  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<HeldTogether | undefined> {
+    const signal = checkSignalOption('tryAcquire(options)', options);
     return this.#wait('tryAcquire', { signal });
   }
 

@@ -18,6 +18,7 @@
  */
 import {
   type CuratorFramework,
+  checkSignalOption,
   hasCode,
   type MultiResult,
   type SessionId,
@@ -159,8 +160,9 @@ export class Ownership implements AsyncDisposable {
    */
   async transaction(
     ops: readonly TransactionOp[],
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<MultiResult[]> {
+    const signal = checkSignalOption('transaction(ops, options)', options);
     this.signal.throwIfAborted();
     try {
       const [, ...results] = await this.#client.transaction([this.op.check(this.path), ...ops], { signal });
@@ -205,8 +207,9 @@ export class Ownership implements AsyncDisposable {
 
   #doubt(): OwnershipLostReason | undefined {
     const { lifecycle, state, sessionId, leaseEnd, clock } = this.#client;
-    if (lifecycle === 'STOPPED') return 'CLIENT_CLOSED';
+    // First, because the client of a `withSession` stops when its session is lost.
     if (state === 'LOST') return 'LOST';
+    if (lifecycle === 'STOPPED') return 'CLIENT_CLOSED';
     if (state === 'READ_ONLY') return 'READ_ONLY';
     if (state === undefined || this.#client.isErrorState(state)) return 'SUSPENDED';
     if (sessionId !== this.sessionId) return 'LOST';

@@ -4,7 +4,7 @@
  *
  * Wire form, Curator's: the data of the holder's znode are replaced by the ASCII bytes `__REVOKE__`.
  */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, checkSignalOption, hasCode } from 'zookeeper-client-ts';
 
 const REQUEST = Buffer.from('__REVOKE__', 'ascii');
 
@@ -18,8 +18,9 @@ export const isRevocation = (data: Uint8Array): boolean => REQUEST.equals(data);
 export async function attemptRevoke(
   client: CuratorFramework,
   path: string,
-  { signal }: { readonly signal?: AbortSignal | undefined } = {},
+  options: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
+  const signal = checkSignalOption('attemptRevoke(client, path, options)', options);
   try {
     await client.setData(path, REQUEST, { signal });
   } catch (error) {

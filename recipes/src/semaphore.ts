@@ -20,6 +20,7 @@ import {
   type CuratorFramework,
   checkMethods,
   checkOptions,
+  checkSignalOption,
   type EventSource,
   InvalidArgumentError,
   joinPath,
@@ -141,7 +142,8 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   }
 
   /** The znodes of all leases, here and elsewhere, also of the one that somebody waits for. */
-  async getParticipantNodes({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+    const signal = checkSignalOption('getParticipantNodes(options)', options);
     const folder = joinPath(this.path, LEASES);
     return lineUp(await childrenOf(this.#client, folder, { signal }), LEASE).names.map((name) =>
       joinPath(folder, name),

@@ -14,6 +14,7 @@ const documents = [
   'README.md',
   'client/README.md',
   'docs/client.md',
+  'docs/monitoring.md',
   ...RUNNING_PAGES,
   'docs/watch-streams.md',
   'recipes/README.md',

@@ -1,4 +1,7 @@
 /** What docs/recipes.md promises of every lock and election: time limits, outages and shutdown. In simulated time. */
+import { once } from 'node:events';
+import { transferableAbortSignal } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import {
@@ -254,3 +257,35 @@ it.each([
     await Promise.all([client.close(), server.clock.advance(5000)]);
   },
 );
+
+it('a worker thread sees a transferred signal fire', async ({ onTestFinished }) => {
+  const { client } = await onFakeServer();
+  const held = await new InterProcessMutex(client, '/lock').acquire();
+  const code = `const { parentPort } = require('node:worker_threads');
+    parentPort.on('message', (signal) => {
+      globalThis.signal = signal;
+      signal.onabort = () => parentPort.postMessage('aborted');
+      parentPort.postMessage('listening');
+    });`;
+  const worker = new Worker(code, { eval: true });
+  onTestFinished(async () => void (await worker.terminate()));
+  const signal = transferableAbortSignal(held.signal);
+  worker.postMessage(signal, [signal]);
+  await once(worker, 'message');
+  const [message] = await Promise.all([once(worker, 'message'), held.release()]);
+  expect(message).toEqual(['aborted']);
+});
+
+it('a lock inside withSession reports the end of that session as a loss', async () => {
+  const { server, client } = await onFakeServer({ connectionStateErrorPolicy: 'session' });
+  const held = await new Promise((resolve) => {
+    const work = async (scope) => {
+      resolve(await new InterProcessMutex(scope.client, '/lock').acquire());
+      await once(scope.signal, 'abort');
+    };
+    client.withSession(work, { mode: 'FAIL' }).catch(String);
+  });
+  server.expire(client.sessionId);
+  await server.clock.advance(5000);
+  expect(held.signal.reason).toMatchObject({ reason: 'LOST' });
+});

@@ -1,0 +1,3 @@
+import './node-version.ts';
+
+export * from 'zookeeper-recipes-ts/opentelemetry';

@@ -1,0 +1,208 @@
+/**
+ * The entry point `…/opentelemetry`. Only programs that import it need the package `@opentelemetry/api`.
+ *
+ * Requests follow the semantic conventions for databases, and queue items those for messaging. Other attributes start with `zookeeper.`.
+ */
+import {
+  type Attributes,
+  context,
+  type MeterProvider,
+  metrics,
+  type ObservableResult,
+  propagation,
+  ROOT_CONTEXT,
+  type Span,
+  SpanKind,
+  SpanStatusCode,
+  type Tracer,
+  type TracerProvider,
+  trace,
+} from '@opentelemetry/api';
+import { checkMethods, checkOptions, hasCode, optionNames } from 'zookeeper-client-ts';
+import { withTrace } from '../queue-trace.ts';
+import type { Serializer } from '../serializer.ts';
+import {
+  BUCKETS_SECONDS,
+  type Instruments,
+  type Labels,
+  type Metric,
+  type MetricsOptions,
+  measure,
+  REQUEST_DURATION,
+} from './metrics.ts';
+import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
+
+const SCOPE = 'curator-ts';
+const SYSTEM = 'zookeeper';
+
+export interface SpanOptions {
+  /** Default: the global one. */
+  readonly tracerProvider?: TracerProvider | undefined;
+  /** Records a request only inside another span, which leaves out background work. Default: false. */
+  readonly requireParentSpan?: boolean | undefined;
+}
+
+const SPAN_OPTIONS = optionNames<keyof SpanOptions>({ tracerProvider: true, requireParentSpan: 'flag' });
+
+/** Records a span for each request, each wait for a lock or a leadership, and each queue item. Returns the function that stops that. */
+export function collectSpans(options: SpanOptions = {}): () => void {
+  checkOptions('collectSpans(options)', options, SPAN_OPTIONS);
+  const { tracerProvider = trace.getTracerProvider() } = options;
+  checkMethods(tracerProvider, 'tracerProvider', ['getTracer']);
+  const tracer = tracerProvider.getTracer(SCOPE);
+  return subscribeAll({ ...traceRequests(tracer, options), ...traceWaits(tracer), ...traceItems(tracer) });
+}
+
+/** Stores the producer's trace context with each value. It also reads values without one, so give it to the consumers first. */
+export const tracedSerializer = <T>(inner: Serializer<T>): Serializer<T> =>
+  withTrace(inner, () => {
+    const headers: Record<string, string> = {};
+    propagation.inject(context.active(), headers);
+    return headers;
+  });
+
+/** Answers that programs and recipes ask for in normal operation. */
+const isExpected = (error: unknown): boolean =>
+  hasCode(error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION', 'NOT_EMPTY', 'NO_WATCHER');
+
+function traceRequests(tracer: Tracer, { requireParentSpan }: SpanOptions): Subscribers {
+  const spans = new WeakMap<object, Span>();
+  return {
+    'tracing:zookeeper:request:start': (message) => {
+      if (requireParentSpan && trace.getActiveSpan() === undefined) return;
+      const { operation, path } = message;
+      const attributes = { 'db.system.name': SYSTEM, 'db.operation.name': operation, 'zookeeper.path': path };
+      spans.set(message, tracer.startSpan(operation, { kind: SpanKind.CLIENT, attributes }));
+    },
+    'tracing:zookeeper:request:asyncEnd': (message) => {
+      const { server, errorCode, error } = message;
+      const span = spans
+        .get(message)
+        ?.setAttributes({ ...serverAttributes(server), 'db.response.status_code': errorCode });
+      end(span, isExpected(error) ? undefined : error);
+    },
+  };
+}
+
+function serverAttributes(server = ''): Attributes {
+  const [, address, port] = /^\[?(.+?)\]?:(\d+)$/.exec(server) ?? [];
+  return address === undefined ? {} : { 'server.address': address, 'server.port': Number(port) };
+}
+
+function traceWaits(tracer: Tracer): Subscribers {
+  const spans = new WeakMap<object, Span>();
+  return {
+    'zookeeper:acquire:start': (message) => {
+      const { kind, recipe, path, id } = message;
+      const attributes = {
+        'zookeeper.recipe': recipe,
+        'zookeeper.path': path,
+        'zookeeper.participant.id': id || undefined,
+      };
+      const span = tracer.startSpan(`acquire ${kind}`, { attributes });
+      spans.set(message, span);
+      message.runInContext = (work) => context.with(trace.setSpan(context.active(), span), work);
+    },
+    'zookeeper:acquire:end': (message) => {
+      const { outcome, error } = message;
+      end(
+        spans.get(message)?.setAttributes({ 'zookeeper.outcome': outcome }),
+        outcome === 'cancelled' ? undefined : error,
+      );
+    },
+  };
+}
+
+function traceItems(tracer: Tracer): Subscribers {
+  const spans = new WeakMap<object, Span>();
+  return {
+    'zookeeper:queue-item:start': (message) => {
+      // Not the active context: that belongs to whatever started the consumer.
+      const parent = propagation.extract(ROOT_CONTEXT, message.trace ?? {});
+      const producer = trace.getSpanContext(parent);
+      const attributes = {
+        'messaging.system.name': SYSTEM,
+        // Its former name, for back ends that know only that.
+        'messaging.system': SYSTEM,
+        'messaging.operation.name': 'process',
+        'messaging.operation.type': 'process',
+        'messaging.destination.name': message.path,
+        'messaging.message.id': message.item,
+      };
+      const links = producer === undefined ? [] : [{ context: producer }];
+      const span = tracer.startSpan(`process ${message.path}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);
+      spans.set(message, span);
+      message.runInContext = (work) => context.with(trace.setSpan(parent, span), work);
+    },
+    'zookeeper:queue-item:end': (message) => end(spans.get(message), message.error),
+  };
+}
+
+function end(span: Span | undefined, error: unknown): void {
+  if (error !== undefined) {
+    const { message }: { message?: unknown } = Object(error);
+    span?.setAttribute('error.type', errorTypeOf(error));
+    span?.setStatus({ code: SpanStatusCode.ERROR, ...(typeof message === 'string' && { message }) });
+  }
+  span?.end();
+}
+
+export interface MeterOptions extends MetricsOptions {
+  /** Default: the global one, which must be registered by now. */
+  readonly meterProvider?: MeterProvider | undefined;
+}
+
+const METER_OPTIONS = optionNames<keyof MeterOptions>({ meterProvider: true, pathLabel: true });
+
+/** Records the metrics of all clients and recipes of this process. Call it once, before `connect`. Returns the function that stops that. */
+export function collectMetrics(options: MeterOptions = {}): () => void {
+  checkOptions('collectMetrics(options)', options, METER_OPTIONS);
+  const { meterProvider = metrics.getMeterProvider() } = options;
+  checkMethods(meterProvider, 'meterProvider', ['getMeter']);
+  const meter = meterProvider.getMeter(SCOPE);
+  const stops: (() => void)[] = [];
+  const describe = ({ help, unit }: Metric) => ({ description: help, unit: unit ?? '' });
+  const instruments: Instruments = {
+    counter: (metric) => {
+      const counter = meter.createCounter(metric.name, describe(metric));
+      return (labels, amount) => counter.add(amount, toAttributes(labels));
+    },
+    histogram: (metric) => {
+      const [name, convert] =
+        metric.name === REQUEST_DURATION
+          ? ['db.client.operation.duration', toDatabaseAttributes]
+          : [metric.name, toAttributes];
+      const histogram = meter.createHistogram(name, {
+        ...describe(metric),
+        advice: { explicitBucketBoundaries: BUCKETS_SECONDS },
+      });
+      return (labels, seconds) => histogram.record(seconds, convert(labels));
+    },
+    gauge: (metric, read) => {
+      const gauge = meter.createObservableGauge(metric.name, describe(metric));
+      let previous: Labels[] = [];
+      const observe = (result: ObservableResult): void => {
+        const series = [...read()];
+        // The SDK may go on exporting the last value of a series that has ended: a released lock would look held.
+        for (const labels of previous) result.observe(0, toAttributes(labels));
+        for (const [labels, value] of series) result.observe(value, toAttributes(labels));
+        previous = series.map(([labels]) => labels);
+      };
+      gauge.addCallback(observe);
+      stops.push(() => gauge.removeCallback(observe));
+    },
+  };
+  stops.push(measure(instruments, options));
+  return () => {
+    for (const stop of stops) stop();
+  };
+}
+
+const toAttributes = (labels: Labels): Attributes =>
+  Object.fromEntries(Object.entries(labels).map(([name, value]) => [`zookeeper.${name}`, value]));
+
+const toDatabaseAttributes = ({ operation, code }: Labels): Attributes => ({
+  'db.system.name': SYSTEM,
+  'db.operation.name': operation,
+  'db.response.status_code': code,
+});
