@@ -161,7 +161,9 @@ describe('a leader on its machine', () => {
     stranger.receive(bytes);
     stage.flush();
     expect(stranger.end).toBe('closed');
-    expect(stage.runLog.lines.at(-1)).toMatch(/^connection with 10\.0\.0\.9:\d+ on the quorum port ended: /);
+    expect(stage.runLog.lines.at(-1)).toMatch(
+      /^connection with server 1 \(10\.0\.0\.9:\d+\) on the quorum port ended: /,
+    );
     expect(stage.agreement.role).toBe('leader');
     expect(follower.end).toBeUndefined();
     expect(stage.failures).toEqual([]);
@@ -198,7 +200,7 @@ describe('a leader on its machine', () => {
     votes[0].receive(framed(Buffer.alloc(28, 0xff)));
     expect(votes[0].end).toBe('closed');
     expect(stage.runLog.lines.at(-1)).toMatch(
-      /^warning: connection with zk1:3888 on the election port ended: unreadable/,
+      /^warning: connection with server 1 \(zk1:3888\) on the election port ended: unreadable/,
     );
     expect(stage.agreement.role).toBe('leader');
     expect(stage.failures).toEqual([]);

@@ -10,7 +10,8 @@ import { readNotification, writeNotification } from './election/notification.ts'
 import { addressesOf, type Ensemble } from './ensemble.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
 import { assertNever } from './invariant.ts';
-import type { Disk, Millis, Network, RunLog, Stream } from './ports.ts';
+import { type Disk, log, type Millis, type Network, type RunLog, type Stream } from './ports.ts';
+import type { QuorumMetrics } from './quorum-metrics.ts';
 import type { Input, Output, QuorumPeer, Role } from './quorum-peer.ts';
 import { whyNotWith } from './reconfiguration.ts';
 import { type EpochFile, saveEpoch } from './storage/epoch-files.ts';
@@ -72,6 +73,8 @@ export interface AgreementOptions {
   readonly disk: Disk;
   readonly history: StoredHistory;
   readonly runLog: RunLog;
+  /** Undefined for a standalone server. */
+  readonly metrics?: QuorumMetrics | undefined;
   readonly frameBytesMax: number;
   /** How other servers are reached, and reach this one. */
   readonly ports?: PeerPortSettings & { readonly multiAddressEnabled?: boolean };
@@ -94,6 +97,8 @@ export class Agreement implements QuorumStreamOwner {
   readonly #runLog: RunLog;
   readonly #elections: ElectionConnections | undefined;
   readonly #links = new Map<LinkId, QuorumStream>();
+  /** The server at the other end of each link, once it is known. */
+  readonly #servers = new Map<LinkId, ServerId>();
   readonly #strangers: Strangers<LinkId>;
   /** What learners are sent who were behind. */
   readonly #feeds = new Map<LinkId, HistoryFeed>();
@@ -240,6 +245,8 @@ export class Agreement implements QuorumStreamOwner {
 
   onMessage(link: LinkId, message: QuorumMessage): void {
     this.#strangers.delete(link);
+    if (message.kind === 'learnerInfo') this.#servers.set(link, message.learner);
+    this.#options.metrics?.onReceived(message, this.#servers.get(link));
     const reason = whyNotWith(message, this.#options.ensemble);
     if (reason === undefined) this.step({ kind: 'message', link, message });
     else this.#user.onFailure(new Error(reason));
@@ -255,13 +262,20 @@ export class Agreement implements QuorumStreamOwner {
     this.#feeds.get(link)?.close();
     this.#feeds.delete(link);
     if (this.#isStopped) return;
-    this.#runLog.info(`connection with ${stream.remote} on the quorum port ended: ${reason}`);
+    this.#logLink(stream, (name) => `connection with ${name} on the quorum port ended: ${reason}`);
+    this.#servers.delete(link);
     if (this.#receiving?.link === link) {
       this.#receiving.snapshot.abandon();
       this.#receiving = undefined;
       this.step({ kind: 'snapshotLost' });
     }
     this.step({ kind: 'linkClosed', link });
+  }
+
+  /** Names the other end by its number: its port is an ephemeral one. */
+  #logLink({ link, remote }: QuorumStream, line: (name: string) => string): void {
+    const server = this.#servers.get(link);
+    log(this.#runLog, 'info', line(server === undefined ? remote : `server ${server} (${remote})`), { server });
   }
 
   onLinkWritten(stream: QuorumStream): void {
@@ -312,8 +326,11 @@ export class Agreement implements QuorumStreamOwner {
   }
 
   #perform(outputs: readonly Output[]): void {
+    const { metrics } = this.#options;
+    metrics?.onState(this.#peer.zabState);
     for (const output of outputs) {
       if (this.#isStopped) return;
+      metrics?.onOutput(output);
       this.#do(output);
     }
   }
@@ -391,6 +408,7 @@ export class Agreement implements QuorumStreamOwner {
         this.#reachability.onReached(leader);
         const toLeader = new QuorumStream(link, this, stream, 'leader');
         this.#links.set(link, toLeader);
+        this.#servers.set(link, leader);
         this.step({ kind: 'linkOpened', link });
         // An earlier attempt may come through when a later one is in use already.
         if (toLeader.isClosed) return undefined;
@@ -430,14 +448,14 @@ export class Agreement implements QuorumStreamOwner {
   #sendLog({ link, after, upTo }: Extract<Output, { kind: 'sendLog' }>): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
-    this.#runLog.info(`${stream.remote} is sent the log behind zxid ${toHex(after)} up to ${toHex(upTo)}`);
+    this.#logLink(stream, (name) => `${name} is sent the log behind zxid ${toHex(after)} up to ${toHex(upTo)}`);
     this.#feed(link).log(after, upTo, (slices) => this.#sendHistory(link, slices));
   }
 
   #sendSnapshot(link: LinkId): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
-    this.#runLog.info(`${stream.remote} is sent a snapshot`);
+    this.#logLink(stream, (name) => `${name} is sent a snapshot`);
     this.#sendHistory(link, this.#feed(link).snapshot());
   }
 

@@ -17,7 +17,7 @@ import type { ServerStatistics } from './admin/server-statistics.ts';
 import type { ClientConnection } from './connection/client-connection.ts';
 import { Refusals } from './connection/refusals.ts';
 import type { Applied, Database } from './database.ts';
-import type { Clock, Hash, RunLog } from './ports.ts';
+import { type Clock, type Hash, log, type RunLog } from './ports.ts';
 import { authenticate } from './request/authenticate.ts';
 import { read } from './request/read.ts';
 import { writeReplyBody } from './request/reply.ts';
@@ -76,7 +76,7 @@ export class Answers {
   #logRefusedWatch({ sessionId }: Request, refusal: WatchRefusal): void {
     const [session, path] = [toHex(sessionId), excerpt(refusal.path)];
     const line = `session ${session}: the watch on ${path} is refused, because it would exceed ${refusal.limit}`;
-    this.#refusals.refused(refusal.limit, line, this.#clock.now());
+    this.#refusals.refused(refusal.limit, line, this.#clock.now(), { session, path });
   }
 
   #executeAndAnswer(request: ClientRequest<ClientConnection>): void {
@@ -90,7 +90,8 @@ export class Answers {
     }
     if (requestKindOf(type) === undefined) return this.#refuse(request);
     const writer = connection.startReply(xid, this.#database.lastZxid);
-    connection.endReply(read(request, this.#database.tree, this.#watches, writer));
+    const traffic = this.#metrics.summarySets.read_per_namespace;
+    connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic));
     this.record(request, connection, this.#metrics.summaries.readlatency);
   }
 
@@ -140,7 +141,10 @@ export class Answers {
     // Repeated credentials must not fill the run log.
     if (connection.identities === identities) return;
     const session = toHex(connection.sessionId);
-    this.#runLog.info(`session ${session}: authentication by ${scheme} succeeded for ${connection.remote}`);
+    log(this.#runLog, 'info', `session ${session}: authentication by ${scheme} succeeded for ${connection.remote}`, {
+      session,
+      client: connection.remote,
+    });
   }
 
   /** There is no SASL: like a server without a JAAS section, it answers that all is well and proves nothing. */

@@ -16,7 +16,7 @@ import type { Refusals } from './connection/refusals.ts';
 import type { Database } from './database.ts';
 import type { ForwardedOrigin } from './forwarded-origin.ts';
 import { assert } from './invariant.ts';
-import type { Clock, Millis, Random, RunLog } from './ports.ts';
+import { type Clock, log, type Millis, type Random, type RunLog } from './ports.ts';
 import type { Ask, Request } from './request/request.ts';
 import { ConnectionThrottle } from './session/connection-throttle.ts';
 import type { SessionClock } from './session/session-clock.ts';
@@ -158,8 +158,11 @@ export class ClientSessions {
     this.#join(connection, sessionId, body.timeoutMs);
     const { answers, metrics } = this.#options;
     if (request !== undefined) answers.record(request, connection, metrics.summaries.updatelatency);
-    this.#runLog.info(
+    log(
+      this.#runLog,
+      'info',
       `session ${toHex(sessionId)} established for ${connection.remote}, timeout ${body.timeoutMs} ms, zxid ${toHex(header.zxid)}`,
+      { session: toHex(sessionId), client: connection.remote },
     );
   }
 
@@ -188,7 +191,9 @@ export class ClientSessions {
    */
   expire(sessionId: SessionId): boolean {
     if (!this.isOpen(sessionId)) return false;
-    this.#runLog.info(`session ${toHex(sessionId)} expires, because that was asked for`);
+    log(this.#runLog, 'info', `session ${toHex(sessionId)} expires, because that was asked for`, {
+      session: toHex(sessionId),
+    });
     this.#tracker.setClosing(sessionId);
     this.#options.ask(OpCode.closeSession, sessionId);
     return true;
@@ -207,7 +212,7 @@ export class ClientSessions {
     const { config, metrics, ask } = this.#options;
     this.#tracker.onHeldUp(lateMs);
     for (const sessionId of this.#tracker.expired(now)) {
-      this.#runLog.info(`session ${toHex(sessionId)} expires`);
+      log(this.#runLog, 'info', `session ${toHex(sessionId)} expires`, { session: toHex(sessionId) });
       metrics.counters.stale_sessions_expired++;
       ask(OpCode.closeSession, sessionId);
     }
@@ -256,11 +261,19 @@ export class ClientSessions {
     this.#connections.of(sessionId)?.close(`session ${toHex(sessionId)} has moved to another connection`);
     this.#tracker.add(sessionId, timeoutMs, this.#clock.now());
     this.#join(connection, sessionId, timeoutMs);
-    this.#runLog.info(`session ${toHex(sessionId)} continued for ${connection.remote}, timeout ${timeoutMs} ms`);
+    log(
+      this.#runLog,
+      'info',
+      `session ${toHex(sessionId)} continued for ${connection.remote}, timeout ${timeoutMs} ms`,
+      { session: toHex(sessionId), client: connection.remote },
+    );
   }
 
   #refuse(connection: ClientConnection, sessionId: SessionId): void {
-    this.#runLog.info(`${connection.remote} asked for session ${toHex(sessionId)}, which it can't have`);
+    log(this.#runLog, 'info', `${connection.remote} asked for session ${toHex(sessionId)}, which it can't have`, {
+      session: toHex(sessionId),
+      client: connection.remote,
+    });
     connection.refuse();
   }
 

@@ -179,6 +179,7 @@ export class Database {
     this.quotas.onCreated(path, data?.length ?? 0);
     changes.push({
       type: EventType.NodeCreated,
+      bytes: data?.length ?? 0,
       path,
       acl: this.tree.aclOf(node),
       quotaAcl: quotaAclOf(this.tree, path),
@@ -211,6 +212,7 @@ export class Database {
     this.quotas.onDataChanged(body.path, this.tree.dataLength(node) - formerBytes);
     changes.push({
       type: EventType.NodeDataChanged,
+      bytes: body.data?.length ?? 0,
       path: body.path,
       acl: this.tree.aclOf(node),
       quotaAcl: quotaAclOf(this.tree, body.path),
@@ -278,6 +280,8 @@ export interface AppliedPart {
 export type Change = {
   readonly path: string;
   readonly acl: readonly Acl[];
+  /** Of the data that was written. */
+  readonly bytes?: number;
   /** For the znodes of a quota: the ACL of the limited znode. */
   readonly quotaAcl?: readonly Acl[] | undefined;
 } & (

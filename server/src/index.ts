@@ -18,6 +18,8 @@ export type {
   Network,
   Random,
   RunLog,
+  RunLogFields,
+  RunLogLevel,
   Stream,
   StreamHandler,
 } from './ports.ts';

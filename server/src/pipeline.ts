@@ -205,6 +205,8 @@ export class Pipeline {
     this.#writes.onApplied(proposal);
     // Events leave before any answer that could show the change.
     for (const change of applied.changes) this.#watchNotifier.tell(change, txn.header.zxid);
+    for (const { path, bytes = 0 } of applied.changes)
+      this.#metrics.summarySets.write_per_namespace.recordAt(path, bytes);
     const { type } = txn.header;
     if (type === OpCode.closeSession) {
       this.#closeSession(txn.header.sessionId, request);

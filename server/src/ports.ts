@@ -127,6 +127,19 @@ export interface RunLog {
   info(line: string): void;
   warn(line: string): void;
   error(line: string): void;
+  /** Receives the lines that have fields, in place of the three methods. The client's `pinoLogger` and `winstonLogger` have it. */
+  logWithFields?(level: RunLogLevel, line: string, fields: RunLogFields): void;
+}
+
+export type RunLogLevel = 'info' | 'warn' | 'error';
+
+/** What a line is about, as values for JSON: `session` (in hex), `client`, `server` (a member's number), `state`, `path`. */
+export type RunLogFields = Readonly<Record<string, string | number | undefined>>;
+
+/** Writes a line with fields. The line must be complete without them: a log of text never receives them. */
+export function log(runLog: RunLog, level: RunLogLevel, line: string, fields: RunLogFields): void {
+  if (runLog.logWithFields === undefined) runLog[level](line);
+  else runLog.logWithFields(level, line, fields);
 }
 
 /** What an administrator is told about the machine and this process; nothing is decided by it. */
@@ -137,6 +150,8 @@ export interface Machine {
   openFiles(): { readonly now: number; readonly max: number };
   /** Of the whole process. */
   usage(): { readonly residentBytes: number; readonly cpuSeconds: number; readonly startedAtSeconds: number };
+  /** The JavaScript heap. The process ends when it reaches the limit. */
+  heap?(): { readonly usedBytes: number; readonly limitBytes: number };
   /** Bytes of the files directly in a folder; 0 for a missing one. */
   folderBytes(folder: string): number;
   /** A wall-clock time as the original writes it: `Mon Nov 23 03:35:05 UTC 2026`. */

@@ -1,6 +1,7 @@
 import {
   type ConnectRequest,
   JuteReader,
+  NO_SESSION,
   type SessionId,
   shareClasses,
   toError,
@@ -22,19 +23,21 @@ import { Refusals } from './connection/refusals.ts';
 import type { Database } from './database.ts';
 import { Ensemble } from './ensemble.ts';
 import { assert } from './invariant.ts';
-import type {
-  Address,
-  Clock,
-  Closeable,
-  Disk,
-  Hash,
-  Machine,
-  Millis,
-  Network,
-  Random,
-  RunLog,
-  Stream,
+import {
+  type Address,
+  type Clock,
+  type Closeable,
+  type Disk,
+  type Hash,
+  log,
+  type Machine,
+  type Millis,
+  type Network,
+  type Random,
+  type RunLog,
+  type Stream,
 } from './ports.ts';
+import { QuorumMetrics } from './quorum-metrics.ts';
 import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
 import type { ClientRequest } from './request/request.ts';
@@ -227,6 +230,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     const agreement = new Agreement({
       ...{ self, ensemble, peer, timing, network, frameBytesMax, ports: this.#config },
       history: this.#history,
+      metrics: ensemble.isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
       disk: snapshotDisk,
       runLog: this.#runLog,
       now: () => this.#presentMs(),
@@ -285,7 +289,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     if (role === undefined) {
       serving?.pipeline.stop();
       this.#status.serving = undefined;
-      this.#runLog.warn(`this server has no leader: ${reason}`);
+      log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
       this.#connections.close('the server has no leader');
       return;
     }
@@ -310,7 +314,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     this.#servesSince = this.#clock.now();
     this.statistics.proposalSizes.reset();
     const { upkeep } = next;
-    if (role !== 'standalone') this.#runLog.info(`this server is ${role}: ${reason}`);
+    if (role !== 'standalone') log(this.#runLog, 'info', `this server is ${role}: ${reason}`, { state: role });
     if (this.#firstSnapshotMs !== undefined) upkeep.onSnapshotTaken(this.#firstSnapshotMs);
     this.#firstSnapshotMs = undefined;
     // What was replayed need not be replayed again. Not before: what is not agreed on is no part of a snapshot.
@@ -412,7 +416,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     if (status.kind === 'stopped') return;
     this.#status = { kind: 'stopped' };
     this.metrics.counters.unrecoverable_error_count++;
-    this.#runLog.error(`this server stops: ${error.message}`);
+    log(this.#runLog, 'error', `this server stops: ${error.message}`, { state: 'stopped' });
     if (status.kind === 'running') {
       status.serving?.pipeline.stop();
       status.listener.close();
@@ -430,7 +434,9 @@ export class Server implements ConnectionOwner, AgreementUser {
     const now = this.#clock.now();
     const tooMany = this.#connections.tooMany(stream.remote.host);
     if (tooMany !== undefined) {
-      this.#refusals.refused(tooMany.limit, tooMany.reason, now);
+      this.#refusals.refused(tooMany.limit, tooMany.reason, now, {
+        client: `/${stream.remote.host}:${stream.remote.port}`,
+      });
       this.metrics.counters.connection_rejected++;
       return undefined;
     }
@@ -495,7 +501,11 @@ export class Server implements ConnectionOwner, AgreementUser {
   }
 
   onClosed(connection: ClientConnection, sessionId: SessionId, reason: string): void {
-    this.#runLog.info(`connection of ${connection.remote} ended: ${reason}`);
+    const session = sessionId === NO_SESSION ? undefined : toHex(sessionId);
+    log(this.#runLog, 'info', `connection of ${connection.remote} ended: ${reason}`, {
+      session,
+      client: connection.remote,
+    });
     this.#connections.remove(connection, sessionId);
     this.#written.delete(connection);
     this.#watches.removeWatcher(connection);
@@ -536,8 +546,11 @@ export class Server implements ConnectionOwner, AgreementUser {
 
   #onSlowSync(ms: Millis, fileBytes: number): void {
     this.statistics.slowSyncs++;
-    this.#runLog.warn(
+    log(
+      this.#runLog,
+      'warn',
       `the log took ${Math.round(ms)} ms to sync, which slows down everything; it has ${fileBytes} bytes now`,
+      { durationMs: Math.round(ms) },
     );
   }
 

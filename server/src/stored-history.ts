@@ -241,7 +241,7 @@ export class StoredHistory {
   }
 
   #openingOptions(): OpeningOptions {
-    const { config, logDisk, snapshotDisk, gzip, runLog } = this.#options;
+    const { config, clock, metrics, logDisk, snapshotDisk, gzip, runLog } = this.#options;
     return {
       ...{ logDisk, snapshotDisk, gzip, runLog },
       compression: config.snapshotCompression,
@@ -252,6 +252,10 @@ export class StoredHistory {
       withLastZxid: config.serializeLastZxid,
       retained: config.snapshotRetainCount,
       neededFrom: () => this.#neededFrom(),
+      timeSnapshotLoad: () => {
+        const start = clock.now();
+        return () => metrics.summaries.startup_snap_load_time.record(clock.now() - start);
+      },
     };
   }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { OpCode, toZxid } from 'zookeeper-protocol-ts';
+import { NO_SESSION, OpCode, toZxid } from 'zookeeper-protocol-ts';
 import { completeConfig } from '../config.ts';
 import { answerFourLetterWord, fourLetterWordIn } from './four-letter-words.ts';
 import { connectionWith, SESSION, viewWith } from './server-view.fixture.ts';
@@ -162,4 +162,16 @@ test('mntr has one line for each metric, and those of summaries in parts', () =>
   expect(lines).toContain('zk_open_file_descriptor_count\t7');
   expect(lines).toContain('zk_uptime\t1000');
   expect(lines.at(-1)).toBe('');
+});
+
+test.each(['wchc', 'wchp'])('%s lists more watches than a call can take as arguments', (word) => {
+  const paths: string[] = Array(200_000).fill('/a');
+  const watches = {
+    total: paths.length,
+    bySession: () => [[NO_SESSION, paths] as const],
+    byPath: () => paths.map((path) => [path, []] as const),
+  };
+  const view = viewWith();
+  const config = { ...view.config, fourLetterWords: new Set([word]) };
+  expect(answerFourLetterWord({ word }, { ...view, config, watches }).length).toBeGreaterThan(600_000);
 });

@@ -13,11 +13,13 @@ export class ServerMetrics {
     /** The same of a write. */
     updatelatency: new Summary({ withPercentiles: true }),
     /** How long forcing the log to the disk took, ms. */
-    fsynctime: new Summary(),
+    fsynctime: new Summary({ withMedian: true }),
     /** How long writing a snapshot took, ms. */
     snapshottime: new Summary(),
     /** How long reading snapshot and logs at the start took, ms. */
     dbinittime: new Summary(),
+    /** How long reading a snapshot took, ms. */
+    startup_snap_load_time: new Summary(),
     startup_txns_loaded: new Summary(),
     /** Tokens of the connection throttle that are taken, at each connect request. */
     connection_token_deficit: new Summary(),
@@ -26,11 +28,36 @@ export class ServerMetrics {
     node_deleted_watch_count: new Summary(),
     node_changed_watch_count: new Summary(),
     node_children_watch_count: new Summary(),
+    /** From the start of an election to its result, ms. */
+    election_time: new Summary(),
+    /** From connecting to the leader until the server serves, ms. */
+    follower_sync_time: new Summary(),
+    observer_sync_time: new Summary(),
+    /** From the loss of a role to the next one, ms; the second only if the next one is leader. */
+    unavailable_time: new Summary(),
+    leader_unavailable_time: new Summary(),
+    /** The age of a transaction, ms: when a follower receives it, acknowledges it, and receives its commit. */
+    proposal_latency: new Summary({ withPercentiles: true }),
+    proposal_ack_creation_latency: new Summary({ withPercentiles: true }),
+    commit_propagation_latency: new Summary({ withPercentiles: true }),
+    /** Its age when the leader has a quorum for it, and when any member applies it. */
+    quorum_ack_latency: new Summary({ withPercentiles: true }),
+    propagation_latency: new Summary({ withPercentiles: true }),
   } as const satisfies Readonly<Record<string, Summary>>;
+
+  /** For Prometheus, with the label `key`. */
+  readonly summarySets = {
+    /** The age of a transaction when the leader receives its ack, ms, by follower. */
+    ack_latency: new SummarySet(),
+    /** Bytes of paths and data, by top-level znode. */
+    read_per_namespace: new SummarySet(),
+    write_per_namespace: new SummarySet(),
+  } as const;
 
   reset(): void {
     Object.assign(this.counters, noCounts());
     for (const summary of Object.values(this.summaries)) summary.reset();
+    for (const set of Object.values(this.summarySets)) set.byKey.clear();
   }
 }
 
@@ -63,6 +90,19 @@ const noCounts = () => ({
   stale_replies: 0,
   /** Errors that stop the server. */
   unrecoverable_error_count: 0,
+  /** Elections that this server has entered. */
+  looking_count: 0,
+  /** As leader: transactions proposed, and committed. */
+  proposal_count: 0,
+  commit_count: 0,
+  /** As learner: proposals and commits received while serving. */
+  learner_proposal_received_count: 0,
+  learner_commit_received_count: 0,
+  /** As leader: learners synchronized with transactions, and with a snapshot. */
+  diff_count: 0,
+  snap_count: 0,
+  /** As leader: sessions that a learner asked about. */
+  revalidate_count: 0,
 });
 
 /** Counts by name; each grows until {@link ServerMetrics.reset}. */
@@ -70,6 +110,7 @@ export type Counters = ReturnType<typeof noCounts>;
 
 /** Count, sum, smallest and largest of what was recorded (`AvgMinMaxCounter`, `AvgMinMaxPercentileCounter`). */
 export class Summary {
+  readonly hasPercentiles: boolean;
   /** Undefined for a summary that tells no percentiles. */
   readonly #histogram: Histogram | undefined;
   #count = 0;
@@ -77,8 +118,9 @@ export class Summary {
   #min = Number.POSITIVE_INFINITY;
   #max = Number.NEGATIVE_INFINITY;
 
-  constructor({ withPercentiles = false }: { withPercentiles?: boolean } = {}) {
-    this.#histogram = withPercentiles ? new Histogram() : undefined;
+  constructor({ withPercentiles = false, withMedian = false } = {}) {
+    this.hasPercentiles = withPercentiles;
+    this.#histogram = withPercentiles || withMedian ? new Histogram() : undefined;
   }
 
   /** @param value not negative */
@@ -112,7 +154,7 @@ export class Summary {
     return this.#count === 0 ? 0 : Math.round((this.#sum / this.#count) * 10_000) / 10_000;
   }
 
-  get hasPercentiles(): boolean {
+  get hasMedian(): boolean {
     return this.#histogram !== undefined;
   }
 
@@ -129,6 +171,30 @@ export class Summary {
     this.#histogram?.reset();
   }
 }
+
+/** One summary for each key. Clients choose some keys, so their number and length are limited: others are not counted. */
+export class SummarySet {
+  readonly byKey = new Map<string, Summary>();
+
+  record(key: string, value: number): void {
+    if (key.length > KEY_LENGTH_MAX) return;
+    let summary = this.byKey.get(key);
+    if (summary === undefined && this.byKey.size < KEYS_MAX) {
+      summary = new Summary();
+      this.byKey.set(key, summary);
+    }
+    summary?.record(value);
+  }
+
+  /** Records the bytes and the length of the path, with the first component of the path as the key. */
+  recordAt(path: string, bytes: number): void {
+    const end = path.indexOf('/', 1);
+    if (path !== '/') this.record(path.slice(1, end < 0 ? path.length : end), path.length + bytes);
+  }
+}
+
+const KEYS_MAX = 100;
+const KEY_LENGTH_MAX = 200;
 
 /** Values below this have a bucket each. */
 const EXACT_BELOW = 64;

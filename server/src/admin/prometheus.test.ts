@@ -21,11 +21,22 @@ test('a summary has its quantiles, count and sum', () => {
     '# TYPE readlatency summary\nreadlatency{quantile="0.5",} 2.0\nreadlatency{quantile="0.9",} 3.0\n' +
       'readlatency{quantile="0.99",} 3.0\nreadlatency_count 3.0\nreadlatency_sum 6.0\n',
   );
-  expect(text).toContain('# TYPE fsynctime summary\nfsynctime_count 1.0\nfsynctime_sum 8.0\n');
+  expect(text).toContain(
+    '# TYPE fsynctime summary\nfsynctime{quantile="0.5",} 8.0\nfsynctime_count 1.0\nfsynctime_sum 8.0\n',
+  );
 });
 
 test('the process is told of where that is asked for', () => {
   const text = prometheusText(viewWith(), { withProcess: true });
   expect(text).toContain('process_resident_memory_bytes 4096.0\n');
   expect(text).toContain('# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total 1.5\n');
+});
+
+test('top-level znodes become escaped labels, at most 100 of them', () => {
+  const view = viewWith();
+  const { write_per_namespace: set } = view.metrics.summarySets;
+  for (const path of ['/', '/a"/b', ...Array.from({ length: 200 }, (_, i) => `/n${i}`)]) set.recordAt(path, 10);
+  const text = prometheusText(view, { withProcess: false });
+  expect(text).toContain('write_per_namespace_sum{key="a\\"",} 15.0\n');
+  expect(text.match(/write_per_namespace_sum/g)).toHaveLength(100);
 });

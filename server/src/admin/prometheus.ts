@@ -1,5 +1,6 @@
 import type { Machine } from '../ports.ts';
 import { Decimal } from './decimal.ts';
+import type { SummarySet } from './metrics.ts';
 import { type Metric, metricsOf } from './monitor.ts';
 import type { ServerView } from './server-view.ts';
 
@@ -13,7 +14,7 @@ import type { ServerView } from './server-view.ts';
  */
 export function prometheusText(view: ServerView, { withProcess }: { readonly withProcess: boolean }): string {
   const metrics = withProcess ? [...metricsOf(view), ...processMetrics(view.machine)] : metricsOf(view);
-  return metrics.map(linesOf).join('');
+  return [...metrics.map(linesOf), ...Object.entries(view.metrics.summarySets).map(linesOfSet)].join('');
 }
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -23,16 +24,32 @@ function linesOf(metric: Metric): string {
   const head = `# HELP ${name} ${name}\n# TYPE ${name} ${kind}\n`;
   if (metric.kind !== 'summary') return `${head}${name} ${double(metric.value)}\n`;
   const { summary } = metric;
-  // The quantiles of the original; it has the median of a basic summary as well, which nothing here keeps.
-  const quantiles = summary.hasPercentiles
-    ? [0.5, 0.9, 0.99].map((share) => `${name}{quantile="${share}",} ${double(summary.percentile(share))}\n`).join('')
-    : '';
+  const median = summary.hasMedian ? [0.5] : [];
+  const quantiles = (summary.hasPercentiles ? [0.5, 0.9, 0.99] : median)
+    .map((share) => `${name}{quantile="${share}",} ${double(summary.percentile(share))}\n`)
+    .join('');
   return `${head}${quantiles}${name}_count ${double(summary.count)}\n${name}_sum ${double(summary.sum)}\n`;
+}
+
+function linesOfSet([name, { byKey }]: readonly [string, SummarySet]): string {
+  const samples = [...byKey].map(([key, { count, sum }]) => {
+    const label = `{key="${key.replace(/["\\]/g, '\\$&')}",}`;
+    return `${name}_count${label} ${double(count)}\n${name}_sum${label} ${double(sum)}\n`;
+  });
+  return `# HELP ${name} ${name}\n# TYPE ${name} summary\n${samples.join('')}`;
 }
 
 /** What all client libraries of Prometheus tell of their process, and the original in place of its own figures. */
 function processMetrics(machine: Machine): Metric[] {
   const { residentBytes, cpuSeconds, startedAtSeconds } = machine.usage();
+  const heap = machine.heap?.();
+  const ofHeap: Metric[] =
+    heap === undefined
+      ? []
+      : [
+          { kind: 'gauge', name: 'nodejs_heap_size_used_bytes', value: heap.usedBytes },
+          { kind: 'gauge', name: 'nodejs_heap_size_limit_bytes', value: heap.limitBytes },
+        ];
   const { now, max } = machine.openFiles();
   return [
     { kind: 'counter', name: 'process_cpu_seconds_total', value: cpuSeconds },
@@ -40,6 +57,7 @@ function processMetrics(machine: Machine): Metric[] {
     { kind: 'gauge', name: 'process_open_fds', value: now },
     { kind: 'gauge', name: 'process_max_fds', value: max },
     { kind: 'gauge', name: 'process_resident_memory_bytes', value: residentBytes },
+    ...ofHeap,
   ];
 }
 

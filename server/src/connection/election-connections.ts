@@ -1,6 +1,14 @@
 import { FrameReader, MarshallingError, type ServerId, toServerId } from 'zookeeper-protocol-ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
-import type { Address, Millis, Network, RunLog, Stream, StreamHandler } from '../ports.ts';
+import {
+  type Address,
+  log,
+  type Millis,
+  type Network,
+  type RunLog,
+  type Stream,
+  type StreamHandler,
+} from '../ports.ts';
 import { dialServer } from './dial-server.ts';
 import { type ElectionGreeting, readGreeting, writeGreeting } from './election-greeting.ts';
 import { Reachability } from './reachability.ts';
@@ -114,8 +122,14 @@ export class ElectionConnections {
     if (!this.#isClosed) this.#options.onMessage(from, bytes);
   }
 
-  onUnreadable({ remote }: ElectionStream, error: MarshallingError): void {
-    this.#options.runLog.warn(`connection with ${remote} on the election port ended: unreadable: ${error.message}`);
+  onUnreadable({ remote, peer }: ElectionStream, error: MarshallingError): void {
+    const name = peer === undefined ? remote : `server ${peer} (${remote})`;
+    log(
+      this.#options.runLog,
+      'warn',
+      `connection with ${name} on the election port ended: unreadable: ${error.message}`,
+      { server: peer },
+    );
   }
 
   /** It has ended; whether it had introduced itself does not matter here. */

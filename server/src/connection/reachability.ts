@@ -1,5 +1,5 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
-import type { Address, Millis, RunLog } from '../ports.ts';
+import { type Address, log, type Millis, type RunLog } from '../ports.ts';
 
 /** Two servers that look for a leader replace each other's connections. So one that has ended is given this time to come back. */
 const RETURN_MS = 1000;
@@ -38,12 +38,12 @@ export class Reachability {
     this.#lost.delete(server);
     if (this.#problems.get(server) === problem) return;
     this.#problems.set(server, problem);
-    this.#runLog.warn(problem);
+    log(this.#runLog, 'warn', problem, { server });
   }
 
   onReached(server: ServerId): void {
     this.#lost.delete(server);
-    if (this.#problems.delete(server)) this.#runLog.info(`server ${server} can be reached again`);
+    if (this.#problems.delete(server)) log(this.#runLog, 'info', `server ${server} can be reached again`, { server });
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Millis, RunLog } from '../ports.ts';
+import { log, type Millis, type RunLog, type RunLogFields } from '../ports.ts';
 
 /** How long a line stands for all refusals of its kind. */
 const INTERVAL_MS = 1000;
@@ -16,14 +16,14 @@ export class Refusals {
   }
 
   /** @param kind one of a few: the limit that was met */
-  refused(kind: string, line: string, now: Millis): void {
+  refused(kind: string, line: string, now: Millis, fields: RunLogFields = {}): void {
     const told = this.#kinds.get(kind);
     if (told !== undefined && now - told.since < INTERVAL_MS) {
       told.untold++;
       return;
     }
     const others = told === undefined || told.untold === 0 ? '' : `; ${told.untold} others before it`;
-    this.#runLog.warn(line + others);
+    log(this.#runLog, 'warn', line + others, { ...fields, limit: kind });
     this.#kinds.set(kind, { since: now, untold: 0 });
   }
 }

@@ -20,7 +20,9 @@ export async function startForeground(file: string | undefined): Promise<number>
   const zooCfg = file === undefined ? undefined : await readZooCfg(file);
   const config = zooCfg?.config;
   const myid = config?.ensemble === undefined ? undefined : config.serverId;
-  const runLog = new TextRunLog({ myid, output: standardError() });
+  const format = process.env.ZOO_LOG_FORMAT?.toLowerCase() || 'text';
+  const runLog = new TextRunLog({ myid, output: standardError(), format: format === 'json' ? format : 'text' });
+  if (format !== 'text' && format !== 'json') runLog.warn(`ZOO_LOG_FORMAT: "${format}" is neither text nor json`);
   for (const warning of zooCfg?.warnings ?? []) runLog.warn(warning);
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;

@@ -1,10 +1,12 @@
-import type { RunLog } from '../ports.ts';
+import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';
 
 export interface TextRunLogOptions {
   /** The server's number in its ensemble; a server alone has none. */
   readonly myid?: number | undefined;
   readonly output: LineOutput;
+  /** `json`: one object a line, with its fields. Default: `text`. */
+  readonly format?: 'text' | 'json';
   /** The time of a line. Default: the present. */
   readonly now?: () => Date;
 }
@@ -18,36 +20,44 @@ export interface TextRunLogOptions {
  * written, the next one that can be is preceded by their number.
  */
 export class TextRunLog implements RunLog {
-  readonly #myid: string;
+  readonly #myid: number | undefined;
+  readonly #format: 'text' | 'json';
   readonly #output: LineOutput;
   readonly #now: () => Date;
   #missing = 0;
 
-  constructor({ myid, output, now = () => new Date() }: TextRunLogOptions) {
-    this.#myid = myid === undefined ? '' : String(myid);
+  constructor({ myid, output, format = 'text', now = () => new Date() }: TextRunLogOptions) {
+    this.#myid = myid;
+    this.#format = format;
     this.#output = output;
     this.#now = now;
   }
 
   info(line: string): void {
-    this.#write('INFO ', line);
+    this.logWithFields('info', line, {});
   }
 
   warn(line: string): void {
-    this.#write('WARN ', line);
+    this.logWithFields('warn', line, {});
   }
 
   error(line: string): void {
-    this.#write('ERROR', line);
+    this.logWithFields('error', line, {});
   }
 
-  #write(level: string, line: string): void {
-    const before = `${timestamp(this.#now())} [myid:${this.#myid}] - `;
-    const text = line.replace(/\r\n|[\r\n]/g, '\\n');
-    if (this.#missing > 0 && this.#output(`${before}WARN  - ${this.#missing} lines could not be written here\n`)) {
+  logWithFields(level: RunLogLevel, line: string, fields: RunLogFields): void {
+    if (this.#missing > 0 && this.#write('warn', `${this.#missing} lines could not be written here`, {})) {
       this.#missing = 0;
     }
-    if (!this.#output(`${before}${level} - ${text}\n`)) this.#missing++;
+    if (!this.#write(level, line, fields)) this.#missing++;
+  }
+
+  #write(level: RunLogLevel, line: string, fields: RunLogFields): boolean {
+    const [time, myid] = [this.#now(), this.#myid];
+    if (this.#format === 'json')
+      return this.#output(`${JSON.stringify({ time, level, myid, ...fields, msg: line })}\n`);
+    const text = line.replace(/\r\n|[\r\n]/g, '\\n');
+    return this.#output(`${timestamp(time)} [myid:${myid ?? ''}] - ${level.toUpperCase().padEnd(5)} - ${text}\n`);
   }
 }
 
@@ -58,15 +68,21 @@ export function withoutFailures(runLog: RunLog): RunLog {
     if (!hasFailed) process.emitWarning(`the run log of a ZooKeeper server fails, and the server goes on: ${error}`);
     hasFailed = true;
   };
-  const guarded = (level: keyof RunLog) => (line: string) => {
+  const guarded = (level: RunLogLevel, line: string, fields: RunLogFields = {}): void => {
     try {
       // One that writes to a file may well be asynchronous.
-      void Promise.resolve(runLog[level](line)).catch(onFailure);
+      const result = runLog.logWithFields ? runLog.logWithFields(level, line, fields) : runLog[level](line);
+      void Promise.resolve(result).catch(onFailure);
     } catch (error) {
       onFailure(error);
     }
   };
-  return { info: guarded('info'), warn: guarded('warn'), error: guarded('error') };
+  return {
+    info: (line) => guarded('info', line),
+    warn: (line) => guarded('warn', line),
+    error: (line) => guarded('error', line),
+    logWithFields: guarded,
+  };
 }
 
 function timestamp(time: Date): string {

@@ -48,6 +48,11 @@ export class SystemMachine implements Machine {
     };
   }
 
+  heap(): { readonly usedBytes: number; readonly limitBytes: number } {
+    const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
+    return { usedBytes, limitBytes };
+  }
+
   folderBytes(folder: string): number {
     let bytes = 0;
     for (const name of namesIn(folder)) {

@@ -6,6 +6,7 @@ import {
   operations,
   Permission,
   type SessionId,
+  STAT_BYTES,
 } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { isAllowed, userOf, withoutHashes } from '../tree/permissions.ts';
@@ -25,16 +26,17 @@ export function read<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
+  traffic?: ReadTraffic,
 ): ErrorCode {
   try {
     switch (request.type) {
       case OpCode.exists:
-        return exists(request, tree, watches, writer);
+        return exists(request, tree, watches, writer, traffic);
       case OpCode.getData:
-        return getData(request, tree, watches, writer);
+        return getData(request, tree, watches, writer, traffic);
       case OpCode.getChildren:
       case OpCode.getChildren2:
-        return getChildren(request, tree, watches, writer);
+        return getChildren(request, tree, watches, writer, traffic);
       case OpCode.getACL:
         return getAcl(request, tree, writer);
       case OpCode.multiRead: {
@@ -63,12 +65,18 @@ export function read<O extends Origin>(
   }
 }
 
+/** Counts the bytes that clients read. */
+export interface ReadTraffic {
+  recordAt(path: string, bytes: number): void;
+}
+
 /** Where there is no znode, nobody is asked for a permission, and the watch waits for one. */
 function exists<O extends Origin>(
   request: ClientRequest<O>,
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
+  traffic?: ReadTraffic,
 ): ErrorCode {
   const { path, watch } = operations.exists.request.read(request.body);
   if (path.includes('\0')) return ErrorCode.BAD_ARGUMENTS;
@@ -77,6 +85,7 @@ function exists<O extends Origin>(
   if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
   if (node === undefined) return ErrorCode.NO_NODE;
   tree.writeStat(node, writer);
+  traffic?.recordAt(path, STAT_BYTES);
   return ErrorCode.OK;
 }
 
@@ -85,12 +94,14 @@ function getData<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
+  traffic?: ReadTraffic,
 ): ErrorCode {
   const { path, watch } = operations.getData.request.read(request.body);
   const node = tree.find(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
   if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
+  traffic?.recordAt(path, STAT_BYTES + tree.dataLength(node));
   writer.writeBuffer(tree.data(node));
   tree.writeStat(node, writer);
   return ErrorCode.OK;
@@ -101,13 +112,19 @@ function getChildren<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
+  traffic?: ReadTraffic,
 ): ErrorCode {
   const { path, watch } = operations.getChildren.request.read(request.body);
   const node = tree.find(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
   if (watch && !watches.addChild(path, request.origin)) return WATCH_REFUSED;
-  writer.writeVector(tree.children(node), writeName);
+  const names = tree.children(node);
+  traffic?.recordAt(
+    path,
+    names.reduce((sum, { length }) => sum + length, STAT_BYTES),
+  );
+  writer.writeVector(names, writeName);
   if (request.type === OpCode.getChildren2) tree.writeStat(node, writer);
   return ErrorCode.OK;
 }

@@ -18,6 +18,8 @@ export interface RecoveryOptions {
   readonly recentMax?: number;
   /** Without a snapshot, believe that the logs are the whole history (`snapshot.trust.empty`). */
   readonly trustEmpty: boolean;
+  /** Called before a snapshot is read; the function that it returns is called afterwards. */
+  readonly timeSnapshotLoad?: () => () => void;
 }
 
 export interface Recovered extends Replayed {
@@ -121,8 +123,10 @@ function restoreFrom(
   const { logDisk, snapshotDisk, gzip, checkDigest } = options;
   const recent = new RecentEntries(options);
   try {
+    const onLoaded = options.timeSnapshotLoad?.();
     const file = snapshotDisk.open(candidate.name);
     const { tree, sessions, zxid, digest } = closing(file, () => readSnapshot(file, candidate, gzip));
+    onLoaded?.();
     const expected = checkDigest ? digest : undefined;
     // Nothing is half applied before the first transaction.
     const digestsCountFrom = checkDigest && zxid === ZERO_ZXID ? zxid : expected?.zxid;
