@@ -1,0 +1,163 @@
+# promtool test rules server-alerts.test.yml
+# Each series is healthy for ten minutes, then it is not.
+rule_files: [server-alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="zookeeper"}', values: 1x9 0x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperDown, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperDown
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: critical }
+            exp_annotations:
+              summary: Prometheus cannot scrape the server.
+  - interval: 1m
+    input_series:
+      - { series: 'quorum_size{job="zookeeper"}', values: 3x19 }
+      - { series: 'leader_uptime{job="zookeeper"}', values: 0+60000x9 stale }
+    alert_rule_test:
+      - { alertname: ZooKeeperNoQuorum, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperNoQuorum
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: critical }
+            exp_annotations:
+              summary: The ensemble has no leader and serves no client.
+  - interval: 1m
+    input_series:
+      - { series: 'quorum_size{job="zookeeper"}', values: 3x19 }
+      - { series: 'synced_followers{job="zookeeper"}', values: 2x9 1x9 }
+      - { series: 'synced_non_voting_followers{job="zookeeper"}', values: 0x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperFollowerMissing, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperFollowerMissing
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: A voter does not follow this leader.
+  - interval: 1m
+    input_series:
+      - { series: 'election_time_count{job="zookeeper"}', values: 1x9 2+1x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperElection, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperElection
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server took part in an election.
+  - interval: 1m
+    input_series:
+      - { series: 'znode_count{job="zookeeper"}', values: 1000000x9 1000001x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTooManyZnodes, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTooManyZnodes
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The tree has more than a million znodes.
+  - interval: 1m
+    input_series:
+      - { series: 'num_alive_connections{job="zookeeper"}', values: 50x9 51x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTooManyConnections, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTooManyConnections
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server has more than 50 connections.
+  - interval: 1m
+    input_series:
+      - { series: 'connection_rejected{job="zookeeper"}', values: 0x9 1+1x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperConnectionsRejected, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperConnectionsRejected
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server rejects connections at a limit.
+  - interval: 1m
+    input_series:
+      - { series: 'approximate_data_size{job="zookeeper"}', values: 1073741824x9 1073741825x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTooMuchData, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTooMuchData
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The tree holds more than 1 GiB.
+  - interval: 1m
+    input_series:
+      - { series: 'watch_count{job="zookeeper"}', values: 10000x9 10001x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTooManyWatches, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTooManyWatches
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server has more than 10,000 watches.
+  - interval: 1m
+    input_series:
+      - { series: 'open_file_descriptor_count{job="zookeeper"}', values: 300x9 301x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTooManyOpenFiles, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTooManyOpenFiles
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server has more than 300 open files and sockets.
+  - interval: 1m
+    input_series:
+      - { series: 'fsynctime_sum{job="zookeeper"}', values: 0+5000x9 52000+7000x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperSlowLog, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperSlowLog
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Syncing the transaction log takes more than 100 ms of each second.
+  - interval: 1m
+    input_series:
+      - { series: 'snapshottime_sum{job="zookeeper"}', values: 0+5000x9 52000+7000x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperSlowSnapshots, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperSlowSnapshots
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Writing snapshots takes more than 100 ms of each second.
+  - interval: 1m
+    input_series:
+      - { series: 'avg_latency{job="zookeeper"}', values: 100x9 101x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperHighLatency, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperHighLatency
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Requests take more than 100 ms on average.
+  - interval: 1m
+    input_series:
+      - { series: 'nodejs_heap_size_used_bytes{job="zookeeper"}', values: 80x9 81x9 }
+      - { series: 'nodejs_heap_size_limit_bytes{job="zookeeper"}', values: 100x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperHeapFull, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperHeapFull
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The JavaScript heap is more than 80 % full.
