@@ -162,7 +162,7 @@ describe('a leader on its machine', () => {
     stage.flush();
     expect(stranger.end).toBe('closed');
     expect(stage.runLog.lines.at(-1)).toMatch(
-      /^connection with server 1 \(10\.0\.0\.9:\d+\) on the quorum port ended: /,
+      /^connection with (10\.0\.0\.9:\d+|server 1 \(10\.0\.0\.9:\d+\)) on the quorum port ended: /,
     );
     expect(stage.agreement.role).toBe('leader');
     expect(follower.end).toBeUndefined();

@@ -10,7 +10,7 @@ export class AclIndex {
 
   #ofWorld = 0;
   /** Permission bits by scheme and id. The id of an `ip` entry is its {@link networkKey}. */
-  readonly #byScheme = new Map<string | null, Map<string, number>>();
+  readonly #byScheme = new Map<string | null, Map<string | number, number>>();
   readonly #prefixLengths = new Set<number>();
   /** The last result: a connection sends its requests in batches, and may have hundreds of identities. */
   #lastIdentities: readonly Id[] | undefined;
@@ -61,7 +61,7 @@ export class AclIndex {
     this.#add('ip', networkKey(network), perms);
   }
 
-  #add(scheme: string | null, id: string, perms: number): void {
+  #add(scheme: string | null, id: string | number, perms: number): void {
     let byId = this.#byScheme.get(scheme);
     if (byId === undefined) {
       byId = new Map();

@@ -29,12 +29,26 @@ export function parseAddress(text: string): readonly number[] | undefined {
   return isMapped ? bytes?.slice(12) : bytes;
 }
 
+/** Without a regular expression or substrings: one request may hold 40,000 addresses. */
 function parseIpv4(text: string): number[] | undefined {
-  const parts = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(text);
-  if (parts === null) return undefined;
-  const bytes = [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
-  return bytes.every((byte) => byte <= 255) ? bytes : undefined;
+  const bytes = [0, 0, 0, 0];
+  let index = 0;
+  let digits = 0;
+  for (let at = 0; at < text.length; at++) {
+    if (text[at] === '.') {
+      if (digits === 0 || ++index > 3) return undefined;
+      digits = 0;
+      continue;
+    }
+    const digit = text.charCodeAt(at) - ZERO;
+    const byte = (bytes[index] ?? 0) * 10 + digit;
+    if (digit < 0 || digit > 9 || ++digits > 3 || byte > 255) return undefined;
+    bytes[index] = byte;
+  }
+  return index === 3 && digits > 0 ? bytes : undefined;
 }
+
+const ZERO = 48;
 
 /** Six groups of four digits, and an IPv4 address. */
 const IPV6_LENGTH_MAX = 45;
@@ -70,7 +84,11 @@ function parseGroups(text: string, mayEndInIpv4: boolean): number[] | undefined 
 }
 
 /** Equal for all addresses of one network. IPv4 is never in a network of IPv6. */
-export function networkKey({ bytes, bits }: Network): string {
+export function networkKey({ bytes, bits }: Network): string | number {
+  if (bytes.length === 4) {
+    const address = bytes.reduce((sum, byte) => sum * 256 + byte);
+    return bits * 2 ** 32 + (bits === 0 ? 0 : address >>> (32 - bits));
+  }
   const masked = bytes.map((byte, i) => byte & (0xff00 >> Math.min(Math.max(bits - i * 8, 0), 8)));
   return String.fromCharCode(bits, ...masked);
 }

@@ -1,0 +1,46 @@
+/** What keeps short requests cheap. `bench/largest-arguments.ts` measures the times. */
+import { expect, test } from 'vitest';
+import { ErrorCode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
+import { MemoryMachine } from '../integration/memory-machine.ts';
+
+const at = (path: string, data = '') => ({ path, data: Buffer.from(data), acl: OPEN_ACL, flags: 0, version: -1 });
+
+test('another client gets its turn within a batch of getEphemerals', () => {
+  const machine = new MemoryMachine();
+  const [busy, other] = [machine.join(), machine.join()];
+  busy.ask(operations.getEphemerals, { prefixPath: '/' }, { times: 100 });
+  other.ask(operations.exists, { path: '/', watch: false });
+  while (other.replies.length === 0) expect(machine.step()).toBe(true);
+  expect(busy.replies).toHaveLength(1);
+  machine.run();
+  expect(busy.replies).toHaveLength(100);
+});
+
+test('the cached checksum of large data goes with the data', () => {
+  const digests = ['a', 'b'].map((first) => {
+    const machine = new MemoryMachine();
+    const client = machine.join();
+    client.ask(operations.create, at('/a', first.repeat(5000)));
+    machine.run();
+    const before = machine.server.database.tree.digest;
+    client.ask(operations.setData, at('/a', 'c'.repeat(5000)));
+    machine.run();
+    return { before, after: machine.server.database.tree.digest };
+  });
+  expect(digests[0]?.before).not.toBe(digests[1]?.before);
+  expect(digests[0]?.after).toBe(digests[1]?.after);
+});
+
+test.each([
+  [256, ErrorCode.OK],
+  [257, ErrorCode.MARSHALLING_ERROR],
+])('a write below limits of %i bytes gets the code %i', (bytes, code) => {
+  const machine = new MemoryMachine({ enforceQuota: true });
+  const client = machine.join();
+  client.ask(operations.create, at('/zookeeper/quota/a'));
+  client.ask(operations.create, at('/zookeeper/quota/a/zookeeper_limits', 'count=9'.padEnd(bytes, ',')));
+  machine.run();
+  client.ask(operations.create, at('/a'));
+  machine.run();
+  expect(client.replies.at(-1)?.err).toBe(code);
+});
