@@ -9,6 +9,7 @@ import type { Connections } from './connection/connections.ts';
 import type { Database } from './database.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import type { Clock, Millis } from './ports.ts';
+import { listBytesOf } from './request/list-bytes.ts';
 import type { ClientRequest, Request } from './request/request.ts';
 import { RequestThrottle } from './request/request-throttle.ts';
 import { SessionRequests } from './request/session-requests.ts';
@@ -132,6 +133,11 @@ export class Pipeline {
     } else this.#dropped.clear();
   }
 
+  /** Deferred requests go first: later ones of the same connection may be in the inbox. */
+  resume(requests: readonly PipelineRequest[]): void {
+    this.#inbox = [...requests, ...this.#inbox];
+  }
+
   /** The server stops: nothing more is done, also of what is being done. */
   stop(): void {
     this.#stopped = true;
@@ -186,6 +192,7 @@ export class Pipeline {
     if (isWrite) this.#submit(request);
     else if (type === OpCode.sync) this.#sync(request);
     else if (mayRun) this.#execute(request);
+    else request.origin.expectReply(listBytesOf(request, this.#database.tree));
   }
 
   #submit(request: PipelineRequest): void {

@@ -468,7 +468,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   }
 
   onResumed(requests: readonly ClientRequest<ClientConnection>[]): void {
-    for (const request of requests) this.#serving?.pipeline.add(request);
+    this.#serving?.pipeline.resume(requests);
     this.askForTurn();
   }
 

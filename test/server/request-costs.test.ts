@@ -44,3 +44,26 @@ test.each([
   machine.run();
   expect(client.replies.at(-1)?.err).toBe(code);
 });
+
+test.each([
+  { name: 'at once', writes: 0, config: {} },
+  { name: 'behind a write', writes: 1, config: {} },
+  { name: 'through the throttle', writes: 1, config: { requestThrottleMaxRequests: 20 } },
+])('large replies, asked for $name, leave 1 MiB a turn and stay in order', ({ writes, config }) => {
+  const machine = new MemoryMachine(config);
+  const client = machine.join();
+  // 32 bytes each: 11 replies exceed 1 MiB.
+  const acl = Array.from({ length: 3000 }, (_, i) => ({
+    perms: 1,
+    id: { scheme: 'digest', id: `${i}:x`.padEnd(14, 'x') },
+  }));
+  client.ask(operations.create, { ...at('/a'), acl: [...acl, ...OPEN_ACL] });
+  machine.run();
+  client.ask(operations.setData, at('/a'), { times: writes });
+  client.ask(operations.getACL, at('/a'), { times: 40 });
+  const { readlatency: reads } = machine.server.metrics.summaries;
+  for (let before = reads.count; machine.step(); before = reads.count) expect(reads.count - before).toBeLessThan(12);
+  client.ask(operations.setData, at('/a'));
+  machine.run();
+  expect(client.arrivals).toEqual(Array.from({ length: 42 + writes }, (_, i) => `${i + 1} 0`));
+});

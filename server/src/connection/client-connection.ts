@@ -79,6 +79,9 @@ export const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 /** All identities of a connection together, in UTF-16 units: they are kept as long as it lasts, and looked through at each request. */
 const IDENTITIES_LENGTH_MAX = 16 * 1024;
 
+/** Once a connection has been sent so much since its last flush, its other requests wait for the next turn. */
+const TURN_BYTES_MAX = 1024 * 1024;
+
 /** What is collected leaves at the end of a turn, or when it is so much. */
 const COLLECTED_BYTES_MAX = 256 * 1024;
 
@@ -104,7 +107,9 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   #held = false;
   /** The stream is paused. */
   #paused = false;
-  /** Requests handed over while the client was not yet known to be slow: they come again when it has read. */
+  /** Bytes written since the last flush, and those that waiting reads are expected to write. */
+  #turnBytes = 0;
+  /** Requests that wait until the client has read, or until the next flush. */
   #deferred: ClientRequest<ClientConnection>[] = [];
 
   /** Requests handed over, and those of them that were answered. */
@@ -209,12 +214,15 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#countOutbound();
     if (!this.#slow) return;
     this.#slow = false;
-    if (this.#deferred.length > 0) {
-      const deferred = this.#deferred;
-      this.#deferred = [];
-      this.#owner.onResumed(deferred);
-    }
+    this.#resumeDeferred();
     this.#read();
+  }
+
+  #resumeDeferred(): void {
+    if (this.#slow || this.#deferred.length === 0) return;
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    this.#owner.onResumed(deferred);
   }
 
   onClose(error: Error | undefined): void {
@@ -290,13 +298,21 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /**
-   * Keeps a request back while the client doesn't read what it is sent: it comes again ({@link ConnectionOwner.onResumed}).
+   * Keeps a request back while the client doesn't read, or has had its share of this turn. It comes again
+   * ({@link ConnectionOwner.onResumed}).
    * @returns whether it was kept back
    */
   defer(request: ClientRequest<ClientConnection>): boolean {
-    if (!this.#slow) return false;
+    if (!this.#slow && this.#turnBytes <= TURN_BYTES_MAX) return false;
     this.#deferred.push(request);
+    // The flush releases it: until then, more requests would only pile up here.
+    this.#held ||= !this.#slow;
     return true;
+  }
+
+  /** Counts the reply to a read that waits behind a write: all such reads are answered in one step. */
+  expectReply(bytes: number): void {
+    this.#turnBytes += bytes;
   }
 
   /** Bytes that the client has not read, as far as this process knows. */
@@ -320,7 +336,10 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   flush(): void {
     if (this.isClosed) return;
     this.send();
-    if (this.cutOffIfOverrun() || !this.#held) return;
+    if (this.cutOffIfOverrun()) return;
+    this.#turnBytes = 0;
+    if (this.#deferred.length > 0) return this.#resumeDeferred();
+    if (!this.#held) return;
     if (this.#asked > this.#answered && this.#owner.isOverloaded) return;
     this.#held = false;
     this.#read();
@@ -448,6 +467,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   #endFrame(writer: JuteWriter, mark: number): number {
     writer.endFrame(mark);
     const bytes = writer.length - mark;
+    this.#turnBytes += bytes;
     if (writer.length > COLLECTED_BYTES_MAX) this.send();
     this.#owner.onWritten(this);
     return bytes;
