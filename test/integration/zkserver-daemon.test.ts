@@ -231,3 +231,19 @@ it.each([
 ])('zkserver %s answers, and ends with 0', async (word, answer) => {
   expect(await zkserver([word])).toMatchObject({ code: 0, output: expect.stringMatching(answer) });
 });
+
+it('writes its run log as JSON with ZOO_LOG_FORMAT=json', async () => {
+  const { file, port, pidFile } = await configure('json');
+  await zkserver(['start', file], { ZOO_LOG_FORMAT: 'json' });
+  pidIn(pidFile);
+  const { session } = await RawConnection.withSession(port);
+  await zkserver(['stop', file]);
+  const lines = readFileSync(join(folder, 'zookeeper.out'), 'utf8').trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line))).toContainEqual({
+    time: expect.stringMatching(/Z$/),
+    level: 'info',
+    session: `0x${session.sessionId.toString(16)}`,
+    client: expect.stringContaining('127.0.0.1'),
+    msg: expect.stringContaining('established'),
+  });
+});
