@@ -9,6 +9,7 @@
 import {
   type CuratorFramework,
   checkOptions,
+  checkSignalOption,
   EventSource,
   hasCode,
   InvalidArgumentError,
@@ -195,7 +196,11 @@ export class ItemQueue<T> implements AsyncDisposable {
     const { maxItems = Number.POSITIVE_INFINITY, lockPath = `${path}-locks`, errorPath } = options;
     checkPaths({ path, lockPath, errorPath });
     if (maxItems !== Number.POSITIVE_INFINITY) checkWhole('maxItems', maxItems, AT_LEAST_ONE);
-    this.#events = new EventSource(undefined, (error) => client.reportError(error));
+    this.#events = new EventSource(
+      undefined,
+      (error) => client.reportError(error),
+      optionNames<keyof QueueEvents>({ error: true }),
+    );
     this.path = path;
     this.lockPath = lockPath;
     this.errorPath = errorPath;
@@ -281,7 +286,8 @@ export class ItemQueue<T> implements AsyncDisposable {
    * Resolves when all that was put before is stored; rejects with the first failure among it, or with `signal.reason`. (Curator's tells only
    * whether it has ended in time.)
    */
-  flushPuts(options: PutOptions = {}): Promise<void> {
+  async flushPuts(options: PutOptions = {}): Promise<void> {
+    checkSignalOption('flushPuts(options)', options);
     return this.#producer.flush(options);
   }
 
@@ -292,8 +298,9 @@ export class ItemQueue<T> implements AsyncDisposable {
    * wait for the calls of that `onMessage`; their messages are settled when they return.
    */
   close(options: CloseQueueOptions = {}): Promise<void> {
-    checkOptions('close(options)', options, CLOSE_OPTIONS);
-    const timeoutMs = checkTimeout(options.timeoutMs);
+    // Events and timers pass signal names, exit codes, errors and events: only a plain object holds options.
+    if (options?.constructor?.name === 'Object') checkOptions('close(options)', options, CLOSE_OPTIONS);
+    const timeoutMs = checkTimeout(options?.timeoutMs);
     this.#closed ??= new Promise((resolve, reject) => {
       this.#onClosed = resolve;
       this.#close().then(resolve, reject);
@@ -316,12 +323,14 @@ export class ItemQueue<T> implements AsyncDisposable {
 
   /** For the queues: stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
   protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
+    checkSignalOption('put(…, options)', options);
     this.#gauge.onUse();
     await this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
   }
 
   /** {@link store}, and resolves to the path of the znode: undefined if it was gone before its path was known. */
   protected async storeAndFind(label: string, values: readonly T[], options: PutOptions): Promise<string | undefined> {
+    checkSignalOption('schedule(value, dueAt, options)', options);
     this.#gauge.onUse();
     return this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
   }

@@ -111,7 +111,7 @@ export class LeaderLatch implements AsyncDisposable {
     checkOptions('new LeaderLatch(client, path, options)', options, OPTIONS);
     const { id = '', plainName, closeMode = 'NOTIFY_LEADER' } = options;
     checkPlainName(plainName);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['leader', 'notLeader']);
     this.#client = client;
     this.path = path;
     this.id = id;

@@ -94,7 +94,7 @@ export class LeaderSelector implements AsyncDisposable {
     checkOptions('new LeaderSelector(client, path, listener, options)', options, OPTIONS);
     const { id = '', plainName } = options;
     checkPlainName(plainName);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, []);
     this.#client = client;
     this.path = path;
     this.id = id;

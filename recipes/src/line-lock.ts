@@ -93,7 +93,7 @@ export class LineLock implements InterProcessLock<Ownership> {
 
   constructor(client: CuratorFramework, path: string, options: LineLockOptions) {
     checkRecipe(client, path);
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, ['revoke']);
     this.path = path;
     this.#client = client;
     this.#options = options;

@@ -86,7 +86,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     checkRecipe(client, path);
     if (typeof maxLeases === 'object') checkMethods(maxLeases, 'maxLeases', ['getCount', 'on']);
     else checkWhole('maxLeases', maxLeases, { min: 1, max: Number.MAX_SAFE_INTEGER });
-    this.#events = eventsOf(client);
+    this.#events = eventsOf(client, []);
     this.path = path;
     this.#client = client;
     this.#isFixed = typeof maxLeases === 'number';

@@ -11,6 +11,7 @@
  */
 import {
   type CuratorFramework,
+  checkSignalOption,
   hasCode,
   isRetryable,
   joinPath,
@@ -81,7 +82,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   }
 
   /** Stores an item: as `DistributedQueue.put`. */
-  offer(data: Uint8Array, options: PutOptions = {}): Promise<void> {
+  async offer(data: Uint8Array, options: PutOptions = {}): Promise<void> {
+    checkSignalOption('offer(data, options)', options);
     this.#gauge.onUse();
     return this.#producer.put(ITEM_PREFIX, data, options);
   }

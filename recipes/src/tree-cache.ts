@@ -11,6 +11,7 @@ import {
   optionNames,
   shareClasses,
   type TreeSelector,
+  warnOfMistake,
 } from 'zookeeper-client-ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
@@ -65,6 +66,7 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
     if (maxDepth === null || !(maxDepth >= 0)) {
       throw new InvalidArgumentError('maxDepth', `${String(maxDepth)} is not a number from 0 on`);
     }
+    if (typeof maxDepth !== 'number') warnOfMistake('the option maxDepth of a TreeCache takes a number');
     const root = depthOf(path);
     const wanted: TreeSelector = {
       traverseChildren: (each) => depthOf(each) - root < maxDepth && (selector?.traverseChildren(each) ?? true),
@@ -74,7 +76,7 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
       keepOnClose: true,
       ...cacheOptions,
       selector: wanted,
-      singleNode: maxDepth === 0,
+      singleNode: Number(maxDepth) === 0,
     });
     super(cache);
     this.#cache = cache;

@@ -2,7 +2,7 @@
  * One instance of a service, as it is announced to others (Curator's `ServiceInstance`): a plain object, never changed. To say something
  * else of it, make another: `{ ...instance, enabled: false }`, which also carries on what this version doesn't know of it.
  */
-import { checkOptions, InvalidArgumentError, optionNames } from 'zookeeper-client-ts';
+import { checkOptions, InvalidArgumentError, optionNames, warnOfMistake } from 'zookeeper-client-ts';
 import { checkWhole } from '../recipe-arguments.ts';
 import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';
@@ -77,6 +77,8 @@ export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions
     serviceType = 'DYNAMIC',
     enabled = true,
   } = options;
+  if (typeof registrationTimeUTC !== 'number')
+    warnOfMistake('the option registrationTimeUTC of a service instance takes a number');
   const ports = { port: toPort(options.port, 'port'), sslPort: toPort(options.sslPort, 'sslPort') };
   const instance = { ...options, ...ports, id, address, registrationTimeUTC, serviceType, enabled: Boolean(enabled) };
   checkNames(instance);

@@ -7,6 +7,7 @@ import {
   operations,
   shareClasses,
 } from 'zookeeper-protocol-ts';
+import { ConfigError } from '../config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
 /** Operations as the client calls them. A transaction counts as well as each operation in it. */
@@ -135,6 +136,9 @@ export class Faults {
     requests: TestingRequests,
     { isOnce }: { isOnce: boolean },
   ): FaultyRequests {
+    // With a path in the place of the object, the fault would hit all paths.
+    if (typeof requests !== 'object')
+      throw new ConfigError(`requests are chosen by { path }, not by a ${typeof requests}`);
     warnOfUnknownOptions(`${isOnce ? 'next' : 'every'}(operation, requests)`, requests, {
       names: REQUEST_OPTIONS,
       start: this.choose,

@@ -1,0 +1,205 @@
+/**
+ * Calls every public function, constructor and method that takes options, as JavaScript might: with a number, a text, a function, a
+ * misspelt option, and text for each flag and number. None may go on silently. The calls come from the published types, so a new one
+ * is covered by itself; at most it needs a sample below.
+ */
+// biome-ignore-all lint/suspicious/noExplicitAny: these are the calls that types forbid
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { firstValueFrom, isObservable } from 'rxjs';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import * as clients from 'zookeeper-client-ts';
+import * as clientRx from 'zookeeper-client-ts/rx';
+import * as recipes from 'zookeeper-recipes-ts';
+import * as recipesRx from 'zookeeper-recipes-ts/rx';
+import * as servers from 'zookeeper-server-ts';
+import * as testing from 'zookeeper-server-ts/testing';
+import { type PublicCall, publicCalls } from './public-calls.fixture.ts';
+
+const MODULES: Record<string, any> = {
+  'client/dist/index': clients,
+  'client/dist/rx': clientRx,
+  'recipes/dist/index': recipes,
+  'recipes/dist/rx': recipesRx,
+  'server/dist/index': servers,
+  'server/dist/testing/testing-server': testing,
+};
+
+const NOT_CALLED = [
+  // Their second argument is that of JavaScript's `Error`.
+  /^new \w+Error$/,
+  // Only the library constructs these, from its own parts.
+  /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|TestingFault)$/,
+  // Their argument is a record that the library has made.
+  /\.(nextDelayMs|restore|onAppended)$/,
+  // Interfaces and base classes: their implementations are called.
+  /\b(InterProcessLock|LineLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
+  // They are checks themselves.
+  /^(validatePath|checkSignalOption)$/,
+];
+
+/** They ignore what events and timers pass. */
+const LENIENT = ['start', 'close', 'release'];
+
+/** Numbers that are meant to be given as text as well, because they come from the environment. */
+const READ_AS_TEXT = ['port', 'sslPort'];
+
+const titleOf = ({ owner, kind, method }: PublicCall) =>
+  kind === 'constructor' ? `new ${owner}` : kind === 'function' ? owner : `${owner}.${method}`;
+const ALL = publicCalls(Object.keys(MODULES)).map((call) => ({ ...call, title: titleOf(call) }));
+const CALLS = ALL.filter(({ title }) => !NOT_CALLED.some((pattern) => pattern.test(title)));
+type Call = (typeof ALL)[number];
+
+const folder = mkdtempSync(join(tmpdir(), 'wrong-options-'));
+const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+let server: testing.TestingServer;
+let client: clients.CuratorFramework;
+let results: Promise<any>[] = [];
+let count = 0;
+
+beforeAll(async () => {
+  server = await testing.TestingServer.start({ extendedTypesEnabled: true });
+});
+beforeEach(async () => {
+  client = await clients.connect(server.connectString);
+  client.on('error', () => undefined);
+});
+afterEach(async () => {
+  await client.close();
+  await Promise.allSettled(results.map(async (result) => (await result)?.close?.()));
+  results = [];
+});
+afterAll(async () => {
+  await server.close();
+  warnings.mockRestore();
+  rmSync(folder, { recursive: true });
+});
+
+const newPath = () => `/p${count++}`;
+const nothing = async () => undefined;
+
+/** Right arguments, by the names of parameters and of required options. */
+const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
+  [/^client$/, () => client],
+  [/^(path|\w+Path|prefix)$/, newPath],
+  [/^connectString$/, () => server.connectString],
+  [/^dataDir$/, () => join(folder, newPath())],
+  [
+    /^(value|expected|delta|seed\w*)$/,
+    (owner) => (/Long/.test(owner) ? 1n : /Integer|Count/.test(owner) ? 1 : Buffer.from('1')),
+  ],
+  [/^(data|stored)$/, () => Buffer.from('1')],
+  [/^values$/, () => [Buffer.from('1')]],
+  [/^(count|priority|not|quantity|maxLeases|voters|member\w+)$/, () => 1],
+  [/^dueAt$/, () => new Date()],
+  [/Ms$/, () => 60_000],
+  [/^(name|id|thisId|file)$/, () => 'a'],
+  [/^(attempt|work|watcher|consumer|job)$/, () => nothing],
+  [/^change$/, () => (value: unknown) => value],
+  [/^previous$/, () => ({ version: 0, zxid: 0n, value: 1 })],
+  [/^state$/, () => 'CONNECTED'],
+  [/^scheme$/, () => 'digest'],
+  [/^auth$/, () => 'a:b'],
+  [/^acl$/, () => clients.OPEN_ACL],
+  [/^(ops|multi)$/, () => [client.op.check('/')]],
+  [/^(reads|schemas)$/, () => []],
+  [/^json$/, () => '[]'],
+  [/^text$/, () => 'dataDir=/data\nclientPort=2181'],
+  [/^operation$/, () => 'reconfig'],
+  [/^locks$/, () => [newPath()]],
+  [/^listener$/, () => ({ takeLeadership: nothing })],
+  [/^instance$/, () => recipes.makeServiceInstance({ name: 'a' })],
+  [/^queue$/, () => new recipes.DistributedQueue(client, newPath())],
+];
+
+function sampleOf(name: string, owner: string): unknown {
+  const sample = SAMPLES.find(([pattern]) => pattern.test(name));
+  if (sample === undefined) throw new Error(`add a sample of ${name} for ${owner}`);
+  return sample[1](owner);
+}
+
+const argumentsOf = ({ parameters, owner }: Call) => parameters.map((name) => sampleOf(name, owner));
+const optionsOf = ({ required, owner }: Call) => ({
+  ...Object.fromEntries(required.map((name) => [name, sampleOf(name, owner)])),
+  ...(owner === 'ZooKeeperServer' && { clientPort: 0, clientPortAddress: '127.0.0.1' }),
+});
+
+/** Objects that no constructor with options makes. */
+const INSTANCES: Record<string, () => unknown> = {
+  CuratorFramework: () => client,
+  WatcherRemoveCuratorFramework: () => client.newWatcherRemoveCuratorFramework(),
+  ZooKeeper: () => client.zookeeper,
+  TransactionBuilder: () => client.transaction().check().forPath('/'),
+  DistributedBarrier: () => new recipes.DistributedBarrier(client, newPath()),
+  DistributedDoubleBarrier: () => new recipes.DistributedDoubleBarrier(client, newPath(), 1),
+  SimpleDistributedQueue: () => new recipes.SimpleDistributedQueue(client, newPath()),
+  SharedCount: () => new recipes.SharedCount(client, newPath(), 0),
+  CachedAtomicLong: () => new recipes.CachedAtomicLong(new recipes.DistributedAtomicLong(client, newPath()), 2),
+  CachedAtomicInteger: () =>
+    new recipes.CachedAtomicInteger(new recipes.DistributedAtomicInteger(client, newPath()), 2),
+  ServiceCache: () => new recipes.ServiceDiscovery(client, newPath()).serviceCache('a'),
+  ServiceProvider: () => new recipes.ServiceDiscovery(client, newPath()).serviceProvider('a'),
+  Ownership: () => new recipes.InterProcessMutex(client, newPath()).acquire(),
+  TestingServer: () => testing.TestingServer.start(),
+  TestingCluster: () => testing.TestingCluster.start(1),
+};
+
+async function instanceFor({ owner, entry, method }: Call): Promise<any> {
+  const construct = ALL.find(({ title }) => title === `new ${owner}`);
+  const instance =
+    (await INSTANCES[owner]?.()) ??
+    (construct && new MODULES[entry][owner](...argumentsOf(construct), optionsOf(construct)));
+  if (instance === undefined) throw new Error(`add an instance of ${owner}`);
+  results.push(instance);
+  if (entry.startsWith('recipes') && method !== 'start') await instance.start?.();
+  return instance;
+}
+
+/** Options are checked at the call: one that has not objected after a round trip has taken them. */
+async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'warns' | 'goes on'> {
+  const exported = MODULES[call.entry][call.owner];
+  const target = call.kind === 'method' ? await instanceFor(call) : exported;
+  const given = [...argumentsOf(call), options];
+  warnings.mockClear();
+  const result = (async () => {
+    if (call.kind === 'constructor') return new target(...given);
+    const returned = call.kind === 'function' ? target(...given) : target[call.method](...given);
+    // A stream does nothing before its first step.
+    if (isObservable(returned)) return firstValueFrom(returned);
+    return returned?.[Symbol.asyncIterator]?.().next() ?? returned;
+  })();
+  results.push(result);
+  const hasWarned = warnings.mock.calls.length > 0;
+  let isRefused = false;
+  result.catch((error) => {
+    isRefused = ['InvalidArgumentError', 'ConfigError'].includes(error?.name);
+  });
+  await client.sync('/');
+  return isRefused ? 'refuses' : hasWarned ? 'warns' : 'goes on';
+}
+
+it('finds the calls, with their flags and numbers', () => {
+  expect(CALLS.length).toBeGreaterThan(200);
+  expect(CALLS.find(({ title }) => title === 'new CuratorCache')?.flags).toContain('singleNode');
+  expect(CALLS.find(({ title }) => title === 'new DistributedQueue')?.numbers).toContain('maxItems');
+});
+
+it.each(CALLS.map((call) => [call.title, call] as const))('%s', async (_, call) => {
+  const silent: string[] = [];
+  const check = async (what: string, options: unknown, ...accepted: string[]) => {
+    const outcome = await outcomeOf(call, options);
+    if (!accepted.includes(outcome)) silent.push(`${what}: ${outcome}`);
+  };
+  await check('right options', optionsOf(call), 'goes on');
+  if (call.kind === 'method' && LENIENT.includes(call.method)) {
+    for (const passed of [0, 'SIGTERM', null, new Event('abort')]) await check(String(passed), passed, 'goes on');
+  } else {
+    for (const wrong of [5, 'text', nothing]) await check(typeof wrong, wrong, 'refuses', 'warns');
+    await check('misspelt', { ...optionsOf(call), [`misspelt${count++}`]: 1 }, 'refuses', 'warns');
+  }
+  for (const name of call.flags) await check(name, { ...optionsOf(call), [name]: 'false' }, 'refuses');
+  for (const name of call.numbers.filter((each) => !READ_AS_TEXT.includes(each)))
+    await check(name, { ...optionsOf(call), [name]: '2' }, 'refuses', 'warns');
+  expect(silent.join(', ')).toBe('');
+});
