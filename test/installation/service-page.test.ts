@@ -176,6 +176,15 @@ it('a report from cron is skipped while another one runs', async () => {
   expect(server.sessions).toEqual([]);
 });
 
+it('the tracing file records the wait for a lock and its requests', async () => {
+  const service = await startService(['--import', './dist/tracing.js', 'dist/express-app.js']);
+  service.finishWork();
+  expect(await service.call('/carts/1/checkout', 'POST')).toMatchObject({ status: 200 });
+  await service.prints("name: 'acquire lock'");
+  await service.prints("'db.operation.name': 'delete'");
+  expect(await service.stop()).toBe('SIGTERM');
+});
+
 it('the steps of the Dockerfile give a service that runs, in an empty folder instead of an image', async () => {
   // Outside the shared folder, whose packages would hide a missing one.
   const outside = await mkdtemp(join(tmpdir(), 'curator-ts-image-'));

@@ -24,6 +24,8 @@ const TOOLS = {
   '@nestjs/common': '11',
   '@nestjs/core': '11',
   '@nestjs/platform-express': '11',
+  '@opentelemetry/api': '1',
+  '@opentelemetry/sdk-trace-node': '2',
   '@types/express': '5',
   bun: '1',
   deno: '2',
