@@ -50,6 +50,8 @@ export class LineView {
   readonly #plainName: string | undefined;
   /** How many acquire at the moment; the view lives as long as there are any. */
   #users = 0;
+  /** Whether several contenders have used this view. */
+  #isShared = false;
   /** In the order in which they have joined. */
   readonly #waiting: Waiter[] = [];
   /** Our contenders that have joined since there is this view, but for those that have gone, or may have become readers. */
@@ -72,7 +74,7 @@ export class LineView {
     const key = toKey(path, plainName);
     const view = ofClient.get(key) ?? new LineView(client, path, plainName);
     ofClient.set(key, view);
-    view.#users++;
+    if (++view.#users > 1) view.#isShared = true;
     return view;
   }
 
@@ -211,7 +213,9 @@ export class LineView {
 
   /** Those who are still in its way, as far as was known, may all be gone. Whatever takes fewer bytes says so: asking for each, or the line. */
   async #lookForOthers(waiter: Waiter, list: KnownList, signal: AbortSignal): Promise<void> {
-    const others = list.allInWayOf(waiter, Math.ceil(list.names.length / NAMES_FOR_A_REQUEST));
+    const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
+    // A single contender sends at most one request, or its requests would grow with the number of clients.
+    const others = list.allInWayOf(waiter, this.#isShared ? worthAList : Math.min(worthAList, 2));
     if (others === undefined) return this.forget();
     const isThere = (name: string) => this.#client.checkExists(joinPath(this.#path, name), { signal });
     const stats = await Promise.all(others.map(isThere));
