@@ -26,7 +26,7 @@ public class CuratorService {
         var discovery = ServiceDiscoveryBuilder.builder(Details.class).client(client).basePath("/services").build();
         var latch = new LeaderLatch(client, "/leader", id)) {
       client.start();
-      discovery.start();
+      // No discovery.start(): its listener deletes and recreates the instance at CONNECTED, which may come after this registration.
       discovery.registerService(instance);
       say(id, "registered");
       latch.start();
