@@ -14,7 +14,7 @@ import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 5);
-const LOCKS = 3000;
+const LOCKS = Number(process.env.LOCKS ?? 3000);
 
 async function microsecondsPerLock(variant: string, connectString: string): Promise<number> {
   if (variant.includes('metrics')) collectMetrics();
