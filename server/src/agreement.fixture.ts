@@ -134,6 +134,8 @@ export class Stage {
       onTouched: (sessions) => events.push(`touched ${sessions.map(({ sessionId }) => sessionId)}`),
       isSessionValid: (_, sessionId) => sessionId === SESSION,
       onRevalidated: (sessionId, isValid) => events.push(`revalidated ${sessionId} ${isValid}`),
+      onSecret: () => events.push('secret'),
+      onLearnersChanged: () => undefined,
       takeTouched: () => [{ sessionId: SESSION, timeoutMs: 4000 }],
       onFailure: (error) => this.failures.push(error),
     };
@@ -149,7 +151,7 @@ export class Stage {
     });
     this.agreement = new Agreement({
       ...{ self, ensemble, peer, timing, network, runLog, user: this.user, disk: this.disk, history: this.history },
-      ...{ frameBytesMax: config.frameBytesMax, now: () => clock.now() },
+      ...{ frameBytesMax: config.frameBytesMax, now: () => clock.now(), clockMs: () => clock.now() },
     });
   }
 

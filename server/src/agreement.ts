@@ -1,4 +1,4 @@
-import { type Epoch, type ServerId, type SessionId, toError, toHex, type Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, type ServerId, type SessionId, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { EnsembleView } from './admin/server-view.ts';
 import { dialServer } from './connection/dial-server.ts';
 import { ElectionConnections } from './connection/election-connections.ts';
@@ -23,6 +23,7 @@ import type { ZabTiming } from './zab/leader.ts';
 import {
   type ForwardedRequest,
   type QuorumMessage,
+  type SecretMessage,
   TOUCHED_SESSION_BYTES,
   type TouchedSession,
 } from './zab/messages.ts';
@@ -40,7 +41,9 @@ export interface AgreementUser {
   onRoleChanged(role: Role | undefined, reason: string): void;
   /** Something is to be written, to the log or to a server: flush at the end of the turn. */
   askForTurn(): void;
+  onSecret(link: LinkId, message: SecretMessage): void;
   /** The leader's part. */
+  onLearnersChanged(): void;
   onAsked(link: LinkId, request: ForwardedRequest): void;
   onTouched(sessions: readonly TouchedSession[]): void;
   isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis): boolean;
@@ -78,7 +81,9 @@ export interface AgreementOptions {
   readonly frameBytesMax: number;
   /** How other servers are reached, and reach this one. */
   readonly ports?: PeerPortSettings & { readonly multiAddressEnabled?: boolean };
+  /** For timeouts, and for leases: see `QuorumPeer.step`. */
   readonly now: () => Millis;
+  readonly clockMs: () => Millis;
   readonly user: AgreementUser;
 }
 
@@ -136,6 +141,11 @@ export class Agreement implements QuorumStreamOwner {
       ...{ self, ensemble, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
       ...{ multiAddressEnabled: ports?.multiAddressEnabled ?? false, onDeadline, onMessage, onUnreachable },
     });
+  }
+
+  /** The state of agreement, to read. */
+  get peer(): Pick<QuorumPeer, 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign'> {
+    return this.#peer;
   }
 
   get role(): Role | undefined {
@@ -315,7 +325,8 @@ export class Agreement implements QuorumStreamOwner {
     this.#isStepping = true;
     try {
       for (let next = this.#inputs.shift(); next !== undefined && !this.#isStopped; next = this.#inputs.shift()) {
-        this.#perform(this.#peer.step(next, this.#options.now()));
+        this.#perform(this.#peer.step(next, this.#options.now(), this.#options.clockMs()));
+        if (changesLearners(next)) this.#user.onLearnersChanged();
       }
     } catch (error) {
       // A broken invariant stops the server: worse to answer wrongly than not at all.
@@ -349,6 +360,8 @@ export class Agreement implements QuorumStreamOwner {
         return this.#user.onAsked(output.link, output.request);
       case 'touch':
         return this.#user.onTouched(output.sessions);
+      case 'secret':
+        return this.#user.onSecret(output.link, output.message);
       case 'pong':
         return this.#answerPing(output.link, output.zxid);
       case 'revalidate': {
@@ -384,12 +397,14 @@ export class Agreement implements QuorumStreamOwner {
     }
   }
 
-  /** In several messages where there are more sessions than a leader takes in one. */
+  /** Splits an answer that has too many sessions for one message. Only the last part names the ping: it completes the report. */
   #answerPing(link: LinkId, zxid: Zxid): void {
     const touched = this.#user.takeTouched();
     const countMax = Math.max(1, Math.floor(this.frameBytesMax / TOUCHED_SESSION_BYTES));
-    do this.toLearner(link, { kind: 'pong', zxid, touched: touched.splice(0, countMax) });
-    while (touched.length > 0);
+    while (touched.length > countMax) {
+      this.toLearner(link, { kind: 'pong', zxid: ZERO_ZXID, touched: touched.splice(0, countMax) });
+    }
+    this.toLearner(link, { kind: 'pong', zxid, touched });
   }
 
   #append(proposal: Proposal): void {
@@ -504,6 +519,9 @@ export class Agreement implements QuorumStreamOwner {
     });
   }
 }
+
+const changesLearners = (input: Input): boolean =>
+  input.kind === 'linkClosed' || (input.kind === 'message' && input.message.kind === 'learnerInfo');
 
 /** So much of a snapshot may wait for the disk at a time. */
 const RECEIVED_BYTES_MAX = 4 * 1024 * 1024;

@@ -79,6 +79,9 @@ export class SessionsStage {
     this.sessions = new ClientSessions({
       ...{ config, clock, runLog, metrics, database, connections: this.connections },
       random: { next: () => 0, bytes: (count) => new Uint8Array(count) },
+      hash: { sha1: () => new Uint8Array(20) },
+      passwords: { mode: 'constant', secret: new Uint8Array(32) },
+      leaseEnd: () => Number.POSITIVE_INFINITY,
       refusals: new Refusals(runLog),
       answers: new Answers({
         ...{ clock, runLog, metrics, database, statistics, watches: new WatchTable<ClientConnection>() },

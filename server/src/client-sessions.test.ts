@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { EventType, NO_SESSION, OpCode, type SessionId, toSessionId, toZxid } from 'zookeeper-protocol-ts';
 import { SessionsStage } from './client-sessions.fixture.ts';
-import { passwordOf } from './session/session-id.ts';
+import { constantPasswordOf } from './session/session-password.ts';
 import type { LinkId } from './zab/contract.ts';
 
 const [B, C] = [2, 3] as unknown as [LinkId, LinkId]; // made here as the streams make them
 const SESSION = toSessionId(0x0100_0000_0000_0007n);
-const ownOf = (sessionId: SessionId) => ({ sessionId, password: passwordOf(sessionId) });
+const ownOf = (sessionId: SessionId) => ({ sessionId, password: constantPasswordOf(sessionId) });
 
 it('what other servers must know leaves before a client is sent anything, also when its connection ends', () => {
   const stage = new SessionsStage();
@@ -29,7 +29,7 @@ describe('a client that wants a session', () => {
     expect(client.answer()).toBeUndefined();
     stage.created(sessionId, 5000);
     expect(client.answer()).toMatchObject({ sessionId, timeoutMs: 5000 });
-    expect(Buffer.from(client.answer()?.password ?? [])).toEqual(Buffer.from(passwordOf(sessionId)));
+    expect(Buffer.from(client.answer()?.password ?? [])).toEqual(Buffer.from(constantPasswordOf(sessionId)));
     expect(stage.connections.of(sessionId)).toBe(client.connection);
   });
 

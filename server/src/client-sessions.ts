@@ -16,11 +16,13 @@ import type { Refusals } from './connection/refusals.ts';
 import type { Database } from './database.ts';
 import type { ForwardedOrigin } from './forwarded-origin.ts';
 import { assert } from './invariant.ts';
-import { type Clock, log, type Millis, type Random, type RunLog } from './ports.ts';
+import { type Clock, type Hash, log, type Millis, type Random, type RunLog } from './ports.ts';
 import type { Ask, Request } from './request/request.ts';
+import type { SecretExchange } from './secret-exchange.ts';
 import { ConnectionThrottle } from './session/connection-throttle.ts';
 import type { SessionClock } from './session/session-clock.ts';
-import { firstSessionId, isPasswordOf, nextSessionId, passwordOf } from './session/session-id.ts';
+import { firstSessionId, nextSessionId, withProtection } from './session/session-id.ts';
+import { isPasswordOf, type PasswordKey, passwordOf } from './session/session-password.ts';
 import type { LinkId } from './zab/contract.ts';
 
 export interface ClientSessionsOptions {
@@ -35,6 +37,10 @@ export interface ClientSessionsOptions {
   readonly answers: Answers;
   readonly ask: Ask;
   readonly clockOfSessions: SessionClock;
+  readonly hash: Hash;
+  readonly passwords: Pick<SecretExchange, 'mode' | 'secret'>;
+  /** Connect requests that arrive from this time on wait until the lease is renewed. */
+  readonly leaseEnd: () => Millis;
   /** Asks the leader whether there is such a session; undefined for who knows it: the leader, or a server alone. */
   readonly revalidate?: ((sessionId: SessionId, timeoutMs: Millis) => void) | undefined;
 }
@@ -62,6 +68,8 @@ export class ClientSessions {
   readonly #homes = new Map<SessionId, Home>();
   /** When sessions have ended, oldest first: what their clients asked of other servers may still arrive. */
   readonly #endedAt = new Map<SessionId, Millis>();
+  /** Connect requests that wait for the lease or for the secret, oldest first. They end like any connection without a session. */
+  readonly #held = new Map<ClientConnection, { readonly request: ConnectRequest; readonly arrivedAt: Millis }>();
   #nextSessionId: SessionId;
 
   constructor(options: ClientSessionsOptions) {
@@ -123,6 +131,27 @@ export class ClientSessions {
   }
 
   onConnectRequest(connection: ClientConnection, request: ConnectRequest): void {
+    const arrivedAt = this.#clock.now();
+    if (this.#mayAnswer(request, arrivedAt)) this.#connect(connection, request);
+    else this.#held.set(connection, { request, arrivedAt });
+  }
+
+  /** Answers the connect requests that need not wait any more. */
+  releaseHeld(): void {
+    if (this.#held.size === 0) return;
+    for (const [connection, { request, arrivedAt }] of this.#held) {
+      if (!connection.isClosed && !this.#mayAnswer(request, arrivedAt)) continue;
+      this.#held.delete(connection);
+      if (!connection.isClosed) this.#connect(connection, request);
+    }
+  }
+
+  #mayAnswer({ sessionId }: ConnectRequest, arrivedAt: Millis): boolean {
+    const { leaseEnd, passwords } = this.#options;
+    return arrivedAt < leaseEnd() && (sessionId !== NO_SESSION || passwords.mode !== 'pending');
+  }
+
+  #connect(connection: ClientConnection, request: ConnectRequest): void {
     const { config, metrics, database, refusals } = this.#options;
     const now = this.#clock.now();
     const isNew = request.sessionId === NO_SESSION;
@@ -229,19 +258,31 @@ export class ClientSessions {
   }
 
   #create(connection: ClientConnection, timeoutMs: number): void {
-    const sessionId = this.#nextSessionId;
-    this.#nextSessionId = nextSessionId(sessionId);
+    const sessionId = this.#newSessionId();
     this.#tracker.add(sessionId, timeoutMs, this.#clock.now());
     this.#connections.hasAsked(connection);
     this.#joining.set(sessionId, connection);
     this.#options.ask(OpCode.createSession, sessionId, (writer) => writer.writeInt(timeoutMs));
   }
 
+  /** Skips ids that are in use: the time in a protected id repeats after 50 days. */
+  #newSessionId(): SessionId {
+    for (;;) {
+      const sessionId = withProtection(this.#nextSessionId, this.#options.passwords.mode === 'secret');
+      this.#nextSessionId = nextSessionId(this.#nextSessionId);
+      if (!this.#tracker.has(sessionId)) return sessionId;
+    }
+  }
+
+  get #key(): PasswordKey {
+    return { secret: this.#options.passwords.secret, hash: this.#options.hash };
+  }
+
   #reattach(connection: ClientConnection, { sessionId, password }: ConnectRequest, timeoutMs: number): void {
     const { metrics, revalidate } = this.#options;
     metrics.counters.connection_revalidate_count++;
     this.#connections.hasAsked(connection);
-    if (!isPasswordOf(sessionId, password)) return this.#refuse(connection, sessionId);
+    if (!isPasswordOf(sessionId, password, this.#key)) return this.#refuse(connection, sessionId);
     if (revalidate === undefined) return this.#continue(connection, sessionId, timeoutMs, this.isOpen(sessionId));
     this.#revalidating.get(sessionId)?.connection.close('another connection has asked for its session');
     this.#revalidating.set(sessionId, { connection, timeoutMs });
@@ -280,6 +321,6 @@ export class ClientSessions {
   #join(connection: ClientConnection, sessionId: SessionId, timeoutMs: number): void {
     this.#connections.serve(sessionId, connection);
     this.setHome(sessionId, 'here');
-    connection.establish({ sessionId, timeoutMs, password: passwordOf(sessionId) });
+    connection.establish({ sessionId, timeoutMs, password: passwordOf(sessionId, this.#key) });
   }
 }

@@ -20,6 +20,8 @@ export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<st
   ['multiAddress.enabled', strictFlag((draft, value) => (draft.multiAddressEnabled = value))],
   ['standaloneEnabled', strictFlag((draft, value) => (draft.standaloneEnabled = value))],
   ['reconfigEnabled', strictFlag((draft, value) => (draft.reconfigEnabled = value))],
+  // Ours.
+  ['sessionSecretEnabled', strictFlag((draft, value) => (draft.sessionSecretEnabled = value))],
   ['dynamicConfigFile', strictText((draft, value) => (draft.dynamicConfigFile = value))],
   ['peerType', peerType],
   // Fewer than 3 are raised to 3.

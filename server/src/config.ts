@@ -136,6 +136,8 @@ export interface ServerConfig {
   readonly reconfigEnabled: boolean;
   /** Whether everybody may do everything, whatever the ACLs say (`skipACL=yes`). Default: false. */
   readonly skipAcl: boolean;
+  /** Whether passwords of new sessions come from a random secret. Apache's servers reject those. Ours. Default: true. */
+  readonly sessionSecretEnabled: boolean;
   /**
    * Who proves by digest authentication to be this identity passes everywhere: `super:` and the base64 of a SHA-1
    * (`DigestAuthenticationProvider.superDigest`). Default: nobody.
@@ -281,6 +283,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     extendedTypesEnabled: options.extendedTypesEnabled ?? false,
     enforceQuota: options.enforceQuota ?? false,
     reconfigEnabled: options.reconfigEnabled ?? false,
+    sessionSecretEnabled: options.sessionSecretEnabled ?? true,
     skipAcl: options.skipAcl ?? false,
     superDigest: options.superDigest,
     createsFolders: options.createsFolders ?? true,

@@ -7,6 +7,7 @@ import type { ClientConnection } from './connection/client-connection.ts';
 import type { ConnectionMemory } from './connection/connection-memory.ts';
 import type { Connections } from './connection/connections.ts';
 import type { Database } from './database.ts';
+import { Fifo } from './fifo.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import type { Clock, Millis } from './ports.ts';
 import { listBytesOf } from './request/list-bytes.ts';
@@ -29,6 +30,8 @@ export interface PipelineOptions {
   readonly queuedBytes: () => number;
   /** What was proposed so far leaves for the disk and the other servers. */
   readonly flushProposals: () => void;
+  /** Requests of clients that arrive from this time on wait until the lease is renewed. */
+  readonly leaseEnd: () => Millis;
   readonly sessions: ClientSessions;
   readonly connections: Connections;
   readonly connectionMemory: ConnectionMemory;
@@ -51,6 +54,7 @@ export class Pipeline {
   readonly #tellSynced: (client: ForwardedOrigin) => void;
   readonly #queuedBytes: () => number;
   readonly #flushProposals: () => void;
+  readonly #leaseEnd: () => Millis;
   readonly #sessions: ClientSessions;
   readonly #connections: Connections;
   readonly #connectionMemory: ConnectionMemory;
@@ -61,6 +65,10 @@ export class Pipeline {
 
   /** What arrived since the last turn, and what the throttle keeps back. */
   #inbox: PipelineRequest[] = [];
+  /** The end of the lease, as of the last turn. */
+  #admitsUntil = Number.NEGATIVE_INFINITY;
+  /** Requests of clients that arrived after that, oldest first. Any answer would confirm a session that may have expired. */
+  readonly #held = new Fifo<PipelineRequest>();
   /** Requests that are answered with THROTTLEDOP when their turn comes. */
   readonly #late = new Set<ClientRequest<ClientConnection>>();
   /** Connections of which a request was dropped: none behind it may be executed. Empty while nothing is kept back. */
@@ -76,6 +84,7 @@ export class Pipeline {
     this.#tellSynced = options.tellSynced;
     this.#queuedBytes = options.queuedBytes;
     this.#flushProposals = options.flushProposals;
+    this.#leaseEnd = options.leaseEnd;
     this.#sessions = options.sessions;
     this.#connections = options.connections;
     this.#connectionMemory = options.connectionMemory;
@@ -92,18 +101,24 @@ export class Pipeline {
   /** By requests in process, as in the original (`globalOutstandingLimit`), and by bytes that wait for the disk. */
   get isOverloaded(): boolean {
     const { globalOutstandingLimit, logQueuedBytesMax } = this.#config;
-    if (this.#inbox.length + this.#requests.outstanding > globalOutstandingLimit) return true;
+    if (this.#held.length + this.#inbox.length + this.#requests.outstanding > globalOutstandingLimit) return true;
     return this.#queuedBytes() > logQueuedBytesMax;
   }
 
   /** Whether a turn would take something; what the throttle keeps back is taken when something else is done. */
   get wantsTurn(): boolean {
+    if (this.#held.length > 0 && this.#leaseEnd() > this.#admitsUntil) return true;
     return this.#inbox.length > 0 && !this.#throttle.isFull(this.#requests.outstanding);
   }
 
-  /** A request has arrived: it is taken in the next turn. */
+  /** A request has arrived: it is taken in the next turn, if the lease covers it. */
   add(request: PipelineRequest): void {
-    this.#inbox.push(request);
+    if (request.arrivedAt < this.#admitsUntil || !isFromClient(request)) {
+      this.#inbox.push(request);
+      return;
+    }
+    this.#held.push(request);
+    this.#sessions.touch(request.sessionId, request.arrivedAt);
   }
 
   /** Something that the server asks of itself. */
@@ -116,6 +131,7 @@ export class Pipeline {
 
   /** Takes all that has arrived, as far as the throttle lets it. */
   turn(): void {
+    this.#releaseHeld();
     const inbox = this.#inbox;
     this.#inbox = [];
     const now = this.#clock.now();
@@ -136,6 +152,18 @@ export class Pipeline {
   /** Deferred requests go first: later ones of the same connection may be in the inbox. */
   resume(requests: readonly PipelineRequest[]): void {
     this.#inbox = [...requests, ...this.#inbox];
+  }
+
+  #releaseHeld(): void {
+    this.#admitsUntil = this.#leaseEnd();
+    for (
+      let next = this.#held.peek();
+      next !== undefined && next.arrivedAt < this.#admitsUntil;
+      next = this.#held.peek()
+    ) {
+      this.#held.shift();
+      this.#inbox.push(next);
+    }
   }
 
   /** The server stops: nothing more is done, also of what is being done. */

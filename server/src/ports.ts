@@ -7,6 +7,9 @@
 /** Milliseconds: a point on the monotonic clock, or a duration. */
 export type Millis = number;
 
+/** How much faster one machine's clock may run than another's: each may be off by 5 %. Waits for another machine allow for it. */
+export const CLOCK_RATIO_MAX = 1.11;
+
 export interface Clock {
   /** Monotonic time, ms, with an arbitrary origin: the only time that timeouts may be computed from. */
   now(): Millis;
@@ -116,7 +119,7 @@ export interface Random {
   bytes(count: number): Uint8Array;
 }
 
-/** The one hash that digest authentication needs. */
+/** The one hash that digest authentication and session passwords need. */
 export interface Hash {
   /** 20 bytes. */
   sha1(bytes: Uint8Array): Uint8Array;

@@ -10,7 +10,7 @@ import type { EpochKind, LinkId, Input as ZabInput, Output as ZabOutput, ZabStat
 import { History } from './zab/history.ts';
 import { type Epochs, Leader, type ZabTiming } from './zab/leader.ts';
 import { Learner } from './zab/learner.ts';
-import type { QuorumMessage } from './zab/messages.ts';
+import type { AnnouncedVersion, QuorumMessage } from './zab/messages.ts';
 import { type Proposal, proposalBytesMax } from './zab/proposal.ts';
 
 /** What a server is at the moment; the words are those that `srvr` prints. Undefined: it serves nobody. */
@@ -42,6 +42,8 @@ export interface QuorumPeerOptions {
   /** As they are on the disk. Not used by a server alone. */
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
+  /** What this server announces to the others. Default: nothing. */
+  readonly version?: AnnouncedVersion;
   /** The last counter of an epoch, see `leader.ts`. */
   readonly counterMax?: number | undefined;
 }
@@ -83,6 +85,7 @@ export class QuorumPeer {
   readonly #ensemble: Ensemble;
   readonly #timing: ZabTiming;
   readonly #counterMax: number | undefined;
+  readonly #version: AnnouncedVersion;
   readonly #history: History;
   readonly #election: FastLeaderElection;
   #epochs: Epochs;
@@ -110,8 +113,10 @@ export class QuorumPeer {
     epochs,
     timing,
     counterMax,
+    version,
   }: QuorumPeerOptions) {
     this.#self = self;
+    this.#version = version;
     this.#counterMax = counterMax;
     this.#ensemble = ensemble;
     this.#timing = timing;
@@ -166,8 +171,21 @@ export class QuorumPeer {
     return this.#status.kind === 'learning' ? this.#status.learner.leader : undefined;
   }
 
+  /** What the leader of this learner has announced. */
+  get leaderVersion(): AnnouncedVersion {
+    return this.#status.kind === 'learning' ? this.#status.learner.leaderVersion : undefined;
+  }
+
+  /** This server may answer requests that arrive before this time of the machine's clock. See `zab/lease.ts`. */
+  get leaseEnd(): Millis {
+    const status = this.#status;
+    if (status.kind === 'leading') return status.leader.leaseEnd;
+    if (status.kind === 'learning') return status.learner.leaseEnd;
+    return status.kind === 'alone' ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
+  }
+
   /** Who follows and observes this server, and how many syncs wait; undefined of who doesn't lead. */
-  get reign(): Pick<Leader, 'epoch' | 'learners' | 'pendingSyncs'> | undefined {
+  get reign(): Pick<Leader, 'epoch' | 'learner' | 'learners' | 'pendingSyncs'> | undefined {
     return this.#status.kind === 'leading' ? this.#status.leader : undefined;
   }
 
@@ -206,12 +224,16 @@ export class QuorumPeer {
     return this.#look(now);
   }
 
-  step(input: Input, now: Millis): Output[] {
+  /**
+   * @param now for timeouts. It leaves out the time for which this server was frozen: the others were not silent meanwhile
+   * @param clockMs for leases: the machine's clock, which leaves out nothing
+   */
+  step(input: Input, now: Millis, clockMs = now): Output[] {
     switch (input.kind) {
       case 'propose':
         return this.#propose(input.proposal, now);
       case 'sync':
-        return this.#sync(input.id);
+        return this.#sync(input.id, clockMs);
       case 'synced':
         this.#history.onSynced(input.zxid);
         return this.#onSynced(input.zxid, now);
@@ -234,9 +256,9 @@ export class QuorumPeer {
         this.#writes--;
         return this.#settle(now);
       case 'tick':
-        return this.#onTick(now);
+        return this.#onTick(now, clockMs);
       case 'message':
-        return this.#onMessage(input.link, input.message, now);
+        return this.#onMessage(input.link, input.message, now, clockMs);
       case 'heard':
         if (this.#status.kind === 'learning') this.#status.learner.onHeard(input.link, now);
         if (this.#status.kind === 'leading') this.#status.leader.onHeard(input.link, now);
@@ -285,9 +307,9 @@ export class QuorumPeer {
     return this.#follow(status.leader.propose(proposal), now);
   }
 
-  #sync(id: number): Output[] {
+  #sync(id: number, clockMs: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'leading') return status.leader.sync(id) as Output[]; // completions only
+    if (status.kind === 'leading') return status.leader.sync(id, clockMs) as Output[]; // completions and pings only
     assert(status.kind === 'alone', 'ZAB-1: only a leader syncs');
     return status.broadcast.sync(id);
   }
@@ -321,7 +343,7 @@ export class QuorumPeer {
     return [];
   }
 
-  #onTick(now: Millis): Output[] {
+  #onTick(now: Millis, clockMs: Millis): Output[] {
     const status = this.#status;
     switch (status.kind) {
       case 'settling':
@@ -329,7 +351,7 @@ export class QuorumPeer {
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
       case 'leading':
-        return this.#follow(status.leader.onTick(now), now);
+        return this.#follow(status.leader.onTick(now, clockMs), now);
       case 'learning':
         return this.#follow(
           status.learner.onTick(now, () => this.nextLink()),
@@ -340,11 +362,11 @@ export class QuorumPeer {
     }
   }
 
-  #onMessage(link: LinkId, message: QuorumMessage, now: Millis): Output[] {
+  #onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'leading') return this.#follow(status.leader.onMessage(link, message, now), now);
+    if (status.kind === 'leading') return this.#follow(status.leader.onMessage(link, message, now, clockMs), now);
     if (status.kind === 'learning' && link === status.learner.link) {
-      return this.#follow(status.learner.onMessage(link, message, now), now);
+      return this.#follow(status.learner.onMessage(link, message, now, clockMs), now);
     }
     if (status.kind === 'looking' && message.kind === 'learnerInfo' && !this.#early.has(link)) {
       this.#early.set(link, message);
@@ -416,6 +438,7 @@ export class QuorumPeer {
       history: this.#history,
       epochs: this.#epochs,
       timing: this.#timing,
+      version: this.#version,
       now,
     };
     const early = [...this.#early];

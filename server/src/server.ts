@@ -14,6 +14,7 @@ import { answerFourLetterWord, type FourLetterWord } from './admin/four-letter-w
 import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
 import type { ServerView } from './admin/server-view.ts';
+import { OWN_VERSION } from './admin/version.ts';
 import { Agreement, type AgreementUser } from './agreement.ts';
 import { completeConfig, NO_CLIENT_PORT, type ServerConfig, type ServerConfigOptions } from './config.ts';
 import { ClientConnection, type ConnectionOwner } from './connection/client-connection.ts';
@@ -43,11 +44,12 @@ import type { SavedZnode } from './request/prepare-tree.ts';
 import type { ClientRequest } from './request/request.ts';
 import { Serving } from './serving.ts';
 import { epochsOf, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
+import { SecretFile } from './storage/secret-file.ts';
 import type { Gzip } from './storage/snapshot-format.ts';
 import { StoredHistory } from './stored-history.ts';
 import { WatchTable } from './watch/watch-table.ts';
 import type { LinkId } from './zab/contract.ts';
-import type { ForwardedRequest, TouchedSession } from './zab/messages.ts';
+import type { ForwardedRequest, SecretMessage, TouchedSession } from './zab/messages.ts';
 import type { Proposal } from './zab/proposal.ts';
 
 export interface ServerOptions {
@@ -59,7 +61,10 @@ export interface ServerOptions {
   readonly logDisk: Disk;
   /** The folder of the snapshots, `version-2` below `dataDir`. Default: that of the log. */
   readonly snapshotDisk?: Disk;
-  /** `dataDir` itself: says that there is a log, in case the log's disk is not mounted. Default: nobody notices that. */
+  /**
+   * `dataDir` itself. It holds the session secret, and a note that there is a log, in case the log's disk is not mounted.
+   * Default: the secret lies with the snapshots, and there is no note.
+   */
   readonly noteDisk?: Disk;
   /** For snapshots that are compressed. Without it they can't be read, nor written. */
   readonly gzip?: Gzip;
@@ -102,6 +107,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   readonly #runLog: RunLog;
 
   readonly #history: StoredHistory;
+  readonly #secretFile: SecretFile;
   readonly #watches: WatchTable<ClientConnection>;
   readonly #connections: Connections;
   readonly connectionMemory: ConnectionMemory;
@@ -135,6 +141,8 @@ export class Server implements ConnectionOwner, AgreementUser {
     this.#runLog = options.runLog;
     this.#startedAt = this.#clock.now();
     this.#history = this.#newHistory();
+    const { logDisk, snapshotDisk = logDisk, noteDisk, random, runLog } = options;
+    this.#secretFile = new SecretFile({ preferredDisk: noteDisk, fallbackDisk: snapshotDisk, random, runLog });
     this.#watches = new WatchTable(this.#config);
     this.#connections = new Connections(this.#config);
     this.connectionMemory = new ConnectionMemory(this.#config);
@@ -205,7 +213,10 @@ export class Server implements ConnectionOwner, AgreementUser {
       // An empty folder has got its first snapshot, and nothing else was to be done.
       if (outcome.snapshot === undefined && outcome.transactions === 0) this.#firstSnapshotMs = tookMs;
       this.#replayed = outcome.transactions;
-      this.#run(outcome.recent, started);
+      this.#secretFile.open({ isAlone: this.#config.ensemble?.isAlone ?? true }, (error) => {
+        if (error !== null) this.#failToStart(error, started);
+        else if (this.#status.kind === 'recovering') this.#run(outcome.recent, started);
+      });
     });
   }
 
@@ -225,6 +236,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     const peer = new QuorumPeer({
       ...{ self, ensemble, lastZxid, recent, epochs, timing, frameBytesMax },
       commitLogCount: this.#config.commitLogCount,
+      version: OWN_VERSION,
       counterMax: this.#options.counterMax,
     });
     const agreement = new Agreement({
@@ -234,6 +246,7 @@ export class Server implements ConnectionOwner, AgreementUser {
       disk: snapshotDisk,
       runLog: this.#runLog,
       now: () => this.#presentMs(),
+      clockMs: () => this.#clock.now(),
       user: this,
     });
     let address: Address | undefined;
@@ -308,7 +321,10 @@ export class Server implements ConnectionOwner, AgreementUser {
       connectionMemory: this.connectionMemory,
       refusals: this.#refusals,
       watches: this.#watches,
+      secretFile: this.#secretFile,
       askForTurn: () => this.askForTurn(),
+      // A save can fail synchronously, while the role is still being set up.
+      onFailure: (error) => this.#clock.soon(() => this.onFailure(error)),
     });
     this.#status.serving = next;
     this.#servesSince = this.#clock.now();
@@ -349,8 +365,16 @@ export class Server implements ConnectionOwner, AgreementUser {
     this.#serving?.onTouched(sessions, this.#clock.now());
   }
 
-  isSessionValid(link: LinkId, sessionId: SessionId): boolean {
-    return this.#serving?.isSessionValid(link, sessionId, this.#clock.now()) ?? false;
+  onSecret(link: LinkId, message: SecretMessage): void {
+    this.#serving?.secrets.onMessage(link, message);
+  }
+
+  onLearnersChanged(): void {
+    this.#serving?.secrets.onLearnersChanged();
+  }
+
+  isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs?: Millis): boolean {
+    return this.#serving?.isSessionValid(link, sessionId, timeoutMs, this.#clock.now()) ?? false;
   }
 
   onRevalidated(sessionId: SessionId, isValid: boolean): void {
@@ -397,7 +421,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     status.agreement.stop('the server stops');
     this.#connections.close('the server stops');
     this.#clock.setAlarm(Number.POSITIVE_INFINITY, () => undefined);
-    this.#history.close(closed);
+    this.#history.close((error) => this.#secretFile.close(() => closed(error)));
   }
 
   /** A broken invariant stops the server: worse to answer wrongly than not at all. */
@@ -521,7 +545,7 @@ export class Server implements ConnectionOwner, AgreementUser {
 
   #turn(): void {
     this.#turnAsked = false;
-    this.#work(() => this.#serving?.pipeline.turn());
+    this.#work(() => this.#serving?.turn());
   }
 
   #onSynced(zxid: Zxid): void {
@@ -590,6 +614,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     // Its role may have ended by that: then it is not the one who lets sessions expire.
     this.#serving?.sessions.wake(now, lateMs);
     this.#serving?.upkeep.wake(now);
+    this.#serving?.secrets.wake();
     this.askForTurn();
     this.#setAlarm();
   }

@@ -13,18 +13,21 @@ import type { Database } from './database.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { Forwarding } from './forwarding.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
-import type { Clock, Hash, Millis, Random, RunLog } from './ports.ts';
+import { CLOCK_RATIO_MAX, type Clock, type Hash, type Millis, type Random, type RunLog } from './ports.ts';
 import { Proposals } from './proposals.ts';
 import type { Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
 import type { Ask } from './request/request.ts';
+import { SecretExchange } from './secret-exchange.ts';
 import { SessionTracker } from './session/session-tracker.ts';
 import { TouchedSessions } from './session/touched-sessions.ts';
+import type { SecretFile } from './storage/secret-file.ts';
 import type { Snapshots } from './storage/snapshots.ts';
 import { Upkeep } from './upkeep.ts';
 import type { WatchTable } from './watch/watch-table.ts';
 import { WatchNotifier } from './watch-notifier.ts';
 import type { LinkId } from './zab/contract.ts';
+import { LEASE_TICKS } from './zab/lease.ts';
 import type { ForwardedRequest, TouchedSession } from './zab/messages.ts';
 import { proposalBytesMax } from './zab/proposal.ts';
 
@@ -44,7 +47,9 @@ export interface ServingOptions {
   readonly connectionMemory: ConnectionMemory;
   readonly refusals: Refusals;
   readonly watches: WatchTable<ClientConnection>;
+  readonly secretFile: SecretFile;
   readonly askForTurn: () => void;
+  readonly onFailure: (error: Error) => void;
 }
 
 /**
@@ -56,12 +61,15 @@ export class Serving {
   readonly sessions: ClientSessions;
   readonly pipeline: Pipeline;
   readonly upkeep: Upkeep;
+  readonly secrets: SecretExchange;
+  readonly #agreement: Agreement;
   readonly #writes: Proposals<PipelineRequest> | Forwarding<PipelineRequest>;
-  readonly #touched: TouchedSessions | undefined;
+  readonly #sessionClock: SessionTracker | TouchedSessions;
 
   constructor(options: ServingOptions) {
     const { role, config, clock, random, hash, runLog, metrics, statistics, database, snapshots, agreement } = options;
-    const { connections, connectionMemory, refusals, watches, askForTurn } = options;
+    const { connections, connectionMemory, refusals, watches, secretFile, askForTurn, onFailure } = options;
+    this.#agreement = agreement;
     this.role = role;
     const leads = role === 'leader' || role === 'standalone';
     const ask: Ask = (type, sessionId, writeBody) => {
@@ -70,10 +78,16 @@ export class Serving {
     };
     const { superDigest } = config;
     const answers = new Answers({ clock, runLog, hash, superDigest, statistics, metrics, database, watches });
-    this.#touched = leads ? undefined : new TouchedSessions(database.sessions);
+    const leaseEnd = () => agreement.peer.leaseEnd;
+    this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
+    this.secrets.start();
+    this.#sessionClock = leads
+      ? trackerOf(options, this.secrets.isConfirmedByAll)
+      : new TouchedSessions(database.sessions);
     this.sessions = new ClientSessions({
-      ...{ config, clock, random, runLog, metrics, database, connections, refusals, answers, ask },
-      clockOfSessions: this.#touched ?? trackerOf(database, config.tickTimeMs, clock.now()),
+      ...{ config, clock, random, runLog, metrics, database, connections, refusals, answers, ask, hash, leaseEnd },
+      passwords: this.secrets,
+      clockOfSessions: this.#sessionClock,
       revalidate: leads
         ? undefined
         : (sessionId, timeoutMs) => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs }),
@@ -92,6 +106,7 @@ export class Serving {
     });
     this.pipeline = new Pipeline({
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
+      leaseEnd,
       writes: this.#writes,
       tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
       queuedBytes: () => agreement.log.queuedBytes,
@@ -99,6 +114,12 @@ export class Serving {
       watchNotifier: new WatchNotifier(watches, metrics),
     });
     if (leads) for (const sessionId of database.endingSessions) this.#goOnEnding(sessionId, ask);
+  }
+
+  /** Handles what has arrived since the last turn. */
+  turn(): void {
+    this.sessions.releaseHeld();
+    this.pipeline.turn();
   }
 
   /** Another leader has deleted some ephemerals of the session. */
@@ -125,15 +146,25 @@ export class Serving {
   }
 
   /** A client has come to a learner with a session. @returns whether it can have it */
-  isSessionValid(link: LinkId, sessionId: SessionId, now: Millis): boolean {
-    if (!this.sessions.isOpen(sessionId) || !this.sessions.touch(sessionId, now)) return false;
-    this.sessions.setHome(sessionId, link);
+  isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis | undefined, now: Millis): boolean {
+    if (!this.sessions.isOpen(sessionId)) return false;
+    // The client relies on the timeout that the learner grants, which may differ from the one before.
+    if (timeoutMs === undefined) this.#sessionClock.touch(sessionId, now);
+    else this.#sessionClock.add(sessionId, timeoutMs, now);
+    this.#moveTo(link, sessionId, now);
     return true;
+  }
+
+  #moveTo(link: LinkId, sessionId: SessionId, now: Millis): void {
+    this.sessions.setHome(sessionId, link);
+    const lease = this.#agreement.peer.reign?.learner(link)?.lease;
+    if (lease !== undefined && this.#sessionClock instanceof SessionTracker)
+      this.#sessionClock.addHost(sessionId, lease, now);
   }
 
   /** A learner's client asks for something that only a leader can order. */
   onAsked(link: LinkId, { sessionId, cxid, type, body, identities }: ForwardedRequest, options: AskedOptions): void {
-    if (type === OpCode.createSession) this.sessions.setHome(sessionId, link);
+    if (type === OpCode.createSession) this.#moveTo(link, sessionId, options.now);
     // That a session begins or ends is its server's own business.
     const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
     const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options);
@@ -144,7 +175,7 @@ export class Serving {
 
   /** The clients that a learner has heard since the last time. */
   takeTouched(): TouchedSession[] {
-    return this.#touched?.take() ?? [];
+    return this.#sessionClock instanceof TouchedSessions ? this.#sessionClock.take() : [];
   }
 }
 
@@ -159,9 +190,19 @@ interface AskedOptions {
   readonly skipAcl: boolean;
 }
 
-/** Everyone has the whole timeout to come back. */
-function trackerOf(database: Database, tickMs: Millis, now: Millis): SessionTracker {
-  const tracker = new SessionTracker({ tickMs, now });
-  for (const [sessionId, timeoutMs] of database.sessions) tracker.add(sessionId, timeoutMs, now);
+/**
+ * Every client gets its whole timeout to come back. In an ensemble, the former leader and its learners may still be answering.
+ * @param allObeyLeases whether they stop when their leases end; Apache's servers go on for `syncLimit` ticks
+ */
+function trackerOf({ role, config, clock, database }: ServingOptions, allObeyLeases: boolean): SessionTracker {
+  const now = clock.now();
+  const tracker = new SessionTracker({ tickMs: config.tickTimeMs, now });
+  const ticks = allObeyLeases ? LEASE_TICKS : Math.max(LEASE_TICKS, config.syncLimit);
+  const servesUntil = now + ticks * config.tickTimeMs * CLOCK_RATIO_MAX;
+  const formerReign = { reportedAt: Number.NEGATIVE_INFINITY, servesUntil, isFinal: true };
+  for (const [sessionId, timeoutMs] of database.sessions) {
+    tracker.add(sessionId, timeoutMs, now);
+    if (role === 'leader') tracker.addHost(sessionId, formerReign, now);
+  }
   return tracker;
 }

@@ -75,6 +75,7 @@ describe('parseZooCfg', () => {
       purgeIntervalMs: 0,
       reconfigEnabled: false,
       serializeLastZxid: true,
+      sessionSecretEnabled: true,
       skipAcl: false,
       snapCount: 100_000,
       commitLogCount: 500,

@@ -2,7 +2,7 @@
  * What docs/ensemble.md tells an operator to do, done: with real processes, under writes. No acknowledged write is lost on the way,
  * and in the end all servers have the same tree.
  */
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { connectThrough, treeOf, Writers } from './ensemble-checks.fixture.ts';
@@ -129,7 +129,7 @@ describe('the procedures of docs/ensemble.md', () => {
     await expectSame([one, two, replacement], await writers.stop());
   });
 
-  it('make an ensemble of a server that was alone', async () => {
+  it('make an ensemble of a server that was alone, shrink it to one, and grow it again', async () => {
     await using ensemble = await EnsembleOfProcesses.prepare({ runners: [ours, ours, ours] });
     const [alone, second, third] = ensemble.members as readonly EnsembleMember[];
     if (alone === undefined || second === undefined || third === undefined) throw new Error('three');
@@ -154,5 +154,21 @@ describe('the procedures of docs/ensemble.md', () => {
     const log = await alone.output();
     expect(log).toContain(' [myid:] - INFO  - serving on ');
     expect(log).toContain(' [myid:1] - INFO  - this server is leader: ');
+
+    for (const member of [second, third, alone]) await member.stop();
+    for (const member of [second, third]) await rm(join(member.folder, 'data', 'version-2'), { recursive: true });
+    await list(alone, []);
+    await ensemble.restart(alone);
+    await ensemble.untilServing([alone]);
+    await using later = await connectThrough(alone.connectString);
+    await later.create('/meanwhile');
+    await later.close();
+    await alone.stop();
+    await list(alone, ensemble.memberLines);
+    for (const member of [alone, second]) await ensemble.restart(member);
+    await ensemble.untilServing([alone, second]);
+    await ensemble.restart(third);
+    await ensemble.untilServing();
+    await expectSame(ensemble.members, ['/kept', '/meanwhile']);
   });
 });

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { EventType } from 'zookeeper-client-ts';
+import { constantPasswordOf } from '../../server/src/session/session-password.ts';
 import { connectThrough, expectOneDigest, expectOneTree, Writers } from '../integration/ensemble-checks.fixture.ts';
 import { EnsembleOfProcesses, ours, settingsWith } from '../integration/ensemble-processes.fixture.ts';
 import { whyNoApacheZooKeeper } from './apache-zookeeper.ts';
@@ -114,12 +115,18 @@ describe.skipIf(missing !== undefined)('an ensemble of both kinds', () => {
     await client.create('/kept', { data: 'by Java', mode: 'EPHEMERAL' });
     const { sessionId } = client;
     await using writers = await Writers.start(ensemble.connectString, '/written');
-    for (const runner of [ours, java]) {
+    const hasConstantPassword = async () => {
+      await using fresh = await connectThrough(ensemble.member(3).connectString);
+      return Buffer.from(fresh.zookeeper.sessionPassword).equals(constantPasswordOf(fresh.sessionId));
+    };
+    for (const runner of [ours, java, ours]) {
       for (const member of ensemble.members) {
         await writers.go(FEW);
         await member.stop();
         await ensemble.restart(member, runner);
         await ensemble.untilServing();
+        // The session secret is in use only while no member is Java.
+        await expect.poll(hasConstantPassword).toBe(runner === java || member.id < 3);
       }
     }
     await writers.go(FEW);

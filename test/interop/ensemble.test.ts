@@ -221,8 +221,11 @@ describe.skipIf(missing !== undefined).each([
     expect((await ensemble.leader()).id).toBe(3);
     await change(three, FEW);
     const connection = await sessionOn(three);
-    one.pause();
-    two.pause();
+    for (const member of [one, two]) {
+      member.pause();
+      // On a busy machine, its other threads run on until one thread has taken the signal.
+      await expect.poll(() => readFile(`/proc/${member.pid}/stat`, 'utf8'), { interval: 1 }).toContain(') T ');
+    }
     const data = Buffer.from('nobody else has heard of this');
     const lonely = connection.call(operations.create, { path: '/lonely', data, acl: OPEN_ACL, flags: 0 });
     await expect.poll(() => logsOf(three), { interval: 20 }).toContain(data.toString());

@@ -81,8 +81,8 @@ export class ObservedServer extends Server {
     for (const { sessionId } of sessions) this.#onHeard(sessionId);
   }
 
-  override isSessionValid(link: LinkId, sessionId: SessionId): boolean {
-    const isValid = super.isSessionValid(link, sessionId);
+  override isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs?: number): boolean {
+    const isValid = super.isSessionValid(link, sessionId, timeoutMs);
     if (isValid) this.#onHeard(sessionId);
     return isValid;
   }

@@ -3,7 +3,15 @@ import { parseZooCfg, Server, type ServerOptions } from 'zookeeper-server-ts';
 import { systemHash } from '../../server/src/node/system-hash.ts';
 import type { Process } from './process.ts';
 
+/** A version of the server. */
+export interface ServerProgram {
+  readonly Server: typeof Server;
+  readonly parseZooCfg: typeof parseZooCfg;
+}
+
 export interface StartServerOptions {
+  /** Default: today's. */
+  readonly program?: ServerProgram | undefined;
   /** Its number in an ensemble. */
   readonly myid?: number;
   /** Lines of zoo.cfg; `dataDir` and `clientPort=2181` are there already. */
@@ -33,9 +41,9 @@ export function startServer(
   const { zooCfg = [], preAllocSizeKiB = 0, myid = 0, onFailure = fail } = options;
   const text = ['dataDir=/data', 'clientPort=2181', ...zooCfg].join('\n');
   const properties = new Map([['zookeeper.preAllocSize', String(preAllocSizeKiB)]]);
-  const { create = (ports: ServerOptions) => new Server(ports) } = options;
+  const { program = { Server, parseZooCfg }, create = (ports: ServerOptions) => new program.Server(ports) } = options;
   const server = create({
-    config: parseZooCfg(text, { file: 'zoo.cfg', properties, readMyid: () => String(myid) }).config,
+    config: program.parseZooCfg(text, { file: 'zoo.cfg', properties, readMyid: () => String(myid) }).config,
     clock: process.clock,
     network: process.network,
     logDisk: process.disk('version-2'),

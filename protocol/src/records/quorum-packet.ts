@@ -30,6 +30,8 @@ export const QuorumPacketType = {
   LEADERINFO: 17,
   ACKEPOCH: 18,
   INFORMANDACTIVATE: 19,
+  /** Not in Apache ZooKeeper: the secret of session passwords. Sent only to servers that have announced this program. */
+  SECRET: 0x7473,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 

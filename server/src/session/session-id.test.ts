@@ -1,6 +1,9 @@
+import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { toServerId, toSessionId } from 'zookeeper-protocol-ts';
-import { firstSessionId, isPasswordOf, nextSessionId, passwordOf } from './session-id.ts';
+import { systemHash } from '../node/system-hash.ts';
+import { firstSessionId, isProtected, nextSessionId, withProtection } from './session-id.ts';
+import * as passwords from './session-password.ts';
 
 const ID = toSessionId(0x1000_00dc_6d10_000n);
 
@@ -23,6 +26,32 @@ describe('session ids', () => {
   it('count by one, and leave out the number that means a container', () => {
     expect(nextSessionId(ID)).toBe(ID + 1n);
     expect(BigInt.asUintN(64, firstSessionId(toServerId(128), 0))).toBe(0x8000_0000_0000_0001n);
+  });
+});
+
+const KEY = { secret: Buffer.alloc(32, 7), hash: systemHash };
+const passwordOf = (id: typeof ID) => passwords.passwordOf(id, KEY);
+const isPasswordOf = (id: typeof ID, bytes: Uint8Array | null) => passwords.isPasswordOf(id, bytes, KEY);
+
+describe('a protected session', () => {
+  const id = withProtection(ID, true);
+
+  it('has an HMAC of its id as its password, and rejects the constant', () => {
+    const hmac = createHmac('sha1', KEY.secret).update(id.toString(16).padStart(16, '0'), 'hex').digest();
+    expect(Buffer.from(passwordOf(id))).toEqual(hmac.subarray(0, 16));
+    expect(isPasswordOf(id, passwords.constantPasswordOf(id))).toBe(false);
+  });
+
+  it("keeps its server's number, and can lose its mark", () => {
+    const high = withProtection(firstSessionId(toServerId(254), Date.UTC(2027, 0)), true);
+    expect(BigInt.asUintN(64, high) >> 56n).toBe(254n);
+    expect([isProtected(high), isProtected(withProtection(high, false))]).toEqual([true, false]);
+  });
+
+  it("has a mark that no id of Apache's has from 2018 to 2051", () => {
+    for (let ms = Date.UTC(2018, 0); ms < Date.UTC(2052, 0); ms += 2 ** 31) {
+      expect(isProtected(firstSessionId(toServerId(1), ms))).toBe(false);
+    }
   });
 });
 

@@ -1,8 +1,7 @@
-import { NO_SESSION, PASSWORD_BYTES, type ServerId, type SessionId, toSessionId } from 'zookeeper-protocol-ts';
+import { type ServerId, type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 
 /**
- * Session ids and passwords. Both are the original's to the bit, since a client may move from a server of either kind to one
- * of the other: the password is computed from the id, not stored (`SessionTrackerImpl`, `ZooKeeperServer.generatePasswd`).
+ * Session ids have Apache ZooKeeper's layout (`SessionTrackerImpl`), because the members of a mixed ensemble share them.
  */
 
 /**
@@ -24,29 +23,17 @@ const usable = (id: SessionId): SessionId => (id === CONTAINER_OWNER ? toSession
 const CONTAINER_OWNER = toSessionId(1n << 63n);
 
 /**
- * The 16 bytes that a client shows when it comes back: `java.util.Random` seeded with the session id and a constant. Keeps out
- * accidents rather than attackers, as in the original; who must be kept out needs TLS or SASL.
+ * Whether the session's password comes from the secret. The id itself says so, because logs and snapshots have no other place for
+ * it that survives a Java member, or the loss of the secret.
  */
-export function passwordOf(id: SessionId): Uint8Array {
-  const password = new DataView(new ArrayBuffer(PASSWORD_BYTES));
-  let state = (id ^ SECRET ^ MULTIPLIER) & MASK_48;
-  for (let at = 0; at < PASSWORD_BYTES; at += 4) {
-    state = (state * MULTIPLIER + 0xbn) & MASK_48;
-    password.setUint32(at, Number(state >> 16n), true);
-  }
-  return new Uint8Array(password.buffer);
+export const isProtected = (id: SessionId): boolean => (id & MARK_BITS) === MARK;
+
+/** The id with or without the mark of a protected session. */
+export function withProtection(id: SessionId, protect: boolean): SessionId {
+  if (protect === isProtected(id)) return id;
+  return toSessionId((id & ~MARK_BITS) | (protect ? MARK : MARK - (1n << 48n)));
 }
 
-/** Whether the bytes are the session's password. Looks at all of them, wherever they differ. */
-export function isPasswordOf(id: SessionId, bytes: Uint8Array | null): boolean {
-  if (id === NO_SESSION || bytes === null || bytes.length !== PASSWORD_BYTES) return false;
-  const password = passwordOf(id);
-  let difference = 0;
-  for (let i = 0; i < PASSWORD_BYTES; i++) difference |= (password[i] ?? 0) ^ (bytes[i] ?? 0);
-  return difference === 0;
-}
-
-const SECRET = 0xb3415c00n;
-/** Of the linear congruential generator of `java.util.Random`, which scrambles its seed with it too. */
-const MULTIPLIER = 0x5deece66dn;
-const MASK_48 = 0xffff_ffff_ffffn;
+/** The top byte of the time. Clocks gave it the value of the mark for 50 days in 2017, and will again in 2052. */
+const MARK_BITS = 0xffn << 48n;
+const MARK = 0x5en << 48n;

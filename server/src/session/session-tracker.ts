@@ -1,7 +1,17 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
-import type { Millis } from '../ports.ts';
+import { CLOCK_RATIO_MAX, type Millis } from '../ports.ts';
 import type { SessionClock } from './session-clock.ts';
+
+/** Another server that may answer a session's client. Each answer lets the client rely on its session for another timeout. */
+export interface SessionHost {
+  /** It has reported all clients that it heard before this time. */
+  readonly reportedAt: Millis;
+  /** It answers no request that arrives after this time. */
+  readonly servesUntil: Millis;
+  /** Neither time will change again. */
+  readonly isFinal: boolean;
+}
 
 /**
  * When sessions expire (the original's `SessionTrackerImpl` and `ExpiryQueue`). Kept by the leader: only it may decide that a
@@ -11,13 +21,18 @@ import type { SessionClock } from './session-clock.ts';
  * sessions cost nothing between their pings. A session expires at the first whole tick past its timeout, never before.
  *
  * What must hold: a session is in exactly one bucket until it is closing, and in none from then on (SES-3); time for which the
- * server was itself held up is nobody's silence: it could neither read pings nor ask learners for theirs (SES-4).
+ * server was itself held up is nobody's silence: it could neither read pings nor ask learners for theirs (SES-4). A session doesn't
+ * expire while its client may rely on an answer that a host has not reported (SES-5).
  */
 export class SessionTracker implements SessionClock {
   readonly #tickMs: Millis;
   readonly #sessions = new Map<SessionId, Tracked>();
+  /** The other servers that each session's client has used. The first one is known before the session's clock starts. */
+  readonly #hosts = new Map<SessionId, readonly SessionHost[]>();
   /** By deadline, a multiple of the tick. None is empty. */
   readonly #buckets = new Map<Millis, Bucket>();
+  /** Sessions whose time is up, and that wait for a host. Each stands in the bucket of the next tick meanwhile. */
+  readonly #overdue = new Set<SessionId>();
   /** A multiple of the tick; no bucket has an earlier deadline. */
   #earliest: Millis;
 
@@ -37,7 +52,7 @@ export class SessionTracker implements SessionClock {
     if (session === undefined) {
       const bucket = this.#bucketAt(this.#deadline(now, timeoutMs));
       bucket.sessions.add(id);
-      this.#sessions.set(id, { timeoutMs, bucket });
+      this.#sessions.set(id, { timeoutMs, bucket, heardAt: now });
     } else {
       session.timeoutMs = timeoutMs;
       this.touch(id, now);
@@ -51,12 +66,20 @@ export class SessionTracker implements SessionClock {
   touch(id: SessionId, now: Millis): boolean {
     const session = this.#sessions.get(id);
     if (session?.bucket === undefined) return false;
-    const deadline = this.#deadline(now, session.timeoutMs);
-    if (deadline === session.bucket.deadline) return true;
-    this.#leave(id, session.bucket);
-    session.bucket = this.#bucketAt(deadline);
-    session.bucket.sessions.add(id);
+    if (this.#overdue.size > 0) this.#overdue.delete(id);
+    // A request that has waited may be older than a learner's report.
+    session.heardAt = Math.max(session.heardAt, now);
+    this.#move(id, session, this.#deadline(session.heardAt, session.timeoutMs));
     return true;
+  }
+
+  /** The client may be connected to this host. Earlier hosts still count: the news of a move can arrive out of order. */
+  addHost(id: SessionId, host: SessionHost, now: Millis): void {
+    const session = this.#sessions.get(id);
+    const stillCounts = (each: SessionHost) =>
+      !each.isFinal || session === undefined || mayHaveAnswered(each, session, now);
+    const others = this.#hosts.get(id)?.filter((each) => each !== host && stillCounts(each)) ?? [];
+    this.#hosts.set(id, [...others, host]);
   }
 
   /** From now on the session can't be touched and won't expire: its closeSession is under way. */
@@ -65,6 +88,7 @@ export class SessionTracker implements SessionClock {
     if (session?.bucket === undefined) return;
     this.#leave(id, session.bucket);
     session.bucket = undefined;
+    this.#overdue.delete(id);
   }
 
   isClosing(id: SessionId): boolean {
@@ -80,6 +104,7 @@ export class SessionTracker implements SessionClock {
   remove(id: SessionId): void {
     this.setClosing(id);
     this.#sessions.delete(id);
+    this.#hosts.delete(id);
   }
 
   /** The server did nothing for so long. All deadlines move by that, if it is more than a tick. */
@@ -98,13 +123,18 @@ export class SessionTracker implements SessionClock {
       this.#postpone(late);
       return [];
     }
-    const expired: SessionId[] = [];
+    const nextTick = this.#deadline(now, 0);
     for (let deadline = this.nextDeadline(); deadline <= now; deadline = this.nextDeadline()) {
       for (const id of this.#buckets.get(deadline)?.sessions ?? []) {
-        expired.push(id);
-        this.setClosing(id);
+        this.#overdue.add(id);
+        this.#move(id, this.#tracked(id), nextTick);
       }
     }
+    const expired = [...this.#overdue].filter((id) => {
+      const session = this.#tracked(id);
+      return !this.#hosts.get(id)?.some((host) => mayHaveAnswered(host, session, now));
+    });
+    for (const id of expired) this.setClosing(id);
     return expired;
   }
 
@@ -136,6 +166,19 @@ export class SessionTracker implements SessionClock {
     return bucket;
   }
 
+  #tracked(id: SessionId): Tracked {
+    const session = this.#sessions.get(id);
+    assert(session !== undefined, 'SES-3: a session in a bucket is tracked');
+    return session;
+  }
+
+  #move(id: SessionId, session: Tracked, deadline: Millis): void {
+    if (session.bucket === undefined || deadline === session.bucket.deadline) return;
+    this.#leave(id, session.bucket);
+    session.bucket = this.#bucketAt(deadline);
+    session.bucket.sessions.add(id);
+  }
+
   #leave(id: SessionId, bucket: Bucket): void {
     const wasThere = bucket.sessions.delete(id);
     assert(wasThere, 'SES-3: a session is not in its bucket');
@@ -147,6 +190,7 @@ export class SessionTracker implements SessionClock {
     const shift = Math.ceil(delay / this.#tickMs) * this.#tickMs;
     const buckets = [...this.#buckets.values()];
     this.#buckets.clear();
+    this.#overdue.clear();
     for (const bucket of buckets) {
       bucket.deadline += shift;
       this.#buckets.set(bucket.deadline, bucket);
@@ -154,7 +198,15 @@ export class SessionTracker implements SessionClock {
   }
 }
 
+/**
+ * Whether the client may still rely on an answer that the host has not reported. A report that covers a whole timeout of silence
+ * rules that out: the client has given up by then, and a later answer doesn't bring its locks back.
+ */
+const mayHaveAnswered = (host: SessionHost, { heardAt, timeoutMs }: Tracked, now: Millis): boolean =>
+  host.reportedAt < heardAt + timeoutMs && now < host.servesUntil + timeoutMs * CLOCK_RATIO_MAX;
+
 interface Tracked {
+  heardAt: Millis;
   timeoutMs: Millis;
   /** Undefined while the session is closing. */
   bucket: Bucket | undefined;

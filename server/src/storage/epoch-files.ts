@@ -1,6 +1,6 @@
 import { type Epoch, epochOf, toEpoch, type Zxid } from 'zookeeper-protocol-ts';
 import type { Disk, Done } from '../ports.ts';
-import { inOrder, onFile } from './steps.ts';
+import { replaceFile } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 
 /**
@@ -48,21 +48,7 @@ export function readEpochs(disk: Disk, lastZxid: Zxid): SavedEpochs {
 
 /** @param done called when the epoch is durable, under its name */
 export function saveEpoch(disk: Disk, name: EpochFile, epoch: Epoch, done: Done): void {
-  const bytes = Buffer.from(String(epoch));
-  const unfinished = `${name}.tmp`;
-  inOrder(
-    [
-      onFile(disk, unfinished, (file, next) =>
-        inOrder(
-          [(then) => file.truncate(0, then), (then) => file.write(0, bytes, then), (then) => file.sync(then)],
-          next,
-        ),
-      ),
-      (next) => disk.rename(unfinished, name, next),
-      (next) => disk.syncDirectory(next),
-    ],
-    done,
-  );
+  replaceFile(disk, name, Buffer.from(String(epoch)), done);
 }
 
 const EPOCH_TEXT_BYTES_MAX = 32;

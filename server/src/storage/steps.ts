@@ -29,3 +29,12 @@ export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Do
     });
   };
 }
+
+/** Replaces a small file atomically, by way of `<name>.tmp`. @param done called when the file is durable under its name */
+export function replaceFile(disk: Disk, name: string, bytes: Uint8Array, done: Done): void {
+  const unfinished = `${name}.tmp`;
+  const write = onFile(disk, unfinished, (file, next) =>
+    inOrder([(then) => file.truncate(0, then), (then) => file.write(0, bytes, then), (then) => file.sync(then)], next),
+  );
+  inOrder([write, (next) => disk.rename(unfinished, name, next), (next) => disk.syncDirectory(next)], done);
+}

@@ -20,8 +20,9 @@ export class Broadcast {
   #lastCommitted: Zxid;
   /** Up to which zxid each voter's log is known to be durable. */
   readonly #durable = new Map<ServerId, Zxid>();
-  /** Syncs waiting for what was proposed before them, oldest first. */
-  readonly #syncs = new Fifo<{ readonly after: Zxid; readonly id: number }>();
+  /** Syncs waiting for what was proposed before them, and for their round of pings, oldest first. */
+  readonly #syncs = new Fifo<{ readonly after: Zxid; readonly round: number; readonly id: number }>();
+  #confirmedRound = 0;
 
   /** @param lastZxid the one before the first proposal: the end of a committed history, or the start of an epoch */
   constructor({ ensemble, history, lastZxid }: { ensemble: Ensemble; history: History; lastZxid: Zxid }) {
@@ -66,21 +67,34 @@ export class Broadcast {
     this.#lastCommitted = this.#durableAtQuorum();
     const outputs: CommitOutput[] = [];
     for (const proposal of this.#history.deliverUpTo(this.#lastCommitted)) {
+      // A quorum for a later proposal confirms the leader as well as a ping does. So no write overtakes a sync.
+      if (this.#syncs.length > 0) this.#completeSyncs((proposal.zxid - 1n) as Zxid, Number.POSITIVE_INFINITY, outputs);
       outputs.push({ kind: 'deliver', proposal });
-      this.#completeSyncs(proposal.zxid, outputs);
+      this.#completeSyncs(proposal.zxid, this.#confirmedRound, outputs);
     }
     return outputs;
   }
 
-  /** Answered by `syncCompleted` once everything proposed before has been committed; at once if there is nothing. */
-  sync(id: number): CommitOutput[] {
-    if (this.#lastProposed === this.#lastCommitted) return [{ kind: 'syncCompleted', id }];
-    this.#syncs.push({ after: this.#lastProposed, id });
-    return [];
+  /**
+   * Answered by `syncCompleted` once everything proposed before is committed.
+   * @param round of pings that a quorum must have answered as well. Default: none
+   */
+  sync(id: number, round = 0): CommitOutput[] {
+    this.#syncs.push({ after: this.#lastProposed, round, id });
+    return this.onConfirmed(this.#confirmedRound);
   }
 
-  #completeSyncs(committed: Zxid, outputs: CommitOutput[]): void {
-    for (let next = this.#syncs.peek(); next !== undefined && next.after <= committed; next = this.#syncs.peek()) {
+  /** A quorum has answered the pings of this round. */
+  onConfirmed(round: number): CommitOutput[] {
+    this.#confirmedRound = round;
+    const outputs: CommitOutput[] = [];
+    this.#completeSyncs(this.#lastCommitted, round, outputs);
+    return outputs;
+  }
+
+  #completeSyncs(committed: Zxid, round: number, outputs: CommitOutput[]): void {
+    for (let next = this.#syncs.peek(); next !== undefined; next = this.#syncs.peek()) {
+      if (next.after > committed || next.round > round) return;
       this.#syncs.shift();
       outputs.push({ kind: 'syncCompleted', id: next.id });
     }

@@ -1,5 +1,5 @@
 import type { Brand, Epoch, ServerId, SessionId, Zxid } from 'zookeeper-protocol-ts';
-import type { ForwardedRequest, QuorumMessage, TouchedSession } from './messages.ts';
+import type { ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } from './messages.ts';
 import type { Proposal } from './proposal.ts';
 
 /**
@@ -22,7 +22,7 @@ export type Input =
   | { readonly kind: 'propose'; readonly proposal: Proposal }
   /** The log is durable up to here. */
   | { readonly kind: 'synced'; readonly zxid: Zxid }
-  /** Tell when everything proposed so far has been committed: leaders only. */
+  /** Report when everything proposed so far is committed, and a quorum has confirmed the leader: leaders only. */
   | { readonly kind: 'sync'; readonly id: number }
   /** The leader that was dialled has been reached. */
   | { readonly kind: 'linkOpened'; readonly link: LinkId }
@@ -104,6 +104,8 @@ export type Output =
   | { readonly kind: 'forwardedSyncCompleted' }
   /** Tell the leader which clients were heard since the last time. */
   | { readonly kind: 'pong'; readonly link: LinkId; readonly zxid: Zxid }
+  /** The other end of the link has sent its session secret. */
+  | { readonly kind: 'secret'; readonly link: LinkId; readonly message: SecretMessage }
   /** Serve in this role from now on. */
   | { readonly kind: 'established'; readonly epoch: Epoch }
   /** Leading or following has ended: look for a leader. */

@@ -460,7 +460,7 @@ describe('an established leader', () => {
   it('pings every half tick, and gives up when the silence of its followers has lasted syncLimit ticks', () => {
     const { leader } = established();
     expect(leader.nextDeadline()).toBe(50);
-    expect(saidOn(leader.onTick(50), 2)).toEqual([{ kind: 'ping', zxid: zxid(2, 0) }]);
+    expect(saidOn(leader.onTick(50), 2)).toEqual([{ kind: 'ping', zxid: 1n }]);
     expect(kindsOf(leader.onTick(500))).toEqual(['close', 'abandoned']);
   });
 
@@ -489,11 +489,27 @@ describe('an established leader', () => {
     expect([...leader.learners].map((learner) => learner.link)).toEqual([2, 13]);
   });
 
+  it('answers a sync after a quorum has answered a later ping', () => {
+    const { leader, hear } = established();
+    leader.onTick(50);
+    expect(saidOn(leader.sync(1, 50), 2)).toEqual([{ kind: 'ping', zxid: 2n }]);
+    expect(kindsOf(hear(2, { kind: 'pong', zxid: zxid(0, 1), touched: [] }))).toEqual(['touch']);
+    expect(kindsOf(hear(2, { kind: 'pong', zxid: zxid(0, 2), touched: [] }))).toEqual(['touch', 'syncCompleted']);
+  });
+
+  it('answers a sync before it commits a later proposal', () => {
+    const { leader, hear } = established();
+    leader.sync(1, 0);
+    leader.propose(proposal(2, 1));
+    leader.onSynced(zxid(2, 1));
+    expect(kindsOf(hear(2, { kind: 'ack', zxid: zxid(2, 1) }))).toEqual(['syncCompleted', 'send', 'deliver']);
+  });
+
   it('answers a sync behind what was proposed before it', () => {
     const { leader, hear } = established();
-    expect(leader.sync(1)).toEqual([{ kind: 'syncCompleted', id: 1 }]);
     leader.propose(proposal(2, 1));
-    expect(leader.sync(2)).toEqual([]);
+    leader.sync(1, 0);
+    expect(kindsOf(hear(2, { kind: 'pong', zxid: zxid(0, 1), touched: [] }))).toEqual(['touch']);
     leader.onSynced(zxid(2, 1));
     expect(kindsOf(hear(2, { kind: 'ack', zxid: zxid(2, 1) }))).toEqual(['send', 'deliver', 'syncCompleted']);
   });

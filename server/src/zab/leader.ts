@@ -16,7 +16,8 @@ import { type EpochKind, type LinkId, type LogPlace, type Output, send, type Zab
 import type { History } from './history.ts';
 import type { LearnerProgress } from './learner-progress.ts';
 import { LearnerSync } from './learner-sync.ts';
-import type { QuorumMessage } from './messages.ts';
+import { GrantedLease, LeaderLease } from './lease.ts';
+import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import type { Proposal } from './proposal.ts';
 
 /** The epochs that are on the disk. */
@@ -40,6 +41,7 @@ export interface LeaderOptions {
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
   readonly now: Millis;
+  readonly version?: AnnouncedVersion;
   /** The last counter that it uses: the next transaction is of another epoch. Default: 2^32 - 2; all ones never is used. */
   readonly counterMax?: number | undefined;
 }
@@ -68,6 +70,8 @@ type Phase =
  * What must be durable before what is said: the accepted epoch before LEADERINFO; for UPTODATE the history on a quorum's disks,
  * this server's included, and its current epoch. A learner gets all proposals from the step on in which it was sent the last of what is
  * delivered, so none can fall between the two.
+ *
+ * Timeouts use `now`, and leases use `clockMs`: see `QuorumPeer.step`.
  */
 export class Leader {
   readonly #self: ServerId;
@@ -77,6 +81,10 @@ export class Leader {
   readonly #epochs: Epochs;
   readonly #timing: ZabTiming;
   readonly #counterMax: number;
+  readonly #version: AnnouncedVersion;
+  readonly #lease: LeaderLease;
+  /** Rounds of pings: the last one that was sent for syncs, and the one that the newest sync needs. */
+  readonly #syncRounds = { sent: 0, needed: 0 };
   readonly #learners = new Map<LinkId, LearnerProgress>();
   /** The epochs that voters have come with. */
   readonly #acceptedEpochs = new Map<ServerId, Epoch>();
@@ -91,8 +99,10 @@ export class Leader {
   /** When the next pings are due, and the quorum is looked at. */
   #nextPing: Millis;
 
-  constructor({ self, ensemble, history, epochs, timing, now, counterMax = COUNTER_MAX }: LeaderOptions) {
+  constructor({ self, ensemble, history, epochs, timing, now, version, counterMax = COUNTER_MAX }: LeaderOptions) {
     this.#self = self;
+    this.#version = version;
+    this.#lease = new LeaderLease(self, ensemble, timing.tickTimeMs);
     this.#counterMax = counterMax;
     this.#ensemble = ensemble;
     this.#history = history;
@@ -132,6 +142,14 @@ export class Leader {
     return this.#learners.values();
   }
 
+  learner(link: LinkId): Readonly<LearnerProgress> | undefined {
+    return this.#learners.get(link);
+  }
+
+  get leaseEnd(): Millis {
+    return this.#lease.end;
+  }
+
   nextDeadline(): Millis {
     if (this.#phase.kind === 'ended') return Number.POSITIVE_INFINITY;
     return this.#phase.kind === 'broadcast' ? this.#nextPing : Math.min(this.#establishedBy, this.#nextPing);
@@ -143,7 +161,7 @@ export class Leader {
     return this.#discover();
   }
 
-  onTick(now: Millis): Output[] {
+  onTick(now: Millis, clockMs = now): Output[] {
     if (this.#phase.kind === 'ended') return [];
     if (this.#phase.kind !== 'broadcast' && now >= this.#establishedBy) {
       return this.#abandon(`no quorum of followers within ${this.#timing.initLimit} ticks`);
@@ -153,15 +171,12 @@ export class Leader {
     const outputs = this.#dropSilent(now);
     if (this.#phase.kind === 'broadcast') {
       if (!this.#hasFollowers()) return [...outputs, ...this.#abandon('a quorum of followers is gone')];
-      const zxid = this.#phase.broadcast.lastProposed;
-      for (const { link, phase } of this.#learners.values()) {
-        if (phase === 'synced' || phase === 'serving') outputs.push(send(link, { kind: 'ping', zxid }));
-      }
+      outputs.push(...this.#ping(() => true, clockMs));
     }
     return outputs;
   }
 
-  onMessage(link: LinkId, message: QuorumMessage, now: Millis): Output[] {
+  onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs = now): Output[] {
     if (this.#phase.kind === 'ended') return [];
     const learner = this.#learners.get(link);
     if (message.kind === 'learnerInfo')
@@ -174,9 +189,14 @@ export class Leader {
       case 'ackEpoch':
         return this.#onAckEpoch(learner, message);
       case 'ack':
+        // A learner acknowledges UPTODATE like NEWLEADER. Its first lease should not wait for the regular ping.
+        if (learner.phase === 'serving' && counterOf(message.zxid) === 0)
+          return this.#ping((each) => each === learner, clockMs);
         return this.#onAck(learner, message.zxid, now);
       case 'pong':
-        return [{ kind: 'touch', sessions: message.touched }];
+        return [{ kind: 'touch', sessions: message.touched }, ...this.#onPong(learner, message.zxid, clockMs)];
+      case 'secret':
+        return learner.phase === 'serving' && learner.version !== undefined ? [{ kind: 'secret', link, message }] : [];
       case 'request':
         return learner.phase === 'serving' ? [{ kind: 'ask', link, request: message.request }] : [];
       case 'revalidate':
@@ -210,7 +230,7 @@ export class Leader {
   onLinkClosed(link: LinkId): Output[] {
     const learner = this.#learners.get(link);
     if (learner === undefined || this.#phase.kind === 'ended') return [];
-    this.#learners.delete(link);
+    this.#remove(learner);
     if (this.#phase.kind !== 'broadcast') return [];
     if (this.#isConnected(learner.id)) return [];
     this.#phase.broadcast.forget(learner.id);
@@ -252,8 +272,15 @@ export class Leader {
     return outputs;
   }
 
-  sync(id: number): Output[] {
-    return this.#broadcast().sync(id);
+  /** Completes after a quorum has answered a later ping. That proves that no other leader had committed anything before the sync. */
+  sync(id: number, clockMs: Millis): Output[] {
+    this.#syncRounds.needed = this.#lease.lastRound + 1;
+    return [...this.#broadcast().sync(id, this.#syncRounds.needed), ...this.#advanceSyncs(clockMs)];
+  }
+
+  #remove({ link, lease }: LearnerProgress): void {
+    this.#learners.delete(link);
+    lease.isFinal = true;
   }
 
   /** Gives up: all learners are dropped. */
@@ -268,11 +295,40 @@ export class Leader {
     return [...this.onLinkClosed(link), { kind: 'close', link, reason }];
   }
 
+  // --- pings --------------------------------------------------------------------------------------------------------
+
+  #ping(isDue: (learner: LearnerProgress) => boolean, clockMs: Millis): Output[] {
+    const due = [...this.#learners.values()].filter((learner) => learner.phase === 'serving' && isDue(learner));
+    if (due.length === 0) return [];
+    const ping = this.#lease.startRound(clockMs);
+    return due.map(({ link, lease }) => send(link, lease.ping(ping, this.#lease.end)));
+  }
+
+  #onPong(learner: LearnerProgress, zxid: Zxid, clockMs: Millis): Output[] {
+    const ping = learner.lease.onPong(zxid, clockMs);
+    if (ping === undefined) return [];
+    if (learner.isVoter && this.#ensemble.isVoter(learner.id)) this.#lease.onAnswered(learner.id, ping);
+    return [
+      ...this.#advanceSyncs(clockMs),
+      ...this.#ping(({ lease }) => lease.needsRenewal(this.#lease.end, clockMs), clockMs),
+    ];
+  }
+
+  /** One round for syncs is under way at a time. All syncs that arrive meanwhile share the next one. */
+  #advanceSyncs(clockMs: Millis): Output[] {
+    const { confirmedRound, lastRound } = this.#lease;
+    const completed = this.#broadcast().onConfirmed(confirmedRound);
+    const { sent, needed } = this.#syncRounds;
+    if (needed <= confirmedRound || sent > confirmedRound) return completed;
+    this.#syncRounds.sent = lastRound + 1;
+    return [...completed, ...this.#ping(({ isVoter }) => isVoter, clockMs)];
+  }
+
   // --- discovery ----------------------------------------------------------------------------------------------------
 
   #onLearnerInfo(
     link: LinkId,
-    { learner: id, isVoter, acceptedEpoch }: Extract<QuorumMessage, { kind: 'learnerInfo' }>,
+    { learner: id, isVoter, acceptedEpoch, version }: Extract<QuorumMessage, { kind: 'learnerInfo' }>,
     now: Millis,
   ): Output[] {
     const outputs: Output[] = [];
@@ -284,6 +340,8 @@ export class Leader {
       link,
       id,
       isVoter,
+      version,
+      lease: new GrantedLease({ ...this.#timing, obeysLease: version !== undefined }),
       phase: 'info',
       lastZxid: 0n as Zxid,
       heardAt: now,
@@ -309,7 +367,7 @@ export class Leader {
 
   #tellEpoch(learner: LearnerProgress): Output[] {
     learner.phase = 'epoch';
-    return [send(learner.link, { kind: 'leaderInfo', epoch: this.#epoch })];
+    return [send(learner.link, { kind: 'leaderInfo', epoch: this.#epoch, version: this.#version })];
   }
 
   #onAckEpoch(
@@ -466,7 +524,7 @@ export class Leader {
       const limit = phase === 'synced' || phase === 'serving' ? syncLimit : initLimit;
       const last = Math.min(learner.heardAt, this.#lastProgress(learner, now));
       if (now - last < limit * tickTimeMs) continue;
-      this.#learners.delete(link);
+      this.#remove(learner);
       if (this.#phase.kind === 'broadcast' && !this.#isConnected(id)) this.#phase.broadcast.forget(id);
       outputs.push({ kind: 'close', link, reason: `it was silent, or acknowledged nothing, for ${limit} ticks` });
     }

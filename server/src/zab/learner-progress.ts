@@ -1,6 +1,8 @@
 import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 import type { LinkId } from './contract.ts';
+import type { GrantedLease } from './lease.ts';
+import type { AnnouncedVersion } from './messages.ts';
 
 /**
  * How far a learner has come, as its leader sees it:
@@ -25,6 +27,8 @@ export interface LearnerProgress {
    * counts for nothing.
    */
   readonly isVoter: boolean;
+  readonly version: AnnouncedVersion;
+  readonly lease: GrantedLease;
   phase: LearnerPhase;
   /** Up to where it has this history: at first the end of its log, as it said when it accepted the epoch. */
   lastZxid: Zxid;

@@ -4,7 +4,8 @@ import type { Millis } from '../ports.ts';
 import { type EpochKind, type LinkId, type Output, send, type ZabState } from './contract.ts';
 import type { History } from './history.ts';
 import type { Epochs, ZabTiming } from './leader.ts';
-import type { QuorumMessage } from './messages.ts';
+import { LearnerLease } from './lease.ts';
+import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import type { Proposal } from './proposal.ts';
 
 export interface LearnerOptions {
@@ -17,6 +18,7 @@ export interface LearnerOptions {
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
   readonly now: Millis;
+  readonly version?: AnnouncedVersion;
 }
 
 /**
@@ -64,6 +66,10 @@ export class Learner {
   readonly #history: History;
   readonly #epochs: Epochs;
   readonly #timing: ZabTiming;
+  readonly #version: AnnouncedVersion;
+  #leaderVersion: AnnouncedVersion;
+  /** Undefined under a leader that grants none. */
+  #lease: LearnerLease | undefined;
   #link: LinkId;
   #phase: Phase = { kind: 'dialling' };
   #epoch: Epoch;
@@ -75,8 +81,9 @@ export class Learner {
   readonly #dialUntil: Millis;
   #nextDial = Number.POSITIVE_INFINITY;
 
-  constructor({ self, isVoter, leader, link, history, epochs, timing, now }: LearnerOptions) {
+  constructor({ self, isVoter, leader, link, history, epochs, timing, now, version }: LearnerOptions) {
     this.#self = self;
+    this.#version = version;
     this.#isVoter = isVoter;
     this.#leader = leader;
     this.#link = link;
@@ -92,6 +99,14 @@ export class Learner {
 
   get leader(): ServerId {
     return this.#leader;
+  }
+
+  get leaderVersion(): AnnouncedVersion {
+    return this.#leaderVersion;
+  }
+
+  get leaseEnd(): Millis {
+    return this.#lease?.end ?? Number.POSITIVE_INFINITY;
   }
 
   get link(): LinkId {
@@ -146,7 +161,15 @@ export class Learner {
     this.#phase = { kind: 'discovery' };
     this.#heardAt = now;
     const { accepted } = this.#epochs;
-    return [this.#send({ kind: 'learnerInfo', learner: this.#self, isVoter: this.#isVoter, acceptedEpoch: accepted })];
+    return [
+      this.#send({
+        kind: 'learnerInfo',
+        learner: this.#self,
+        isVoter: this.#isVoter,
+        acceptedEpoch: accepted,
+        version: this.#version,
+      }),
+    ];
   }
 
   onLinkClosed(link: LinkId, now: Millis): Output[] {
@@ -159,15 +182,16 @@ export class Learner {
     return [{ kind: 'abandoned', reason: `the connection to server ${this.#leader}, the leader, is gone` }];
   }
 
-  onMessage(link: LinkId, message: QuorumMessage, now: Millis): Output[] {
+  /** @param clockMs for the lease: see `QuorumPeer.step` */
+  onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs = now): Output[] {
     if (link !== this.#link || this.#phase.kind === 'ended') return [];
     this.#heardAt = now;
-    if (message.kind === 'ping') return this.#isSynced() ? [{ kind: 'pong', link, zxid: message.zxid }] : [];
+    if (message.kind === 'ping') return this.#onPing(message, clockMs);
     const { kind } = this.#phase;
     assert(kind !== 'receiving' && kind !== 'changing', 'ZAB-4: nothing is read while the history is being changed');
     switch (message.kind) {
       case 'leaderInfo':
-        return this.#onLeaderInfo(message.epoch);
+        return this.#onLeaderInfo(message.epoch, message.version);
       case 'diff':
       case 'trunc':
       case 'snap':
@@ -184,6 +208,8 @@ export class Learner {
         return [...this.#onProposal(message.proposal), ...this.#onCommit(message.proposal.zxid)];
       case 'revalidated':
         return [{ kind: 'revalidated', sessionId: message.sessionId, isValid: message.isValid }];
+      case 'secret':
+        return [{ kind: 'secret', link, message }];
       case 'synced':
         return [{ kind: 'forwardedSyncCompleted' }];
       default:
@@ -229,13 +255,21 @@ export class Learner {
     return this.#phase.kind === 'broadcast' ? [this.#send(message)] : [];
   }
 
-  #onLeaderInfo(epoch: Epoch): Output[] {
+  #onPing({ zxid, grant }: Extract<QuorumMessage, { kind: 'ping' }>, clockMs: Millis): Output[] {
+    if (!this.#isSynced()) return [];
+    this.#lease?.onPing(zxid, grant, clockMs);
+    return [{ kind: 'pong', link: this.#link, zxid }];
+  }
+
+  #onLeaderInfo(epoch: Epoch, version: AnnouncedVersion): Output[] {
     if (this.#phase.kind !== 'discovery') return this.#abandon('the leader has told its epoch before');
     if (epoch < this.#epochs.accepted) {
       return this.#abandon(
         `the leader's epoch ${epoch} is older than ${this.#epochs.accepted}, which was accepted before`,
       );
     }
+    this.#leaderVersion = version;
+    if (version !== undefined) this.#lease = new LearnerLease();
     if (epoch === this.#epochs.accepted) return this.#acceptEpoch(epoch, undefined);
     this.#phase = { kind: 'savingAccepted', epoch };
     return [{ kind: 'saveEpoch', which: 'accepted', epoch }];

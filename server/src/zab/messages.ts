@@ -36,9 +36,10 @@ export type QuorumMessage =
       readonly learner: ServerId;
       readonly isVoter: boolean;
       readonly acceptedEpoch: Epoch;
+      readonly version?: AnnouncedVersion;
     }
   /** The leader's epoch, which is new. */
-  | { readonly kind: 'leaderInfo'; readonly epoch: Epoch }
+  | { readonly kind: 'leaderInfo'; readonly epoch: Epoch; readonly version?: AnnouncedVersion }
   /** The learner has accepted it. No current epoch: it had accepted it before, and its history counts no more. */
   | { readonly kind: 'ackEpoch'; readonly lastZxid: Zxid; readonly currentEpoch: Epoch | undefined }
   /** Your history is a part of mine: what you lack follows, up to `zxid`. */
@@ -58,14 +59,39 @@ export type QuorumMessage =
   | { readonly kind: 'commit'; readonly zxid: Zxid }
   /** Proposal and commit in one, for those who don't vote. */
   | { readonly kind: 'inform'; readonly proposal: Proposal }
-  | { readonly kind: 'ping'; readonly zxid: Zxid }
+  /** Every learner echoes `zxid` and does nothing else with it. Our leader puts the number of the round there. */
+  | { readonly kind: 'ping'; readonly zxid: Zxid; readonly grant?: LeaseGrant }
   /** The answer: sessions whose clients were heard since the last one, with their timeouts. */
   | { readonly kind: 'pong'; readonly zxid: Zxid; readonly touched: readonly TouchedSession[] }
   | { readonly kind: 'request'; readonly request: ForwardedRequest }
   | { readonly kind: 'revalidate'; readonly sessionId: SessionId; readonly timeoutMs: number }
   | { readonly kind: 'revalidated'; readonly sessionId: SessionId; readonly isValid: boolean }
   /** The answer to a forwarded sync. */
-  | { readonly kind: 'synced' };
+  | { readonly kind: 'synced' }
+  | SecretMessage;
+
+/**
+ * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the data of the
+ * member's first packet as `curator-ts/<version>`, where those don't read.
+ */
+export type AnnouncedVersion = string | undefined;
+
+/** The learner's lease ends `ms` after it answered the ping of this round. In the data of a PING: two longs. */
+export interface LeaseGrant {
+  readonly round: number;
+  readonly ms: number;
+}
+
+/** The sender's session secret, as the text of its file. Only between members that have announced a version. Two strings. */
+export interface SecretMessage {
+  readonly kind: 'secret';
+  readonly text: string;
+  readonly mode: PasswordMode;
+}
+
+/** Where the passwords of new sessions come from. `pending`: the last members are storing the secret, and new sessions wait. */
+export type PasswordMode = (typeof PASSWORD_MODES)[number];
+const PASSWORD_MODES = ['constant', 'pending', 'secret'] as const;
 
 export interface TouchedSession {
   readonly sessionId: SessionId;
@@ -100,19 +126,23 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
   switch (type) {
     case QuorumPacketType.FOLLOWERINFO:
     case QuorumPacketType.OBSERVERINFO: {
-      const { serverId } = learnerInfo.read(contents(data, 'learner info'));
+      const reader = contents(data, 'learner info');
+      const { serverId } = learnerInfo.read(reader);
       return {
         kind: 'learnerInfo',
         learner: serverId,
         isVoter: type === QuorumPacketType.FOLLOWERINFO,
         acceptedEpoch: epochOf(zxid),
+        version: readVersion(reader),
       };
     }
-    case QuorumPacketType.LEADERINFO:
-      if (contents(data, 'leader info').readInt() < LEARNER_PROTOCOL_VERSION) {
+    case QuorumPacketType.LEADERINFO: {
+      const reader = contents(data, 'leader info');
+      if (reader.readInt() < LEARNER_PROTOCOL_VERSION) {
         throw new MarshallingError('a leader that speaks an older protocol than ZAB 1.0');
       }
-      return { kind: 'leaderInfo', epoch: epochOf(zxid) };
+      return { kind: 'leaderInfo', epoch: epochOf(zxid), version: readVersion(reader) };
+    }
     case QuorumPacketType.ACKEPOCH: {
       const epoch = contents(data, 'acknowledged epoch').readInt();
       return { kind: 'ackEpoch', lastZxid: zxid, currentEpoch: epoch === NO_EPOCH ? undefined : toEpoch(epoch) };
@@ -144,7 +174,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     case QuorumPacketType.COMMITANDACTIVATE:
       return { kind: 'commit', zxid };
     case QuorumPacketType.PING:
-      return sender === 'leader' ? { kind: 'ping', zxid } : { kind: 'pong', zxid, touched: readTouched(data) };
+      return sender === 'leader' ? readPing(zxid, data) : { kind: 'pong', zxid, touched: readTouched(data) };
     case QuorumPacketType.REQUEST:
       return { kind: 'request', request: readRequest(contents(data, 'request'), authinfo) };
     case QuorumPacketType.REVALIDATE: {
@@ -155,6 +185,8 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     }
     case QuorumPacketType.SYNC:
       return { kind: 'synced' };
+    case QuorumPacketType.SECRET:
+      return readSecret(contents(data, 'secret'));
     default:
       throw new MarshallingError(`a quorum packet of the unknown type ${type}`);
   }
@@ -169,14 +201,20 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       return packet(
         type,
         makeZxid(acceptedEpoch, 0),
-        written((writer) => learnerInfo.write(writer, info)),
+        written((writer) => {
+          learnerInfo.write(writer, info);
+          writeVersion(writer, message.version);
+        }),
       );
     }
     case 'leaderInfo':
       return packet(
         QuorumPacketType.LEADERINFO,
         makeZxid(message.epoch, 0),
-        written((writer) => writer.writeInt(LEARNER_PROTOCOL_VERSION)),
+        written((writer) => {
+          writer.writeInt(LEARNER_PROTOCOL_VERSION);
+          writeVersion(writer, message.version);
+        }),
       );
     case 'ackEpoch': {
       const epoch = message.currentEpoch ?? NO_EPOCH;
@@ -205,7 +243,7 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
     case 'commit':
       return packet(QuorumPacketType.COMMIT, message.zxid);
     case 'ping':
-      return packet(QuorumPacketType.PING, message.zxid);
+      return packet(QuorumPacketType.PING, message.zxid, message.grant && writeGrant(message.grant));
     case 'pong':
       return packet(QuorumPacketType.PING, message.zxid, writeTouched(message.touched));
     case 'request': {
@@ -233,6 +271,8 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       );
     case 'synced':
       return packet(QuorumPacketType.SYNC, ZERO_ZXID);
+    case 'secret':
+      return packet(QuorumPacketType.SECRET, NO_ZXID, writeSecret(message));
     default:
       return assertNever(message);
   }
@@ -291,6 +331,39 @@ function required(data: Uint8Array | null, what: string): Uint8Array {
 }
 
 const contents = (data: Uint8Array | null, what: string): JuteReader => new JuteReader(required(data, what));
+
+const readVersion = (reader: JuteReader): AnnouncedVersion =>
+  /^curator-ts\/([\w.+-]{1,64})/.exec(Buffer.from(reader.readRemaining()).toString('latin1'))?.[1];
+
+function writeVersion(writer: JuteWriter, version: AnnouncedVersion): void {
+  if (version !== undefined) writer.writeRaw(Buffer.from(`curator-ts/${version}`));
+}
+
+function readPing(zxid: Zxid, data: Uint8Array | null): QuorumMessage {
+  if (data === null || data.length === 0) return { kind: 'ping', zxid };
+  const reader = new JuteReader(data);
+  return { kind: 'ping', zxid, grant: { round: reader.readLongAsNumber(), ms: reader.readLongAsNumber() } };
+}
+
+const writeGrant = ({ round, ms }: LeaseGrant): Uint8Array =>
+  written((writer) => {
+    writer.writeLongFromNumber(round);
+    writer.writeLongFromNumber(ms);
+  });
+
+function readSecret(reader: JuteReader): SecretMessage {
+  const [text, name] = [reader.readString(), reader.readString()];
+  const mode = PASSWORD_MODES.find((each) => each === name);
+  if (text === null || mode === undefined)
+    throw new MarshallingError('a SECRET packet without a secret or a known mode');
+  return { kind: 'secret', text, mode };
+}
+
+const writeSecret = ({ text, mode }: SecretMessage): Uint8Array =>
+  written((writer) => {
+    writer.writeString(text);
+    writer.writeString(mode);
+  });
 
 function readRequest(reader: JuteReader, authinfo: readonly Id[] | null): ForwardedRequest {
   const sessionId = toSessionId(reader.readLong());

@@ -90,6 +90,8 @@ export function messageText(message: QuorumMessage): string {
     case 'commit':
     case 'ping':
       return `${message.kind.toUpperCase()} ${zxidText(message.zxid)}`;
+    case 'secret':
+      return `SECRET ${message.mode}`;
     case 'pong': {
       const heard = message.touched.map((each) => `, heard ${toHex(each.sessionId)} for ${each.timeoutMs} ms`);
       return `PING ${zxidText(message.zxid)} answered${heard.join('')}`;

@@ -1,0 +1,158 @@
+/**
+ * Leases limit how long a server answers clients without contact to a quorum. Not part of Apache ZooKeeper; the reasons are in
+ * `docs/decisions/0008-servers-answer-under-a-lease.md`.
+ *
+ * What must hold:
+ * - The leader's lease ends {@link LEASE_TICKS} after it sent the newest ping that a quorum has answered.
+ * - A learner's lease ends no later than its leader's, and the leader knows an upper bound of that end.
+ *
+ * All times are those of the machine's monotonic clock: a lease runs out while its server is frozen.
+ */
+import { type ServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
+import type { Ensemble } from '../ensemble.ts';
+import { Fifo } from '../fifo.ts';
+import { CLOCK_RATIO_MAX, type Millis } from '../ports.ts';
+import type { LeaseGrant, QuorumMessage } from './messages.ts';
+
+export const LEASE_TICKS = 2;
+
+const NEVER = Number.NEGATIVE_INFINITY;
+
+/** A round of pings, and when it was sent or answered. Rounds are counted from 1. */
+interface Ping {
+  readonly round: number;
+  readonly at: Millis;
+}
+
+/** The leader's own lease, and the rounds of pings that renew it. */
+export class LeaderLease {
+  readonly #self: ServerId;
+  readonly #ensemble: Ensemble;
+  readonly #leaseMs: Millis;
+  /** The newest ping that each voter has answered. */
+  readonly #answered = new Map<ServerId, Ping>();
+  /** The newest ping that a quorum has answered. */
+  #confirmed: Ping = { round: 0, at: NEVER };
+  #lastRound = 0;
+
+  constructor(self: ServerId, ensemble: Ensemble, tickTimeMs: Millis) {
+    this.#self = self;
+    this.#ensemble = ensemble;
+    this.#leaseMs = LEASE_TICKS * tickTimeMs;
+    // Nobody can replace a leader that is a quorum by itself.
+    if (ensemble.hasQuorum((voter) => voter === self)) {
+      this.#confirmed = { round: Number.POSITIVE_INFINITY, at: Number.POSITIVE_INFINITY };
+    }
+  }
+
+  get end(): Millis {
+    return this.#confirmed.at + this.#leaseMs;
+  }
+
+  get lastRound(): number {
+    return this.#lastRound;
+  }
+
+  get confirmedRound(): number {
+    return this.#confirmed.round;
+  }
+
+  startRound(now: Millis): Ping {
+    return { round: ++this.#lastRound, at: now };
+  }
+
+  onAnswered(voter: ServerId, ping: Ping): void {
+    this.#answered.set(voter, ping);
+    for (const candidate of this.#answered.values()) {
+      if (candidate.round <= this.#confirmed.round) continue;
+      const hasAnswered = (id: ServerId) =>
+        id === this.#self || (this.#answered.get(id)?.round ?? 0) >= candidate.round;
+      if (this.#ensemble.hasQuorum(hasAnswered)) this.#confirmed = candidate;
+    }
+  }
+}
+
+interface GrantedLeaseOptions {
+  /** False for Apache's servers and our older ones: they serve until the leader was silent for `syncLimit` ticks. */
+  readonly obeysLease: boolean;
+  readonly tickTimeMs: Millis;
+  readonly syncLimit: number;
+}
+
+/** The leader's record of one learner's lease. It outlives the link: the learner may not have noticed that the link ended. */
+export class GrantedLease {
+  /** The learner has reported all clients that it heard before this time. */
+  reportedAt = NEVER;
+  /** The learner answers no request that arrives after this time, unless it gets another ping. */
+  servesUntil = NEVER;
+  /** The link has ended, so both times are final. */
+  isFinal = false;
+  readonly #options: GrantedLeaseOptions;
+  readonly #unanswered = new Fifo<Ping>();
+  #lastAnswer: Ping | undefined;
+
+  constructor(options: GrantedLeaseOptions) {
+    this.#options = options;
+  }
+
+  /** Records a ping. @returns the message, which renews the lease as far as the leader's own allows */
+  ping(ping: Ping, leaderLeaseEnd: Millis): QuorumMessage {
+    const { obeysLease, tickTimeMs, syncLimit } = this.#options;
+    const zxid = toZxid(BigInt(ping.round));
+    this.#unanswered.push(ping);
+    // One tick more: proposals follow this ping until the next one is due, and they restart the learner's timeout.
+    if (!obeysLease) this.servesUntil = ping.at + (syncLimit + 1) * tickTimeMs * CLOCK_RATIO_MAX;
+    const answer = this.#lastAnswer;
+    if (!obeysLease || answer === undefined || leaderLeaseEnd === NEVER) return { kind: 'ping', zxid };
+    const ms = this.#endAfter(answer, leaderLeaseEnd) - answer.at;
+    const longestMs = ms * CLOCK_RATIO_MAX;
+    this.servesUntil = Math.max(this.servesUntil, answer.at + Math.max(longestMs, 0));
+    // On a very slow link the duration is negative. It still covers requests that have waited for so long.
+    return { kind: 'ping', zxid, grant: { round: answer.round, ms: Math.floor(Math.min(ms, longestMs)) } };
+  }
+
+  /** @returns the ping that was answered; undefined if no such ping is open */
+  onPong(zxid: Zxid, now: Millis): Ping | undefined {
+    const ping = skipTo(this.#unanswered, Number(zxid));
+    if (ping === undefined) return undefined;
+    this.#unanswered.shift();
+    this.reportedAt = ping.at;
+    this.#lastAnswer = { round: ping.round, at: now };
+    return ping;
+  }
+
+  /** Whether the learner has no lease, and a ping would give it one. Its clients should not wait for the regular ping. */
+  needsRenewal(leaderLeaseEnd: Millis, now: Millis): boolean {
+    if (!this.#options.obeysLease || this.#lastAnswer === undefined) return false;
+    return this.servesUntil <= now && this.#endAfter(this.#lastAnswer, leaderLeaseEnd) > now;
+  }
+
+  #endAfter(answer: Ping, leaderLeaseEnd: Millis): Millis {
+    return Math.min(answer.at + LEASE_TICKS * this.#options.tickTimeMs, leaderLeaseEnd);
+  }
+}
+
+/** A learner's lease. It counts from an answer that the leader has confirmed: to hear the leader doesn't prove that it hears us. */
+export class LearnerLease {
+  readonly #answers = new Fifo<Ping>();
+  #end = NEVER;
+
+  get end(): Millis {
+    return this.#end;
+  }
+
+  /** @param now no later than the answer to this ping leaves */
+  onPing(zxid: Zxid, grant: LeaseGrant | undefined, now: Millis): void {
+    this.#answers.push({ round: Number(zxid), at: now });
+    if (grant === undefined) return;
+    const answer = skipTo(this.#answers, grant.round);
+    if (answer !== undefined) this.#end = Math.max(this.#end, answer.at + grant.ms);
+  }
+}
+
+/** Drops the pings of earlier rounds. @returns the one of this round, which stays */
+function skipTo(pings: Fifo<Ping>, round: number): Ping | undefined {
+  while ((pings.peek()?.round ?? round) < round) pings.shift();
+  const ping = pings.peek();
+  return ping?.round === round ? ping : undefined;
+}
