@@ -14,7 +14,6 @@ import {
   type CuratorFramework,
   checkOptions,
   checkSignalOption,
-  ExponentialBackoffRetry,
   hasCode,
   onAbort,
   optionNames,
@@ -26,6 +25,7 @@ import { type AcquireTimeoutError, checkTimeout } from './acquire-timeout.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 import { InterProcessMutex } from './mutex.ts';
 import type { Ownership } from './ownership.ts';
+import { Backoff } from './queue-backoff.ts';
 import { checkRecipe } from './recipe-arguments.ts';
 import { deserialize, type Serializer } from './serializer.ts';
 import { WakeUp } from './wake-up.ts';
@@ -42,7 +42,7 @@ export interface PromotedToLock {
 
 export interface AtomicOptions {
   /**
-   * How often to try when others were quicker. By default 100 times, with pauses that grow to 100 ms. The client's policy for lost
+   * How often to try when others were quicker. By default 100 times, with pauses that grow to a second. The client's policy for lost
    * connections is another one.
    */
   readonly retry?: RetryPolicy | undefined;
@@ -155,7 +155,7 @@ export class AtomicZnode<T, Missing> {
     options: AtomicCallOptions = {},
   ): Promise<AtomicResult<T | Missing>> {
     const signal = checkSignalOption('a change of an atomic value', options);
-    const { retry = DEFAULT_RETRY, promotedToLock } = this.#parts.options;
+    const { retry = defaultRetry(this.#client), promotedToLock } = this.#parts.options;
     const stats = noStats();
     const optimistic = await this.#tryUnder(retry, { change, signal });
     stats.optimisticTries = optimistic.tries;
@@ -288,12 +288,22 @@ const FORCED_PAUSE_MS_MAX = 100;
 
 /** With ten clients that all count without a pause, nine of ten tries may be in vain. */
 const DEFAULT_TRIES = 100;
-/** Alone, it would give up after 29 retries. */
-const BACKOFF = new ExponentialBackoffRetry(5, 29, 100);
-const DEFAULT_RETRY: RetryPolicy = {
-  nextDelayMs: (context) =>
-    context.retryCount + 1 < DEFAULT_TRIES ? (BACKOFF.nextDelayMs(context) ?? 100 * context.random()) : undefined,
-};
+
+/** For one change. Its pauses grow with the time that a try takes, and so with the number of writers. */
+function defaultRetry(client: CuratorFramework): RetryPolicy {
+  const backoff = new Backoff(client);
+  let triedAt: number | undefined;
+  return {
+    nextDelayMs({ retryCount, elapsedMs }) {
+      if (retryCount + 1 >= DEFAULT_TRIES) return undefined;
+      const now = client.clock.now();
+      backoff.onCollision(triedAt ?? now - elapsedMs);
+      const delayMs = backoff.remainingMs();
+      triedAt = now + delayMs;
+      return delayMs;
+    },
+  };
+}
 
 const noStats = () => ({ optimisticTries: 0, optimisticTimeMs: 0, promotedLockTries: 0, promotedTimeMs: 0 });
 

@@ -28,9 +28,10 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, checkTimeout } from './acquire-timeout.ts';
+import { sharedChildrenOf } from './barrier-listing.ts';
 import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
 import { doneUnlessSlow } from './closing.ts';
-import { childrenOf, UnknownContenderError } from './line.ts';
+import { UnknownContenderError } from './line.ts';
 import { deleteNowOrLater, OwnedZnode } from './owned-znode.ts';
 import { type Ownership, OwnershipLostError } from './ownership.ts';
 import { checkRecipe } from './recipe-arguments.ts';
@@ -268,7 +269,7 @@ export class DistributedDoubleBarrier {
   // The members.
 
   async #members(signal: AbortSignal): Promise<string[]> {
-    const children = await childrenOf(this.#client, this.path, { signal });
+    const children = await sharedChildrenOf(this.#client, this.path, signal);
     const strangers = children.filter((name) => name !== READY && !MEMBER.test(name));
     reportUnknownChildren(this.#report, UnknownContenderError, this.path, strangers);
     return children.filter((name) => MEMBER.test(name));

@@ -32,8 +32,10 @@ import type { ChildData } from './curator-cache.ts';
 import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from './error-events.ts';
 import { warnUnlessStarted } from './forgotten-start.ts';
 import { NodeCache } from './node-cache.ts';
+import { Backoff } from './queue-backoff.ts';
 import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 import { bytes, deserialize, type OptionsFor, type Serializer } from './serializer.ts';
+import { pause } from './wake-up.ts';
 
 export interface SharedValueOptions<T = Uint8Array> {
   /** What the data of the znode mean. The bytes themselves by default. */
@@ -180,15 +182,20 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   async update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
     this.#assertStarted();
     const signal = checkSignalOption('update(change, options)', options);
+    const { clock } = this.#client;
+    const backoff = new Backoff(this.#client);
     return takeTurn(
       this.#client,
       this.path,
       async () => {
         for (;;) {
           signal?.throwIfAborted();
+          const triedAt = clock.now();
           const previous = this.#current;
           const value = change(previous.value);
           if (await this.trySetValue(previous, value, { signal })) return value;
+          backoff.onCollision(triedAt);
+          await pause(clock, backoff.remainingMs(), signal ?? new AbortController().signal);
         }
       },
       signal,

@@ -1,5 +1,5 @@
 /** Barriers on a server in simulated time. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { DistributedBarrier, DistributedDoubleBarrier } from 'zookeeper-recipes-ts';
 import { connected } from './clients.fixture.ts';
@@ -160,4 +160,14 @@ describe('a double barrier', () => {
     await run.perform(() => one.leave());
     await run.perform(() => one.enter());
   });
+});
+
+it('members of a double barrier that share a client share its lists', async () => {
+  const run = await connected();
+  const lists = vi.spyOn(run.client, 'getChildren');
+  const members = Array.from({ length: 100 }, () => new DistributedDoubleBarrier(run.client, '/room', 100));
+  await run.perform(() => Promise.all(members.map((member) => member.enter())));
+  await run.perform(() => Promise.all(members.map((member) => member.leave())));
+  expect(run.childrenAt('/room')).toEqual([]);
+  expect(lists.mock.calls.length).toBeLessThan(30);
 });

@@ -1,7 +1,7 @@
 /** Defaults and limits that docs/recipes.md and the two pages for newcomers state, where no test of the recipe shows them. */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
-import { connect, GzipCompressionProvider } from 'zookeeper-client-ts';
+import { CuratorFramework, connect, GzipCompressionProvider, RetryOneTime } from 'zookeeper-client-ts';
 import {
   CachedAtomicLong,
   DistributedAtomicLong,
@@ -148,4 +148,18 @@ describe('a client with default options', () => {
     expect((await provider.decompress('/a', largest)).length).toBe(2 ** 26);
     await expect(provider.decompress('/a', Buffer.concat([largest, gzipSync('x')]))).rejects.toThrow();
   });
+});
+
+it('a later authorization of the builder replaces the earlier ones', async () => {
+  const run = await connected();
+  const { clientPorts } = run.world.spawn('c3', { usesPromises: true });
+  const builder = CuratorFramework.builder()
+    .connectString('s1:2181')
+    .retryPolicy(new RetryOneTime(1))
+    .ports(clientPorts);
+  const client = builder.authorization('digest', 'first:a').authorization('digest', 'second:b').build();
+  await run.perform(() => client.start().blockUntilConnected());
+  const identities = JSON.stringify(await run.perform(() => client.zookeeper.whoAmI()));
+  expect(identities).toContain('second');
+  expect(identities).not.toContain('first');
 });

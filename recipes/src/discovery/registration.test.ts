@@ -649,7 +649,7 @@ describe('what others write', () => {
     expect(payloadAt('/base/s/a')).toBe(1);
   });
 
-  it('a watched instance that somebody deletes is told, and made again at the next connection', async () => {
+  it('a watched instance that somebody deletes is told, and made again', async () => {
     await start({ watchInstances: true }).registerService(instanceOf('a'));
     await settle();
     servers.delete('/base/s/a');
