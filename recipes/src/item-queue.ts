@@ -37,6 +37,7 @@ import { type StartSpan, type TracingSerializer, withSpans } from './queue-trace
 import { checkRecipe, checkWhole } from './recipe-arguments.ts';
 import { RecipeStateError } from './recipe-state.ts';
 import { bytes, deserialize, type Serializer } from './serializer.ts';
+import { reportUnknownChildren } from './unknown-children.ts';
 
 /** What a queue is like. Those who share a path must agree on the serializer, on the delivery, and on `lockPath`. */
 export interface QueueOptions<T> {
@@ -185,7 +186,6 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly #events: EventSource<QueueEvents>;
   readonly #consumers = new Set<QueueConsumer<T>>();
   readonly #loops = new Set<MessageLoop<T>>();
-  #strangersReported = false;
   #closed: Promise<void> | undefined;
   /** Resolves `#closed`. */
   #onClosed: () => void = () => undefined;
@@ -220,11 +220,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       msBeforeRefresh: kind.msBeforeRefresh ?? Number.POSITIVE_INFINITY,
       read: (path, data) => deserialize(this.#items, path, data),
       requeue: (label, data) => this.#putBack(label, data),
-      reportStrangers: (names) => {
-        if (this.#strangersReported) return;
-        this.#strangersReported = true;
-        this.#report(new UnknownItemError(path, names));
-      },
+      reportStrangers: (names) => reportUnknownChildren(this.#report, UnknownItemError, path, names),
     };
   }
 

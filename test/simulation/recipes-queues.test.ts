@@ -42,7 +42,8 @@ const newQueue: NewQueue = (_run, actor) => {
 };
 
 const newIdQueue: NewQueue = (run, actor) => {
-  const queue = new DistributedIdQueue(actor.client, JOBS, { serializer: string });
+  const limits = actor.chance(0.5) ? { maxItems: 6, uniqueIds: true } : {};
+  const queue = new DistributedIdQueue(actor.client, JOBS, { serializer: string, ...limits });
   run.mark('ids');
   return {
     put: (value, options) => queue.put(value, value, options),
