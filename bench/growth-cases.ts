@@ -22,6 +22,8 @@ type Make<T> = (client: CuratorFramework, path: string, stage: Stage) => T;
 /** Operations of each participant. */
 const TURNS = 5;
 const ITEMS = 20;
+/** More, because a consumer's start is counted as well. */
+const BACKLOG_ITEMS = 50;
 const serializer = recipes.string;
 const times = <T>(count: number, run: (index: number) => T) =>
   Promise.all(Array.from({ length: count }, (_, index) => run(index)));
@@ -114,7 +116,7 @@ const consuming =
     { isIdle = false, ...options }: recipes.OnMessageOptions & { isIdle?: boolean } = {},
   ): Workload =>
   async (stage) => {
-    const count = stage.clients.length * ITEMS;
+    const count = stage.clients.length * (isIdle ? ITEMS : BACKLOG_ITEMS);
     const { put } = make(stage.outsider, stage.path, stage);
     if (!isIdle) await times(count, put);
     let consumed = 0;

@@ -8,7 +8,7 @@ import { type CuratorFramework, connect, type Ports, type RequestMessage, system
 import { WORKLOADS, type Workload } from './growth-cases.ts';
 import { MeasuredServer } from './servers.ts';
 
-const FEW = Number(process.env.PARTICIPANTS ?? 3);
+const FEW = Number(process.env.PARTICIPANTS ?? 5);
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const GROWTH_MAX = 1.2;
 const REQUESTS = 'tracing:zookeeper:request:asyncEnd';

@@ -48,7 +48,7 @@ async function measure(server: MeasuredServer, children: readonly ChildProcess[]
       while ((await server.watchCount()) < length) await sleep(20);
       const before = await server.requestCount();
       await held.release();
-      const grants: number[] = (await answered).flat(2).sort((a, b) => a - b);
+      const grants: number[] = (await answered).flatMap(([times]) => times).sort((a, b) => a - b);
       requests += (await server.requestCount()) - before;
       gapsMs.push(...grants.slice(1).map((at, index) => at - (grants[index] ?? at)));
     }
