@@ -72,6 +72,10 @@ describe('leases', () => {
     covers: ['connected'],
   });
 
+  it('end in a hand-over when a bare majority elects, and one voter has missed the vote of another', async () => {
+    expect((await new LeaseRun(305).run()).has('handed over')).toBe(true);
+  });
+
   it('cost an idle ensemble no packets', async () => {
     const packetsOf = async (program?: ServerProgram) => {
       const { world, packets } = await started(program);

@@ -206,6 +206,8 @@ export class FastLeaderElection {
 
   #isElected(vote: Notification, votes: ReadonlyMap<ServerId, Received>): boolean {
     const isAgreed = this.#ensemble.hasQuorum((voter) => {
+      // The others may have decided with this server's vote, and have no quorum without it.
+      if (voter === this.#self) return votes === this.#received && isSameVote(vote, this.#proposal);
       const other = votes.get(voter);
       return other !== undefined && isSameDecision(vote, other);
     });
