@@ -10,6 +10,7 @@
  * (CURATOR-308).
  */
 import {
+  ConnectionLossError,
   type CuratorFramework,
   checkSignalOption,
   hasCode,
@@ -61,6 +62,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   #running: Promise<void> | undefined;
   /** Whether a taker that does not wait has come since the last list. */
   #hasNewPoll = false;
+  /** The path of the item whose deletion is under way. */
+  #deleting: string | undefined;
   #isClosed = false;
 
   constructor(client: CuratorFramework, path: string) {
@@ -180,7 +183,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
       const stopListening =
         signal &&
         onAbort(signal, () => {
-          const giveUp = () => taker.reject(signal.reason);
+          const giveUp = () => taker.reject(this.#reasonToGiveUp(signal));
           const [first] = this.#takers;
           // A short time limit still gets an item that is there.
           if (taker === first || isTimeUp(signal)) grace = this.#client.clock.after(GRACE_MS, giveUp);
@@ -237,6 +240,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     try {
       const { data, stat } = await client.getData(path);
       if (this.#takers.size === 0) return;
+      this.#deleting = path;
       await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
       isGone = true;
       view.onSuccess(startedAt);
@@ -252,6 +256,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
       if (hasCode(error, 'NO_NODE')) view.onCollision(startedAt);
       else (taker?.reject ?? this.#report)(error);
     } finally {
+      this.#deleting = undefined;
       view.release(item, this, { isGone });
     }
   }
@@ -263,6 +268,16 @@ export class SimpleDistributedQueue implements AsyncDisposable {
       report: this.#report,
     });
     await producer.put(ITEM_PREFIX, data).finally(() => producer.close());
+  }
+
+  /** A time-out says that nothing was taken. That is uncertain when the last taker leaves during a deletion. */
+  #reasonToGiveUp(signal: AbortSignal): unknown {
+    const path = this.#deleting;
+    if (path === undefined || this.#takers.size > 1 || !isTimeUp(signal)) return signal.reason;
+    return new ConnectionLossError(`the server has not confirmed in time that ${path} was taken`, {
+      path,
+      cause: signal.reason,
+    });
   }
 
   #rejectAll(error: unknown): void {

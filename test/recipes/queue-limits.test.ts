@@ -137,7 +137,10 @@ describe('with a silent server', () => {
       const calls = () =>
         Promise.all([
           expect(queue.take({ timeoutMs: 100 })).rejects.toMatchObject({ code: 'ACQUIRE_TIMEOUT' }),
-          expect(queue.poll({ timeoutMs: 100 })).resolves.toBeUndefined(),
+          // The deletion starts after the list and the read.
+          expect(queue.poll({ timeoutMs: 100 }).catch(({ code }) => code)).resolves.toBe(
+            replies < 2 ? undefined : 'CONNECTION_LOSS',
+          ),
         ]);
       expect(await msOf(calls)).toBeLessThan(1100);
       await run.runFor(2000);
