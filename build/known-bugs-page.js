@@ -24,7 +24,7 @@ These are not open bugs of curator-ts. They are bugs of Apache ZooKeeper and Cur
 [Curator's client tests](../test/client-tests.md) cover the bugs that concern only the client.
 
 \`node build/known-bugs-page.js --write\` generates this page. Edit the data files instead:
-[server](../test/simulation/known-bugs-server.json), [recipes](../test/simulation/known-bugs-recipes.json).
+[server](../test/scenarios/known-bugs-server.json), [recipes](../test/scenarios/known-bugs-recipes.json).
 
 ## Server
 

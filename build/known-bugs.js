@@ -32,7 +32,7 @@ const TIMEOUT_MS = 30 * 60_000;
 
 /** @param {'server' | 'recipes'} area */
 export const readKnownBugs = (area) =>
-  JSON.parse(readFileSync(join(root, `test/simulation/known-bugs-${area}.json`), 'utf8')).rows;
+  JSON.parse(readFileSync(join(root, `test/scenarios/known-bugs-${area}.json`), 'utf8')).rows;
 
 /** @returns whether all were caught */
 export async function checkKnownBugs({ only = '', seed = 1, jobs = availableParallelism() } = {}) {

@@ -34,7 +34,7 @@ const { values } = parseArgs({
   },
 });
 
-const files = values.only === undefined ? [] : [`test/simulation/${values.only}`];
+const files = values.only === undefined ? [] : [`test/scenarios/${values.only}`];
 // Not by npx, which is no program on Windows.
 const command = [VITEST, 'run', '--project', 'simulation', ...files];
 const profile = values.profile === undefined ? {} : { SIM_PROFILE: values.profile };

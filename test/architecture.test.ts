@@ -23,7 +23,13 @@ const packages = {
   },
   server: {
     imports: ['zookeeper-protocol-ts'],
-    doors: ['index.ts', 'node/main.ts', 'node/txnlog-tool.ts', 'node/snapshot-tool.ts', 'testing/testing-server.ts'],
+    doors: [
+      'index.ts',
+      'node/zkserver/main.ts',
+      'node/file-tools/txnlog-tool.ts',
+      'node/file-tools/snapshot-tool.ts',
+      'testing/testing-server.ts',
+    ],
   },
 } as const;
 type PackageName = keyof typeof packages;
@@ -34,52 +40,72 @@ const machine = [
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
-  /^recipes\/src\/lock-scope\.ts$/,
+  /^recipes\/src\/ownership\/reentrancy\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
 ];
 
-/** Areas of the server, and what each may import of the others. */
-const serverAreas: Record<string, readonly string[]> = {
-  invariant: [],
-  fifo: [],
-  ports: [],
-  ensemble: [],
-  election: ['invariant', 'ports', 'ensemble', 'zab'],
-  zab: ['invariant', 'fifo', 'ports', 'ensemble'],
-  'quorum-peer': ['invariant', 'ports', 'ensemble', 'election', 'zab'],
-  tree: ['invariant'],
-  session: ['invariant', 'ports'],
-  watch: ['invariant', 'tree'],
-  database: ['invariant', 'tree', 'session'],
-  request: ['invariant', 'fifo', 'ports', 'database', 'tree', 'session', 'watch'],
-  storage: ['invariant', 'ports', 'database', 'tree'],
-  config: ['ports', 'ensemble', 'session', 'storage'],
-  'ensemble-lines': ['ensemble', 'config-values'],
-  reconfiguration: ['ensemble', 'ensemble-lines', 'zab'],
-  'zoo-cfg': ['config', 'config-draft', 'config-settings', 'ensemble', 'ensemble-lines', 'session'],
-  'config-settings': [
-    ...['config', 'config-draft', 'config-java-properties', 'config-keys', 'config-properties'],
-    ...['config-secrets', 'config-unsupported', 'config-values'],
+/**
+ * The areas of each package, lowest first. An area is a folder with its subfolders, or a file in the package's root. It may import only from
+ * the rows above its own.
+ */
+const layers: Record<PackageName, readonly string[]> = {
+  protocol: [
+    'copies create-mode error-code ids json misread-flag op-code process-hold similar-names thrown watch-event',
+    'marshalling-error path',
+    'jute',
+    'codec framing',
+    'records',
+    'operations',
+    'index',
   ],
-  'config-java-properties': ['config', 'config-draft', 'config-values', 'storage'],
-  'config-keys': ['config-draft', 'config-values', 'ports'],
-  'config-draft': ['config', 'ensemble', 'session'],
-  'config-unsupported': [],
-  'config-properties': [],
-  'config-secrets': ['config-properties'],
-  'config-text': [],
-  'config-values': [],
-  admin: ['invariant', 'ports', 'ensemble', 'database', 'tree', 'config', 'config-secrets'],
-  connection: ['invariant', 'ports', 'ensemble', 'request', 'admin', 'zab'],
+  client: [
+    'connection-state errors name-suggestions on-abort',
+    'call-site logger retry usage-warnings',
+    'event-source schema',
+    'session',
+    'diagnostics',
+    'zookeeper',
+    'ensemble operations',
+    'cli connection gzip-compression-provider',
+    'watch',
+    'framework rx',
+    'index',
+  ],
+  recipes: [
+    'acquire-timeout closing conflict-backoff diagnostics error-events growing-pause recipe-arguments recipe-state serializer unknown-children waiters wake-up',
+    'forgotten-start ownership',
+    'barrier cache election lock queue',
+    'rx telemetry value znode',
+    'discovery',
+    'index',
+  ],
+  server: [
+    'ensemble fifo invariant ports',
+    'election session tree zab',
+    'database quorum-peer watch',
+    'request storage',
+    'config',
+    'admin',
+    'connection',
+    'quorum',
+    'pipeline',
+    'server',
+    'node',
+    'index testing',
+  ],
 };
 
-/** Plain synchronous code over its own data: agreement and the replicated state. */
-const pure =
-  /^server\/src\/(election|zab|tree|session|watch|request)\/|^server\/src\/(database|quorum-peer|ensemble|config|zoo-cfg|invariant)\.ts$|^protocol\/src\//;
-/** Deterministic given the ports, which they may call. */
-const deterministic =
-  /^server\/src\/(storage|connection|admin)\/|^server\/src\/(server|pipeline|answers|client-sessions|watch-notifier|upkeep|ports)\.ts$|^client\/src\/session\/|^client\/src\/watch\/watch-registry\.ts$/;
+/** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */
+const core = /^protocol\/|^server\/src\/(?!node\/|testing\/)|^client\/src\/session\//;
+/** Agreement and the replicated state are functions of their inputs. Each of the two imports only from its own list. */
+const pure = {
+  agreement: ['election', 'zab', 'quorum-peer', 'ensemble', 'fifo', 'invariant', 'ports'],
+  'the replicated state': ['tree', 'session', 'watch', 'request', 'database', 'fifo', 'invariant', 'ports'],
+};
+
+const FOLDER_FILES_MAX = 25;
+const TABLE_CELL_CHARACTERS_MAX = 160;
 
 const banned: readonly [RegExp, string][] = [
   [/\bDate\b/, 'Date'],
@@ -87,7 +113,7 @@ const banned: readonly [RegExp, string][] = [
   [/\bMath\.random\b/, 'Math.random'],
   [/\b(setTimeout|setInterval|setImmediate|queueMicrotask)\b/, 'a timer'],
   [/\bprocess\b/, 'process'],
-  [/\bconsole\b/, 'console'],
+  [/\bconsole\.\w/, 'console'],
   [/\bcrypto\b/, 'crypto'],
   [/\bPromise\b/, 'Promise'],
   [/\basync\b|\bawait\b/, 'async'],
@@ -136,7 +162,28 @@ const resolved = (source: Source, target: string): string =>
     .split(sep)
     .join('/');
 
-const areaOf = (path: string): string => /^server\/src\/([^/.]+)/.exec(path)?.[1] ?? '';
+/** Each import inside a package, as the paths of both files. */
+const imports = sources.flatMap((source) =>
+  source.imports.filter((target) => target.startsWith('.')).map((target) => [source.path, resolved(source, target)]),
+);
+
+const areaOf = (path: string): string => /^\w+\/src\/([^/.]+)/.exec(path)?.[1] ?? '';
+const folderOf = (path: string): string => (dirname(path).endsWith('/src') ? path : dirname(path));
+const layerOf = (path: string): number =>
+  layers[path.split('/')[0]].findIndex((row) => row.split(' ').includes(areaOf(path)));
+
+function cyclesIn(edges: readonly string[][]): string[] {
+  const cycles = new Set<string>();
+  const finished = new Set<string>();
+  const visit = (node: string, trail: readonly string[]): void => {
+    if (trail.includes(node)) return void cycles.add([...trail.slice(trail.indexOf(node)), node].join(' → '));
+    if (finished.has(node)) return;
+    for (const [from, to] of edges) if (from === node && to !== node) visit(to, [...trail, node]);
+    finished.add(node);
+  };
+  for (const [from] of edges) visit(from, []);
+  return [...cycles];
+}
 
 describe('the sources', () => {
   it('are found', () => {
@@ -175,65 +222,43 @@ describe('the sources', () => {
     expect(wrong).toEqual([]);
   });
 
-  it('keep to the directions inside the server', () => {
-    const wrong = sources
-      .filter((source) => source.package === 'server')
-      .flatMap((source) => {
-        const area = areaOf(source.path);
-        const allowed = serverAreas[area];
-        if (allowed === undefined) return [];
-        return source.imports
-          .filter((target) => target.startsWith('.'))
-          .map((target) => areaOf(resolved(source, target)))
-          .filter((target) => target !== area && !allowed.includes(target))
-          .map((target) => `${source.path} imports from ${target}`);
-      });
-    expect(wrong).toEqual([]);
+  it('each belong to a listed area, and each listed area exists', () => {
+    for (const [name, rows] of Object.entries(layers)) {
+      const areas = sources.filter((source) => source.package === name).map(({ path }) => areaOf(path));
+      expect(new Set(areas), name).toEqual(new Set(rows.join(' ').split(' ')));
+    }
   });
 
-  it('reach the server itself and its machine only from above', () => {
-    const above = /^server\/src\/(index\.ts|server\.ts|node\/|testing\/)/;
-    const wrong = sources
-      .filter((source) => source.package === 'server' && !above.test(source.path))
-      .flatMap((source) =>
-        source.imports
-          .filter((target) => target.startsWith('.'))
-          .map((target) => resolved(source, target))
-          .filter((target) => above.test(target))
-          .map((target) => `${source.path} imports ${target}`),
-      );
-    expect(wrong).toEqual([]);
+  it('import only from lower layers', () => {
+    expect(imports.filter(([from, to]) => areaOf(from) !== areaOf(to) && layerOf(to) >= layerOf(from))).toEqual([]);
+  });
+
+  it.each(Object.entries(pure))('keep %s apart from the rest of the server', (_name, areas) => {
+    const ofServer = imports.filter(([from]) => from.startsWith('server/'));
+    expect(ofServer.filter(([from, to]) => areas.includes(areaOf(from)) && !areas.includes(areaOf(to)))).toEqual([]);
   });
 
   it('have no clock, timer, promise, randomness or console in the core', () => {
     const wrong = sources
-      .filter(
-        (source) =>
-          (pure.test(source.path) || deterministic.test(source.path)) && !machine.some((m) => m.test(source.path)),
-      )
+      .filter(({ path }) => core.test(path) && !machine.some((pattern) => pattern.test(path)))
       .flatMap((source) =>
         banned.filter(([pattern]) => pattern.test(source.code)).map(([, what]) => `${source.path} uses ${what}`),
       );
     expect(wrong).toEqual([]);
   });
 
-  it('have no import cycles, types included', () => {
-    const cycles: string[] = [];
-    const finished = new Set<string>();
-    const visit = (path: string, trail: readonly string[]): void => {
-      if (trail.includes(path)) {
-        cycles.push([...trail.slice(trail.indexOf(path)), path].join(' → '));
-        return;
-      }
-      if (finished.has(path)) return;
-      const source = byPath.get(path);
-      for (const target of source?.imports ?? []) {
-        if (source && target.startsWith('.')) visit(resolved(source, target), [...trail, path]);
-      }
-      finished.add(path);
-    };
-    for (const source of sources) visit(source.path, []);
-    expect(cycles).toEqual([]);
+  it('have no import cycles between files, types included', () => {
+    expect(cyclesIn(imports)).toEqual([]);
+  });
+
+  it('have no import cycles between folders', () => {
+    expect(cyclesIn(imports.map((files) => files.map(folderOf)))).toEqual([]);
+  });
+
+  it(`are at most ${FOLDER_FILES_MAX} in a folder`, () => {
+    const counts = new Map<string, number>();
+    for (const { path } of sources) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
+    expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
   });
 
   it('are all reachable from a door of their package, or are a fake that a test uses', () => {
@@ -270,4 +295,20 @@ describe('the sources', () => {
     const empty = /(^|[/-])(utils?|common|helpers?|types|constants|misc|manager|impl)(-|\.|\/)/i;
     expect(sources.map((source) => source.path).filter((path) => empty.test(path))).toEqual([]);
   });
+});
+
+it(`the manual has no table cell of more than ${TABLE_CELL_CHARACTERS_MAX} characters`, () => {
+  const pages = ['.', 'docs', 'docs/decisions', ...Object.keys(packages)].flatMap((folder) =>
+    readdirSync(join(root, folder))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `${folder}/${name}`),
+  );
+  const tooLong = pages.flatMap((page) =>
+    (readFileSync(join(root, page), 'utf8').match(/^ *\|.*/gm) ?? [])
+      .flatMap((row) => row.split(/(?<!\\)\|/))
+      .filter((cell) => cell.trim().length > TABLE_CELL_CHARACTERS_MAX)
+      .map((cell) => `${page}: ${cell.trim().slice(0, 60)}…`),
+  );
+  expect(pages).toContain('docs/recipes.md');
+  expect(tooLong).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, vi } from 'vitest';
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import { FakeServer } from '../client/src/operations/fake-server.fixture.ts';
-import { ORIGINAL_SETTINGS } from '../server/src/original-settings.fixture.ts';
+import { ORIGINAL_SETTINGS } from '../server/src/config/original-settings.fixture.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8');

@@ -18,7 +18,7 @@ interface Row {
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const rowsOf = (file: string) => (JSON.parse(read(file)) as { readonly rows: readonly Row[] }).rows;
-const rows = ['server', 'recipes'].flatMap((area) => rowsOf(`test/simulation/known-bugs-${area}.json`));
+const rows = ['server', 'recipes'].flatMap((area) => rowsOf(`test/scenarios/known-bugs-${area}.json`));
 
 describe('the known bugs', () => {
   it.each(rows.filter(({ changes }) => changes !== undefined))('can put back $row: $bug', ({ changes = [], by }) => {

@@ -1,6 +1,6 @@
 /** Reads the defaults and limits that docs/server.md states, so that tests compare the server with the page itself. */
 import { readFileSync } from 'node:fs';
-import { completeConfig } from '../server/src/config.ts';
+import { completeConfig } from '../server/src/config/config.ts';
 
 export const page = readFileSync(new URL('../docs/server.md', import.meta.url), 'utf8');
 

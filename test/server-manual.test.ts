@@ -2,19 +2,19 @@
 import { describe, expect, it, vi } from 'vitest';
 import { AddWatchMode, ErrorCode, OPEN_ACL, OpCode, operations, toServerId } from 'zookeeper-protocol-ts';
 import { ServerMetrics } from '../server/src/admin/metrics.ts';
-import { FakeClock } from '../server/src/client-sessions.fixture.ts';
-import { PeerPorts } from '../server/src/connection/peer-ports.ts';
+import { parseZooCfg } from '../server/src/config/zoo-cfg.ts';
 import { Database } from '../server/src/database.ts';
-import { HistoryFeed } from '../server/src/history-feed.ts';
+import { FakeClock } from '../server/src/pipeline/client-sessions.fixture.ts';
+import { HistoryFeed } from '../server/src/quorum/history-feed.ts';
+import { PeerPorts } from '../server/src/quorum/peer-ports.ts';
+import { StoredHistory } from '../server/src/quorum/stored-history.ts';
 import { apply, steppedDisk } from '../server/src/storage/snapshot.fixture.ts';
-import { StoredHistory } from '../server/src/stored-history.ts';
 import { validAcl } from '../server/src/tree/permissions.ts';
 import { WATCHED_PATH_BYTES, WatchTable } from '../server/src/watch/watch-table.ts';
-import { parseZooCfg } from '../server/src/zoo-cfg.ts';
 import { MemoryMachine } from './integration/memory-machine.ts';
 import { amountOf, limit, rows, stated } from './server-manual.fixture.ts';
 
-vi.mock(import('../server/src/history-feed.ts'), { spy: true });
+vi.mock(import('../server/src/quorum/history-feed.ts'), { spy: true });
 
 const MEMBER = 'initLimit=10\nsyncLimit=5\nserver.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n';
 const runLog = { info: () => undefined, warn: () => undefined, error: () => undefined };

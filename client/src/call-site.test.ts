@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { ConnectionLossError, NoNodeError, type ZooKeeperError } from './errors.ts';
-import { CuratorFramework } from './framework.ts';
+import { CuratorFramework } from './framework/framework.ts';
 import { FakeServer } from './operations/fake-server.fixture.ts';
 import { RetryNTimes } from './retry.ts';
 

@@ -1,7 +1,7 @@
 import { channel, subscribe, tracingChannel, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ConnectionStateMessage, RequestMessage, RetryMessage, SessionMessage } from './diagnostics.ts';
-import { CuratorFramework } from './framework.ts';
+import { CuratorFramework } from './framework/framework.ts';
 import { FakeServer } from './operations/fake-server.fixture.ts';
 import { RetryNTimes } from './retry.ts';
 

@@ -5,7 +5,7 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import { debugLogger, describeError, type Logger } from './logger.ts';
-import { checkEventName } from './mistakes.ts';
+import { checkEventName } from './usage-warnings.ts';
 
 const defaultLogger = debugLogger('zookeeper:listener');
 

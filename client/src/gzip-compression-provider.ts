@@ -3,8 +3,8 @@ import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
-import { checkOptions, optionNames } from './mistakes.ts';
 import type { CompressionProvider } from './operations/compression.ts';
+import { checkOptions, optionNames } from './usage-warnings.ts';
 
 const compress = promisify(gzip);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer>(gunzip);

@@ -34,9 +34,15 @@ export {
   withJson,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-export { closeOnSignals } from './close-on-signals.ts';
+export type { Authorization } from './connection/credentials.ts';
+export {
+  type Attempt,
+  type FrameworkEvents,
+  IllegalStateError,
+  type Lifecycle,
+} from './connection/framework-connection.ts';
+export { SessionFailedError, type SessionScope, type WithSessionOptions } from './connection/with-session.ts';
 export type { ConnectionState, ConnectionStateErrorPolicy } from './connection-state.ts';
-export type { Authorization } from './credentials.ts';
 export type {
   ClientMessage,
   ConnectionStateMessage,
@@ -82,30 +88,16 @@ export {
   ZooKeeperError,
 } from './errors.ts';
 export { type EventArguments, EventSource } from './event-source.ts';
-export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework.ts';
-export {
-  type Attempt,
-  type FrameworkEvents,
-  IllegalStateError,
-  type Lifecycle,
-} from './framework-connection.ts';
+export { closeOnSignals } from './framework/close-on-signals.ts';
+export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework/framework.ts';
 export {
   type ConnectOptions,
   CuratorFrameworkBuilder,
   type Ensemble,
   type FrameworkOptions,
-} from './framework-options.ts';
+} from './framework/options.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
 export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
-export {
-  checkFlag,
-  checkOptions,
-  checkSignalOption,
-  nameOfKind,
-  optionNames,
-  toWarning,
-  warnOfMistake,
-} from './mistakes.ts';
 export { onAbort } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';
 export { type CompressionProvider, DataInconsistencyError } from './operations/compression.ts';
@@ -158,6 +150,7 @@ export {
   SchemaViolationError,
   type SchemaWrite,
 } from './schema/schema-set.ts';
+export { PersistentWatchSupport, type ZookeeperCompatibility } from './session/persistent-watch-support.ts';
 export type { RequestTrace } from './session/request-trace.ts';
 export type { SessionState } from './session/session.ts';
 export { systemPorts } from './session/tcp-transport.ts';
@@ -171,11 +164,18 @@ export type {
   Transport,
 } from './session/transport.ts';
 export { startLimit } from './session/transport.ts';
-export { SessionFailedError, type SessionScope, type WithSessionOptions } from './session-scope.ts';
+export type { WatchedEvent, Watcher } from './session/watch-registry.ts';
+export {
+  checkFlag,
+  checkOptions,
+  checkSignalOption,
+  nameOfKind,
+  optionNames,
+  toWarning,
+  warnOfMistake,
+} from './usage-warnings.ts';
 export type { WatchStreamOptions } from './watch/change-stream.ts';
-export { PersistentWatchSupport, type ZookeeperCompatibility } from './watch/persistent-watch-support.ts';
 export type { TreeSelector } from './watch/tree-view.ts';
-export type { WatchedEvent, Watcher } from './watch/watch-registry.ts';
 export { Znode, type ZnodeJson } from './watch/znode.ts';
 export type {
   ChildrenChange,
@@ -188,8 +188,8 @@ export {
   isOtherData,
   isSameZnode,
 } from './watch/znode-change.ts';
-export { ZooKeeper, type ZooKeeperOptions } from './zookeeper.ts';
-export { checkMethods } from './zookeeper-arguments.ts';
-export type { CallOptions } from './zookeeper-call.ts';
-export type { MultiOperation, MultiReadOperation, MultiReadResult, MultiResult } from './zookeeper-multi.ts';
-export type { ListOptions, VersionOptions, WatchOptions } from './zookeeper-options.ts';
+export { checkMethods } from './zookeeper/arguments.ts';
+export type { CallOptions } from './zookeeper/call.ts';
+export type { MultiOperation, MultiReadOperation, MultiReadResult, MultiResult } from './zookeeper/multi.ts';
+export type { ListOptions, VersionOptions, WatchOptions } from './zookeeper/options.ts';
+export { ZooKeeper, type ZooKeeperOptions } from './zookeeper/zookeeper.ts';

@@ -3,11 +3,11 @@ import createDebug from 'debug';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import winston from 'winston';
-import { CuratorFramework } from './framework.ts';
+import { CuratorFramework } from './framework/framework.ts';
 import { checkLogger, debugLogger, describeError, type Logger, pinoLogger, winstonLogger } from './logger.ts';
 import { FakeServer } from './operations/fake-server.fixture.ts';
 import { RetryNTimes } from './retry.ts';
-import { ZooKeeper } from './zookeeper.ts';
+import { ZooKeeper } from './zookeeper/zookeeper.ts';
 
 const opened: AsyncDisposable[] = [];
 afterEach(async () => {

@@ -6,7 +6,7 @@
 import { Observable } from 'rxjs';
 import type { ConnectionState } from './connection-state.ts';
 import { hasCode, InvalidArgumentError } from './errors.ts';
-import { checkOptions, nameOfKind, optionNames } from './mistakes.ts';
+import { checkOptions, nameOfKind, optionNames } from './usage-warnings.ts';
 import type { WatchStreamOptions } from './watch/change-stream.ts';
 import { EntriesView } from './watch/entries-view.ts';
 import { checkSelector, TreeView } from './watch/tree-view.ts';

@@ -1,6 +1,6 @@
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { QueueMessage } from './queue-message.ts';
+import type { QueueMessage } from './queue/item/message.ts';
 import { type ConsumableQueue, messages$ } from './rx.ts';
 
 const message = (value: number) => ({ value }) as unknown as QueueMessage<number>;

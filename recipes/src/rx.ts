@@ -5,10 +5,10 @@
 import { distinctUntilChanged, filter, map, Observable, of, switchMap } from 'rxjs';
 import { joinPath } from 'zookeeper-client-ts';
 import { type WatchingClient, watch } from 'zookeeper-client-ts/rx';
-import type { ConsumeOptions } from './item-queue.ts';
-import { lineUp } from './line.ts';
-import type { Participant } from './participant.ts';
-import type { QueueMessage } from './queue-message.ts';
+import type { Participant } from './election/participant.ts';
+import { lineUp } from './ownership/contender-names.ts';
+import type { QueueMessage } from './queue/item/message.ts';
+import type { ConsumeOptions } from './queue/item-queue.ts';
 
 /** A queue, as far as it is needed here. */
 export interface ConsumableQueue<T> {

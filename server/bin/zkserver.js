@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-import { main } from '../dist/node/main.js';
+import { main } from '../dist/node/zkserver/main.js';
 
 process.exitCode = await main(process.argv.slice(2));

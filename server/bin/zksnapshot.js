@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { snapshotTool } from '../dist/node/snapshot-tool.js';
-import { runTool } from '../dist/node/tool-output.js';
+import { snapshotTool } from '../dist/node/file-tools/snapshot-tool.js';
+import { runTool } from '../dist/node/file-tools/tool-output.js';
 
 process.exitCode = await runTool(snapshotTool);

@@ -15,15 +15,15 @@ import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
 import type { ServerView } from './admin/server-view.ts';
 import { OWN_VERSION } from './admin/version.ts';
-import { Agreement, type AgreementUser } from './agreement.ts';
-import { completeConfig, NO_CLIENT_PORT, type ServerConfig, type ServerConfigOptions } from './config.ts';
+import { completeConfig, NO_CLIENT_PORT, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
 import { ClientConnection, type ConnectionOwner } from './connection/client-connection.ts';
 import { ConnectionMemory } from './connection/connection-memory.ts';
 import { Connections } from './connection/connections.ts';
-import { Refusals } from './connection/refusals.ts';
+import { RateLimitedLog } from './connection/rate-limited-log.ts';
 import type { Database } from './database.ts';
 import { Ensemble } from './ensemble.ts';
 import { assert } from './invariant.ts';
+import { Serving } from './pipeline/serving.ts';
 import {
   type Address,
   type Clock,
@@ -38,15 +38,15 @@ import {
   type RunLog,
   type Stream,
 } from './ports.ts';
-import { QuorumMetrics } from './quorum-metrics.ts';
+import { QuorumDriver, type QuorumDriverUser } from './quorum/quorum-driver.ts';
+import { QuorumMetrics } from './quorum/quorum-metrics.ts';
+import { StoredHistory } from './quorum/stored-history.ts';
 import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
 import type { ClientRequest } from './request/request.ts';
-import { Serving } from './serving.ts';
 import { epochsOf, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
 import { SecretFile } from './storage/secret-file.ts';
 import type { Gzip } from './storage/snapshot-format.ts';
-import { StoredHistory } from './stored-history.ts';
 import { WatchTable } from './watch/watch-table.ts';
 import type { LinkId } from './zab/contract.ts';
 import type { ForwardedRequest, SecretMessage, TouchedSession } from './zab/messages.ts';
@@ -84,7 +84,7 @@ type Status =
   | { readonly kind: 'recovering' }
   | {
       readonly kind: 'running';
-      readonly agreement: Agreement;
+      readonly agreement: QuorumDriver;
       readonly listener: Closeable;
       /** Undefined while there is no leader. */
       serving: Serving | undefined;
@@ -96,11 +96,11 @@ type Started = (outcome: { readonly address: Address } | { readonly error: Error
 
 /**
  * A server: its life from recovery to the end, its connections, and its turns. It takes everything that arrived, one turn at a
- * time, through the pipeline (`pipeline.ts`), and ends the turn with one write to the log and one to each connection.
+ * time, through the pipeline (`pipeline/pipeline.ts`), and ends the turn with one write to the log and one to each connection.
  *
  * What must hold: nothing is answered before recovery is durable; a server that has failed does and says nothing more.
  */
-export class Server implements ConnectionOwner, AgreementUser {
+export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly #options: ServerOptions;
   readonly #config: ServerConfig;
   readonly #clock: Clock;
@@ -111,7 +111,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   readonly #watches: WatchTable<ClientConnection>;
   readonly #connections: Connections;
   readonly connectionMemory: ConnectionMemory;
-  readonly #refusals: Refusals;
+  readonly #refusals: RateLimitedLog;
   readonly statistics = new ServerStatistics();
   readonly metrics = new ServerMetrics();
   readonly #startedAt: Millis;
@@ -146,7 +146,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     this.#watches = new WatchTable(this.#config);
     this.#connections = new Connections(this.#config);
     this.connectionMemory = new ConnectionMemory(this.#config);
-    this.#refusals = new Refusals(this.#runLog);
+    this.#refusals = new RateLimitedLog(this.#runLog);
   }
 
   /** All that an administrator may see of it, as it is now. */
@@ -180,7 +180,7 @@ export class Server implements ConnectionOwner, AgreementUser {
           for (const [{ sessionId }, paths] of watches.byWatcher()) yield [sessionId, paths];
         },
       },
-      lastSnapshot: serving?.upkeep.lastSnapshot,
+      lastSnapshot: serving?.maintenance.lastSnapshot,
     };
   }
 
@@ -239,7 +239,7 @@ export class Server implements ConnectionOwner, AgreementUser {
       version: OWN_VERSION,
       counterMax: this.#options.counterMax,
     });
-    const agreement = new Agreement({
+    const agreement = new QuorumDriver({
       ...{ self, ensemble, peer, timing, network, frameBytesMax, ports: this.#config },
       history: this.#history,
       metrics: ensemble.isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
@@ -329,12 +329,12 @@ export class Server implements ConnectionOwner, AgreementUser {
     this.#status.serving = next;
     this.#servesSince = this.#clock.now();
     this.statistics.proposalSizes.reset();
-    const { upkeep } = next;
+    const { maintenance } = next;
     if (role !== 'standalone') log(this.#runLog, 'info', `this server is ${role}: ${reason}`, { state: role });
-    if (this.#firstSnapshotMs !== undefined) upkeep.onSnapshotTaken(this.#firstSnapshotMs);
+    if (this.#firstSnapshotMs !== undefined) maintenance.onSnapshotTaken(this.#firstSnapshotMs);
     this.#firstSnapshotMs = undefined;
     // What was replayed need not be replayed again. Not before: what is not agreed on is no part of a snapshot.
-    if (this.#replayed > 0) upkeep.takeSnapshot();
+    if (this.#replayed > 0) maintenance.takeSnapshot();
     this.#replayed = 0;
     this.#setAlarm();
   }
@@ -349,7 +349,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   onAppended({ bytes: { length } }: Proposal): void {
     const serving = this.#serving;
     if (serving?.role === 'leader') this.statistics.proposalSizes.record(length);
-    serving?.upkeep.onAppended(length);
+    serving?.maintenance.onAppended(length);
   }
 
   onSyncCompleted(id: number): void {
@@ -553,7 +553,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   }
 
   /** Does what is to be done now, and sends what that has made; what comes of the sending is for the next turn. */
-  #work(run: (agreement: Agreement) => void): void {
+  #work(run: (agreement: QuorumDriver) => void): void {
     if (this.#status.kind !== 'running') return;
     const { agreement } = this.#status;
     this.#isWorking = true;
@@ -590,7 +590,7 @@ export class Server implements ConnectionOwner, AgreementUser {
   #setAlarm(): void {
     if (this.#status.kind !== 'running') return;
     const { agreement, serving } = this.#status;
-    const ofServing = serving && Math.min(serving.sessions.nextDeadline(), serving.upkeep.nextDeadline());
+    const ofServing = serving && Math.min(serving.sessions.nextDeadline(), serving.maintenance.nextDeadline());
     const ofAgreement = agreement.nextDeadline() + this.#awayMs;
     const at = Math.min(ofAgreement, ofServing ?? this.#connections.nextDeadline());
     if (at >= this.#alarmAt) return;
@@ -613,7 +613,7 @@ export class Server implements ConnectionOwner, AgreementUser {
     agreement.wake(this.#presentMs());
     // Its role may have ended by that: then it is not the one who lets sessions expire.
     this.#serving?.sessions.wake(now, lateMs);
-    this.#serving?.upkeep.wake(now);
+    this.#serving?.maintenance.wake(now);
     this.#serving?.secrets.wake();
     this.askForTurn();
     this.#setAlarm();

@@ -22,10 +22,10 @@ import {
 import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { Database } from '../../server/src/database.ts';
 import { FileDisk } from '../../server/src/node/file-disk.ts';
+import { snapshotTool } from '../../server/src/node/file-tools/snapshot-tool.ts';
+import type { ToolOutput } from '../../server/src/node/file-tools/tool-output.ts';
+import { txnlogTool } from '../../server/src/node/file-tools/txnlog-tool.ts';
 import { nodeGzip } from '../../server/src/node/gzip.ts';
-import { snapshotTool } from '../../server/src/node/snapshot-tool.ts';
-import type { ToolOutput } from '../../server/src/node/tool-output.ts';
-import { txnlogTool } from '../../server/src/node/txnlog-tool.ts';
 import { type RecoveryOutcome, recover } from '../../server/src/storage/recovery.ts';
 import {
   LAST_ZXID_SECTION_BYTES,

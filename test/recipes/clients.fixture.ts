@@ -3,7 +3,7 @@
  * client with `perform`, and of the other with `performElsewhere`; nothing else takes time.
  */
 import { ExponentialBackoffRetry, type RetryPolicy } from 'zookeeper-client-ts';
-import { ClientWorld } from '../simulation/client-world.fixture.ts';
+import { ClientWorld } from '../scenarios/client-world.fixture.ts';
 import type { MessageFault } from '../simulator/message-faults.ts';
 
 export interface ConnectedOptions {

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RetryNTimes } from 'zookeeper-client-ts';
 import { InterProcessMutex, LeaderLatch, LeaderSelector } from 'zookeeper-recipes-ts';
-import type { ClientWorld } from '../simulation/client-world.fixture.ts';
+import type { ClientWorld } from '../scenarios/client-world.fixture.ts';
 import type { MessageFault } from '../simulator/message-faults.ts';
 import { connected } from './clients.fixture.ts';
 

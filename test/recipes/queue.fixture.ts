@@ -9,7 +9,7 @@ import {
   type QueueOptions,
   string,
 } from 'zookeeper-recipes-ts';
-import type { ClientWorld } from '../simulation/client-world.fixture.ts';
+import type { ClientWorld } from '../scenarios/client-world.fixture.ts';
 
 /** @returns also what the queue has told nobody else */
 export function newQueue(client: CuratorFramework, options: QueueOptions<string> = {}) {

@@ -1,7 +1,7 @@
 /** What the tab key offers: names of commands for the first word of a line, and paths for a word that begins with `/` (the original's `JLineZNodeCompleter`). */
 import { joinPath, parentOf } from 'zookeeper-protocol-ts';
 import { isZooKeeperError } from '../errors.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /** What may stand in the place of the end of the line, and that end: what `node:readline` asks of a completer. */
 export type Completion = [candidates: string[], end: string];

@@ -5,15 +5,15 @@
  */
 import { constants } from 'node:os';
 import { buffer } from 'node:stream/consumers';
-import { ExitCode } from './command-error.ts';
-import { helpLines, PROGRAM_USAGE } from './commands.ts';
+import { ExitCode } from './commands/command-error.ts';
+import { helpLines, PROGRAM_USAGE } from './commands/commands.ts';
+import { VERSION } from './commands/version.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
 import { type Invocation, parseInvocation } from './invocation.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
 import { type ProcessTerminal, processTerminal } from './process-terminal.ts';
 import { Shell } from './shell.ts';
 import { readCommands, runLines } from './typing.ts';
-import { VERSION } from './version.ts';
 
 /** Runs the command. @returns the exit code */
 export async function main(words: readonly string[]): Promise<number> {

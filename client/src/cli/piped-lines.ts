@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { toError } from 'zookeeper-protocol-ts';
-import { CommandError } from './command-error.ts';
+import { CommandError } from './commands/command-error.ts';
 
 /**
  * As Java reads lines: `\n`, `\r` and `\r\n` end one, and the last one may lack its end. Ends early when `signal` is aborted.

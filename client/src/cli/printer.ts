@@ -8,9 +8,9 @@
  */
 import type { Writable } from 'node:stream';
 import { EventType, eventTypeName, keeperStateName, toHex } from 'zookeeper-protocol-ts';
-import type { WatchedEvent } from '../watch/watch-registry.ts';
-import type { Answer } from './command.ts';
-import type { Failure } from './command-error.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
+import type { Answer } from './commands/command.ts';
+import type { Failure } from './commands/command-error.ts';
 import { PacedWriter } from './paced-writer.ts';
 
 export interface Streams {

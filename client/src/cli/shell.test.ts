@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from 'zookeeper-protocol-ts';
+import { VERSION } from './commands/version.ts';
 import { ShellUnderTest } from './shell.fixture.ts';
-import { VERSION } from './version.ts';
 
 const watched = (state: string, type = 'None', path = 'null') => [
   '',

@@ -10,12 +10,12 @@ import { EventSource } from '../event-source.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import type { SessionState } from '../session/session.ts';
 import type { Ports } from '../session/transport.ts';
-import type { WatchedEvent, Watcher } from '../watch/watch-registry.ts';
-import { ZooKeeper } from '../zookeeper.ts';
-import type { Answer, ShellAccess } from './command.ts';
-import { CommandError, ExitCode, toFailure } from './command-error.ts';
-import { parseArguments, splitLine } from './command-line.ts';
-import { commands, helpLines, usageLines, usageOf } from './commands.ts';
+import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
+import { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import type { Answer, ShellAccess } from './commands/command.ts';
+import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
+import { parseArguments, splitLine } from './commands/command-line.ts';
+import { commands, helpLines, usageLines, usageOf } from './commands/commands.ts';
 import type { ShellOptions } from './invocation.ts';
 import type { Printer } from './printer.ts';
 

@@ -3,7 +3,7 @@
  * completion, and the prompt is drawn anew below an event that comes while somebody types.
  */
 import type { Readable } from 'node:stream';
-import { commands } from './commands.ts';
+import { commands } from './commands/commands.ts';
 import { complete } from './completion.ts';
 import type { HistoryFile } from './history-file.ts';
 import { LineEditor, type Terminal } from './line-editor.ts';

@@ -3,8 +3,8 @@
  * while there is no connection: an ensemble may have moved.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
 import { parseConnectString } from '../session/connect-string.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 
 export interface EnsembleProvider {
   /** Called when the client is started, before anything else. */

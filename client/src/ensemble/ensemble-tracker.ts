@@ -7,8 +7,8 @@
  */
 import { EventType } from 'zookeeper-protocol-ts';
 import { describeError, type Logger } from '../logger.ts';
-import type { WatchedEvent } from '../watch/watch-registry.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toHostList } from './ensemble-config.ts';
 import type { EnsembleProvider } from './ensemble-provider.ts';
 

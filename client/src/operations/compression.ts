@@ -4,7 +4,7 @@
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { ZooKeeperError } from '../errors.ts';
-import { toBytes } from '../zookeeper-arguments.ts';
+import { toBytes } from '../zookeeper/arguments.ts';
 
 export interface CompressionProvider {
   /** @param path as the caller gave it */

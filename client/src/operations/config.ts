@@ -1,9 +1,9 @@
 /** The configuration of the ensemble: read and changed (Curator's `GetConfigBuilder`, `ReconfigBuilder`). No namespace applies. */
 
 import { WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
-import { CONFIG_PATH } from '../zookeeper.ts';
-import type { ReconfigOptions as Reconfiguration } from '../zookeeper-arguments.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
+import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';
 import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';

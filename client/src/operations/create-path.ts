@@ -1,7 +1,7 @@
 /** Making a znode together with the ancestors that it lacks (Curator's `ZKPaths.mkdirs`). */
 import { type Acl, CreateMode, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ContainerSupport } from './operation-scope.ts';
 
 /** How znodes on the way are made. */

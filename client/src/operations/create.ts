@@ -11,10 +11,10 @@ import {
   type Stat,
 } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.ts';
-import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../mistakes.ts';
 import { isRefused } from '../retry.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper-arguments.ts';
+import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
+import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './create-path.ts';

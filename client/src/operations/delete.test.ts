@@ -8,7 +8,7 @@ import {
   NotEmptyError,
   OperationTimeoutError,
 } from '../errors.ts';
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { RetryNTimes } from '../retry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 

@@ -2,12 +2,12 @@
 
 import { joinPath } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
 import { isRefused } from '../retry.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
 import { LONGEST_REPLY_BYTES } from '../session/reply-reader.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import { checkVersion } from '../zookeeper-arguments.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkVersion } from '../zookeeper/arguments.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 

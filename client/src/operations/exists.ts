@@ -1,7 +1,7 @@
 /** exists: whether there is a znode (Curator's `ExistsBuilder`, `checkExists()`). */
 import { type Acl, parentOf, type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
-import { checkAcl } from '../zookeeper-arguments.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkAcl } from '../zookeeper/arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
 import type { OperationScope } from './operation-scope.ts';

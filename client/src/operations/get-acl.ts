@@ -1,6 +1,6 @@
 /** getACL: who may do what with a znode (Curator's `GetACLBuilder`). */
 import type { Acl, Stat } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** A znode's ACL and `Stat`, of the same moment. */

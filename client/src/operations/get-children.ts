@@ -1,6 +1,6 @@
 /** getChildren: the names of a znode's children (Curator's `GetChildrenBuilder`). */
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';

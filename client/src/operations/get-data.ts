@@ -1,6 +1,6 @@
 /** getData: a znode's data (Curator's `GetDataBuilder`). */
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { fromStored } from './compression.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';

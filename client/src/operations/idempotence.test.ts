@@ -1,7 +1,7 @@
 /** Attempts after a lost answer, and calls that make do with what is there. */
 import { describe, expect, it } from 'vitest';
 import { BadVersionError, NodeExistsError } from '../errors.ts';
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { RetryNTimes } from '../retry.ts';
 import { FakeServer, type Fate } from './fake-server.fixture.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, ErrorCode, EventType } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError, NoAuthError } from '../errors.ts';
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { RetryNTimes } from '../retry.ts';
-import type { WatchedEvent } from '../watch/watch-registry.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 import { Namespace } from './namespace.ts';
 

@@ -6,8 +6,8 @@
  * nowhere else (CURATOR-666), and only at a boundary between names: in namespace `foo`, `/foobar` is not ours (CURATOR-236).
  */
 import { InvalidArgumentError } from '../errors.ts';
-import type { Watcher } from '../watch/watch-registry.ts';
-import { checkPath } from '../zookeeper-arguments.ts';
+import type { Watcher } from '../session/watch-registry.ts';
+import { checkPath } from '../zookeeper/arguments.ts';
 
 /** Wrapped watchers by watcher and namespace: a watcher that is given twice must be the same for the server (Curator too). */
 const wrappedWatchers = new WeakMap<Watcher, Map<string, Watcher>>();

@@ -1,7 +1,7 @@
 /** What an operation works with: its client's retry loop, namespace and defaults. One scope for each view of a client. */
 import type { SchemaSet } from '../schema/schema-set.ts';
-import type { Watcher } from '../watch/watch-registry.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { Watcher } from '../session/watch-registry.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ACLProvider } from './acl-provider.ts';
 import type { Compression } from './compression.ts';
 import type { Namespace } from './namespace.ts';

@@ -6,7 +6,7 @@
  */
 import { joinPath, nameOf, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 const protectedName = /^_c_([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-(.*)$/is;

@@ -1,4 +1,4 @@
-import type { Watcher } from '../watch/watch-registry.ts';
+import type { Watcher } from '../session/watch-registry.ts';
 import type { OperationScope } from './operation-scope.ts';
 import type { ReadOptions } from './read-options.ts';
 

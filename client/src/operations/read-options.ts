@@ -1,8 +1,8 @@
 /** What exists, getData and getChildren have in common: they can leave a watch behind. */
 import type { WatcherType } from 'zookeeper-protocol-ts';
-import type { Watcher } from '../watch/watch-registry.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import { checkWatcher } from '../zookeeper-arguments.ts';
+import type { Watcher } from '../session/watch-registry.ts';
+import { checkWatcher } from '../zookeeper/arguments.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to read a znode. */

@@ -1,8 +1,8 @@
 /** setACL: replaces a znode's ACL (Curator's `SetACLBuilder`). */
 
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
-import { checkAcl, checkVersion } from '../zookeeper-arguments.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
 import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 

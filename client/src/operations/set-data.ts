@@ -2,9 +2,9 @@
 
 import type { Stat } from 'zookeeper-protocol-ts';
 import { type BadVersionError, hasCode } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import { checkVersion } from '../zookeeper-arguments.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkVersion } from '../zookeeper/arguments.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toGiven, toStored } from './compression.ts';
 import { type NewDataOptions, SetDataModifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';

@@ -1,7 +1,7 @@
 /** What a transaction hands to the session: every option of the fluent form and of `client.op`. */
 import { describe, expect, it, vi } from 'vitest';
 import { CreateMode, OPEN_ACL, READ_ACL } from 'zookeeper-protocol-ts';
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { RetryNTimes } from '../retry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 

@@ -8,10 +8,10 @@
 
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
-import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../mistakes.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import { checkAcl, checkTtl, checkVersion } from '../zookeeper-arguments.ts';
-import type { MultiOperation, MultiResult } from '../zookeeper-multi.ts';
+import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../usage-warnings.ts';
+import { checkAcl, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
+import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
 import { toCreateMode } from './create.ts';

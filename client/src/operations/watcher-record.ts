@@ -4,7 +4,7 @@
  * fires, which may be never.
  */
 import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
-import type { WatchedEvent, Watcher } from '../watch/watch-registry.ts';
+import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
 /** One watch: who waits for what, where. The path is the server's, the watcher what the session was given. */
 export interface LeftWatch {

@@ -2,9 +2,9 @@
 
 import { AddWatchMode, type WatcherType } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
-import type { Watcher } from '../watch/watch-registry.ts';
-import { checkWatcher } from '../zookeeper-arguments.ts';
+import type { Watcher } from '../session/watch-registry.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkWatcher } from '../zookeeper/arguments.ts';
 import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';

@@ -9,7 +9,7 @@
  * Other keys are ignored, as in the original. YAML is not read: parse it, and hand over what comes out.
  */
 import { InvalidArgumentError } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { type Allowance, type Schema, SchemaSet } from './schema-set.ts';
 
 export interface SchemaJsonOptions {

@@ -15,7 +15,7 @@ import {
   validatePath,
 } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError, ZooKeeperError } from '../errors.ts';
-import { checkOptions, optionNames } from '../mistakes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
 
 /** Whether something may be, has to be, or must not be. */
 export type Allowance = 'can' | 'must' | 'cannot';

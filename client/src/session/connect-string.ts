@@ -4,7 +4,7 @@
  */
 import { type InvalidPathError, validatePath } from 'zookeeper-protocol-ts';
 import { InvalidConnectStringError } from '../errors.ts';
-import { nameOfKind } from '../mistakes.ts';
+import { nameOfKind } from '../usage-warnings.ts';
 import type { HostAddress } from './transport.ts';
 
 export const DEFAULT_PORT = 2181;

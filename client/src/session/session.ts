@@ -38,6 +38,14 @@ import { FormerSessionClosing } from './former-session.ts';
 import { HostList } from './host-list.ts';
 import { toCloseRequest, toWatchRequest } from './own-requests.ts';
 import { ReadWriteProbe } from './read-write-probe.ts';
+import {
+  CLOSING_SILENCE_MS_MAX,
+  graceAfterStallMs,
+  pauseBeforeMs,
+  pingAfterMs,
+  readTimeoutMs,
+  STALL_MS_MIN,
+} from './reconnect-and-ping-timing.ts';
 import { ReplyReader } from './reply-reader.ts';
 import { RequestWriter } from './request-writer.ts';
 import type { SessionHandler, SessionKey, SessionOptions } from './session-options.ts';
@@ -50,14 +58,6 @@ import {
   endError,
   type SessionRequest,
 } from './session-request.ts';
-import {
-  CLOSING_SILENCE_MS_MAX,
-  graceAfterStallMs,
-  pauseBeforeMs,
-  pingAfterMs,
-  readTimeoutMs,
-  STALL_MS_MIN,
-} from './session-timing.ts';
 import type { HostAddress, Ports, Timer } from './transport.ts';
 
 /**

@@ -5,7 +5,7 @@
  * its watch goes with it, and nothing stays at the signal.
  */
 import { onAbort } from '../on-abort.ts';
-import { checkSignal } from '../zookeeper-arguments.ts';
+import { checkSignal } from '../zookeeper/arguments.ts';
 import { checkSelector, type TreeSelector, TreeView } from './tree-view.ts';
 import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';

@@ -4,8 +4,9 @@
  * What must always hold: a list is whole. While a tree is read for the first time, or again after an outage, there is none; and what one read
  * has brought makes one list, however many children have changed.
  */
+
+import type { WatchedEvent } from '../session/watch-registry.ts';
 import { type TreeSelector, TreeView } from './tree-view.ts';
-import type { WatchedEvent } from './watch-registry.ts';
 import type { WatchScope } from './watch-stream.ts';
 import type { ReadPass, WatchView } from './watch-view.ts';
 import type { Znode } from './znode.ts';

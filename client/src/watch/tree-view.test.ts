@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ErrorCode, EventType, KeeperState } from 'zookeeper-protocol-ts';
 import { NoAuthError } from '../errors.ts';
 import type { FakeServer } from '../operations/fake-server.fixture.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
 import { TreeView } from './tree-view.ts';
 import { inWords, type Setting, started } from './watch-stream.fixture.ts';

@@ -15,8 +15,8 @@
  */
 import { EventType, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
-import { checkMethods } from '../zookeeper-arguments.ts';
-import type { WatchedEvent } from './watch-registry.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
+import { checkMethods } from '../zookeeper/arguments.ts';
 import type { WatchScope } from './watch-stream.ts';
 import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
 import { Znode } from './znode.ts';

@@ -1,5 +1,5 @@
 /** For the tests of watch streams: a client on a server in memory, and changes in a few words. */
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
 import { RetryNTimes } from '../retry.ts';
 import type { ChildrenChange, TreeChange } from './znode-change.ts';

@@ -6,7 +6,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorCode, NO_SESSION, nameOf, parentOf } from 'zookeeper-protocol-ts';
-import { CuratorFramework } from '../framework.ts';
+import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
 import { RetryNTimes } from '../retry.ts';
 import { watch } from '../rx.ts';

@@ -17,16 +17,16 @@
  * owner), 296 (tell when it is synced again).
  */
 import { EventType } from 'zookeeper-protocol-ts';
+import type { FrameworkConnection } from '../connection/framework-connection.ts';
+import type { BoundSession } from '../connection/with-session.ts';
 import { hasCode } from '../errors.ts';
-import type { FrameworkConnection } from '../framework-connection.ts';
 import type { Namespace } from '../operations/namespace.ts';
 import { isRetryable } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
+import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import type { Timer } from '../session/transport.ts';
-import type { BoundSession } from '../session-scope.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import type { PersistentWatchSupport } from './persistent-watch-support.ts';
-import type { WatchedEvent, Watcher } from './watch-registry.ts';
+import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Decode, WatchView } from './watch-view.ts';
 import type { WatchedPath } from './znode-view.ts';
 

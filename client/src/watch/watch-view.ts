@@ -1,8 +1,8 @@
 /** What a subscription to a watch keeps, and what it reads it with. */
 import type { Stat } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
-import type { ZooKeeper } from '../zookeeper.ts';
-import type { WatchedEvent, Watcher } from './watch-registry.ts';
+import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /**
  * What of the tree a stream shows: its state as it was told last, and as it is known now. The difference is the next

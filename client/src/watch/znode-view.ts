@@ -6,7 +6,7 @@
  * has brought exactly one event.
  */
 import { EventType, type Stat } from 'zookeeper-protocol-ts';
-import type { WatchedEvent } from './watch-registry.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
 import { type Decode, type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
 import { Znode } from './znode.ts';
 import {

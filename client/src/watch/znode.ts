@@ -1,8 +1,8 @@
 /** A znode as a value: what watch streams tell of, and what tests make without a server. */
 import { NO_SESSION, type Stat, shareClasses, toJson, toZxid, withJson } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { checkOptions, nameOfKind } from '../mistakes.ts';
-import { checkPath } from '../zookeeper-arguments.ts';
+import { checkOptions, nameOfKind } from '../usage-warnings.ts';
+import { checkPath } from '../zookeeper/arguments.ts';
 
 /** A znode in logs. */
 export interface ZnodeJson {

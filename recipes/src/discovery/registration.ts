@@ -42,10 +42,10 @@ import {
 } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from '../closing.ts';
 import { RecipeStateError } from '../recipe-state.ts';
-import { SentData } from '../sent-data.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
 import { Waiters } from '../waiters.ts';
 import { WakeUp } from '../wake-up.ts';
+import { OwnWrites } from '../znode/own-writes.ts';
 import { ReconnectPause } from './reconnect-pause.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 
@@ -101,7 +101,7 @@ export class Registration<T> {
   #recreateAt: number | undefined;
   /** The session of the first request. */
   #firstSession: SessionId | undefined;
-  readonly #sent = new SentData();
+  readonly #sent = new OwnWrites();
   #hasDeleted = false;
   /** Nobody has looked since the connection has come, or since an attempt failed. */
   #isDue = true;

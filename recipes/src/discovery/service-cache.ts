@@ -6,9 +6,9 @@
  * instance, are left out and end nothing (CURATOR-574).
  */
 import { type CuratorFramework, type EventSource, nameOf, parentOf, shareClasses } from 'zookeeper-client-ts';
-import { type CacheCallOptions, CacheView } from '../cache-view.ts';
+import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
+import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
-import { PathChildrenCache } from '../path-children-cache.ts';
 import type { Serializer } from '../serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { NoAuthError } from 'zookeeper-client-ts';
+import { created, deleted, type Scripted, script, synced as syncedAt, znode } from '../cache/scripted-tree.fixture.ts';
 import { settle } from '../fake-client.fixture.ts';
-import { created, deleted, type Scripted, script, synced as syncedAt, znode } from '../scripted-tree.fixture.ts';
 import { JsonInstanceSerializer } from './json-instance-serializer.ts';
 import { type ProviderStrategy, RandomStrategy, RoundRobinStrategy, StickyStrategy } from './provider-strategy.ts';
 import { ServiceDiscovery } from './service-discovery.ts';

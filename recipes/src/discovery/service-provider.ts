@@ -11,7 +11,7 @@ import {
   warnOfMistake,
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { CacheView } from '../cache-view.ts';
+import { CacheView } from '../cache/cache-view.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { WakeUp } from '../wake-up.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';

@@ -19,7 +19,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 import { checkMethods, checkOptions, hasCode, optionNames } from 'zookeeper-client-ts';
-import { withTrace } from '../queue-trace.ts';
+import { withTrace } from '../queue/item/trace.ts';
 import type { Serializer } from '../serializer.ts';
 import {
   BUCKETS_SECONDS,

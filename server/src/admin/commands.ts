@@ -1,6 +1,6 @@
 import { counterOf, epochOf, toHex } from 'zookeeper-protocol-ts';
-import { ALL_ADDRESSES } from '../config.ts';
-import { maskedConfiguration, maskedValue } from '../config-secrets.ts';
+import { ALL_ADDRESSES } from '../config/config.ts';
+import { maskedConfiguration, maskedValue } from '../config/secrets.ts';
 import type { MemberAddress } from '../ensemble.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import { shortNameOf } from './connection-statistics.ts';

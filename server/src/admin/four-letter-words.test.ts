@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { NO_SESSION, OpCode, toZxid } from 'zookeeper-protocol-ts';
-import { completeConfig } from '../config.ts';
+import { completeConfig } from '../config/config.ts';
 import { answerFourLetterWord, fourLetterWordIn } from './four-letter-words.ts';
 import { connectionWith, SESSION, viewWith } from './server-view.fixture.ts';
 

@@ -1,4 +1,4 @@
-import { NO_CLIENT_PORT } from '../config.ts';
+import { NO_CLIENT_PORT } from '../config/config.ts';
 import type { ServerView } from './server-view.ts';
 
 /** Why the server doesn't serve clients now; undefined if it does. */

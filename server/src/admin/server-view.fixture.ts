@@ -1,5 +1,5 @@
 import { NO_SESSION, toSessionId } from 'zookeeper-protocol-ts';
-import { completeConfig } from '../config.ts';
+import { completeConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
 import type { Machine } from '../ports.ts';
 import { ConnectionStatistics } from './connection-statistics.ts';

@@ -1,5 +1,5 @@
 import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
 import type { Ensemble } from '../ensemble.ts';
 import type { Machine, Millis } from '../ports.ts';

@@ -2,7 +2,7 @@ import type { SessionId } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 import type { Millis } from '../ports.ts';
 import type { ClientConnection } from './client-connection.ts';
-import { Strangers } from './strangers.ts';
+import { HandshakeDeadlines } from './handshake-deadlines.ts';
 
 export interface ConnectionLimits {
   /** From one address; 0 for any number. */
@@ -29,11 +29,11 @@ export class Connections implements Iterable<ClientConnection> {
   readonly #countFrom = new Map<string, number>();
   readonly #bySession = new Map<SessionId, ClientConnection>();
   /** Those without a session. */
-  readonly #sessionless: Strangers<ClientConnection>;
+  readonly #sessionless: HandshakeDeadlines<ClientConnection>;
 
   constructor(limits: ConnectionLimits) {
     this.#limits = limits;
-    this.#sessionless = new Strangers(limits.sessionlessTimeoutMs);
+    this.#sessionless = new HandshakeDeadlines(limits.sessionlessTimeoutMs);
   }
 
   get size(): number {

@@ -4,7 +4,7 @@ import { commandLinks, runCommand } from '../admin/commands.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
 import { whyNotReady } from '../admin/readiness.ts';
 import type { ServerView } from '../admin/server-view.ts';
-import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config.ts';
+import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
 import type { Address } from '../ports.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 import type { RunLog } from '../ports.ts';
 import type { ServerOptions } from '../server.ts';
 import { StorageError } from '../storage/storage-error.ts';

@@ -1,5 +1,5 @@
 /** The parser of zoo.cfg as programs call it. The parser itself is part of the core, which can't emit a warning of the process. */
-import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../zoo-cfg.ts';
+import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../config/zoo-cfg.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 const OPTIONS = new Set<keyof ZooCfgOptions>(['file', 'properties', 'readMyid', 'readDynamicConfig', 'chooseFolder']);

@@ -1,6 +1,6 @@
 import { createConnection, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { ALL_ADDRESSES } from '../config.ts';
+import { ALL_ADDRESSES } from '../config/config.ts';
 import type { Address, Closeable, Stream, StreamHandler } from '../ports.ts';
 import { TcpNetwork } from './tcp.ts';
 

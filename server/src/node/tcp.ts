@@ -1,7 +1,7 @@
 import type { LookupAddress } from 'node:dns';
 import * as net from 'node:net';
 import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
-import { isAnyAddress } from '../config.ts';
+import { isAnyAddress } from '../config/config.ts';
 import type {
   Address,
   Closeable,

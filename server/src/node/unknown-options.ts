@@ -1,5 +1,5 @@
 import { areSimilar, isMisreadFlag } from 'zookeeper-protocol-ts';
-import { ConfigError, completeConfig } from '../config.ts';
+import { ConfigError, completeConfig } from '../config/config.ts';
 
 /** What zoo.cfg, Curator and other servers call the options of ours. */
 const OTHER_WORDS: ReadonlyMap<string, string> = new Map([

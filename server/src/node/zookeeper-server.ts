@@ -1,5 +1,5 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config.ts';
+import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
 import type { Address, RunLog } from '../ports.ts';
 import { Server } from '../server.ts';
 import { AdminServerError, type HttpEndpoint, startAdminServer, startPrometheus } from './admin-http.ts';

@@ -7,7 +7,7 @@ import {
   operations,
   shareClasses,
 } from 'zookeeper-protocol-ts';
-import { ConfigError } from '../config.ts';
+import { ConfigError } from '../config/config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
 /** Operations as the client calls them. A transaction counts as well as each operation in it. */

@@ -1,5 +1,5 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { ConfigError } from '../config.ts';
+import { ConfigError } from '../config/config.ts';
 import { SystemClock } from '../node/system-clock.ts';
 import type { Clock, Millis } from '../ports.ts';
 

@@ -1,5 +1,5 @@
 import { type SessionId, shareClasses, toServerId } from 'zookeeper-protocol-ts';
-import { ConfigError, completeConfig, type ServerConfig } from '../config.ts';
+import { ConfigError, completeConfig, type ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';

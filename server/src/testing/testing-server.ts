@@ -1,6 +1,6 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { completeConfig, type ServerConfig } from '../config.ts';
+import { completeConfig, type ServerConfig } from '../config/config.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
 import { nodeGzip } from '../node/gzip.ts';
 import { withoutFailures } from '../node/run-log.ts';

@@ -1,0 +1,46 @@
+/** The identities that a client presents in every session. */
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+
+/** An identity that a client takes on: `{ scheme: 'digest', auth: 'user:password' }`. */
+export interface Authorization {
+  readonly scheme: string;
+  readonly auth: Uint8Array | string;
+}
+
+export class Credentials {
+  readonly #all: Authorization[];
+  #areAccepted = true;
+
+  constructor(configured: readonly Authorization[]) {
+    this.#all = [...configured];
+  }
+
+  /** Whether a server has accepted all that were presented to the latest session. */
+  get areAccepted(): boolean {
+    return this.#areAccepted;
+  }
+
+  has({ scheme, auth }: Authorization): boolean {
+    return this.#all.some((known) => known.scheme === scheme && Buffer.from(known.auth).equals(Buffer.from(auth)));
+  }
+
+  /** For the sessions to come. */
+  add(identity: Authorization): void {
+    if (!this.has(identity)) this.#all.push(identity);
+  }
+
+  /** Adds them to a new session. Calls back when the server has accepted them, if there are any. */
+  presentTo(session: ZooKeeper, onAccepted: () => void): void {
+    this.#areAccepted = this.#all.length === 0;
+    if (this.#areAccepted) return;
+    Promise.all(this.#all.map(({ scheme, auth }) => session.addAuth(scheme, auth))).then(
+      () => {
+        if (session.state === 'CLOSED') return;
+        this.#areAccepted = true;
+        onAccepted();
+      },
+      // The session has ended, and its state says why.
+      () => undefined,
+    );
+  }
+}

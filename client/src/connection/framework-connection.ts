@@ -1,0 +1,706 @@
+/**
+ * What a client and its namespaced views share (Curator's `CuratorZookeeperClient` and `ConnectionStateManager`): the
+ * lifecycle, the present session, the connection state, the retry loop, and what goes on in the background.
+ *
+ * What must always hold:
+ * - While started there is exactly one `ZooKeeper` handle; when its session is over, another takes its place by itself.
+ * - LOST comes at the latest when the server may have ended the session: one session timeout after the last request that it
+ *   is known to have seen was sent (CURATOR-460). A process that was frozen finds out as soon as its event loop runs.
+ * - The state changes on the step that decides it. Listeners hear of each state, in order, one after the other.
+ * - Whatever waits here ends when the client is closed or its own signal fires, and leaves no timer behind.
+ */
+import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses } from 'zookeeper-protocol-ts';
+import { addCallers } from '../call-site.ts';
+import {
+  type ConnectionState,
+  ConnectionStateChart,
+  type ConnectionStateInput,
+  isConnectedState,
+} from '../connection-state.ts';
+import { publishClient, publishConnectionState, publishRetry } from '../diagnostics.ts';
+import type { EnsembleProvider } from '../ensemble/ensemble-provider.ts';
+import { EnsembleTracker } from '../ensemble/ensemble-tracker.ts';
+import {
+  AuthFailedError,
+  ClientClosedError,
+  ConnectionLossError,
+  hasCode,
+  InvalidArgumentError,
+  isZooKeeperError,
+  OperationTimeoutError,
+  SessionExpiredError,
+  ZooKeeperError,
+} from '../errors.ts';
+import { EventSource } from '../event-source.ts';
+import { debugLogger, describeError, type Logger, toDetails } from '../logger.ts';
+import { onAbort } from '../on-abort.ts';
+import { isRetryable, type RetryPolicy } from '../retry.ts';
+import { parseConnectString } from '../session/connect-string.ts';
+import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
+import { type Clock, type Ports, startLimit, type Timer } from '../session/transport.ts';
+import type { WatchedEvent } from '../session/watch-registry.ts';
+import { optionNames } from '../usage-warnings.ts';
+import { checkSignal } from '../zookeeper/arguments.ts';
+import { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { CircuitBreaker } from './circuit-breaker.ts';
+import { CloseListeners } from './close-listeners.ts';
+import { ConnectionLog } from './connection-log.ts';
+import { type Authorization, Credentials } from './credentials.ts';
+
+/** `LATENT` until `start()`, `STARTED` until `close()`, then `STOPPED` for good. */
+export type Lifecycle = 'LATENT' | 'STARTED' | 'STOPPED';
+
+/** Event name → the arguments of its listeners. */
+export type FrameworkEvents = {
+  readonly state: readonly [state: ConnectionState, previous: ConnectionState | undefined];
+  /** A failure in the background, where no caller waits. Without a listener it is logged. */
+  readonly error: readonly [error: unknown];
+  readonly lifecycle: readonly [lifecycle: Lifecycle];
+  /** What a read with `watched` waited for, with the path as its caller knows it. */
+  readonly watched: readonly [event: WatchedEvent];
+};
+
+const EVENTS = optionNames<keyof FrameworkEvents>({ state: true, error: true, lifecycle: true, watched: true });
+
+/** A client was used before `start()`, started twice, or a view was started or closed instead of the client itself. */
+export class IllegalStateError extends ZooKeeperError {
+  override readonly name = 'IllegalStateError';
+  override readonly code = 'ILLEGAL_STATE';
+}
+
+shareClasses({ IllegalStateError });
+
+export interface FrameworkConnectionOptions {
+  readonly ensembleProvider: EnsembleProvider;
+  /** Follow the ensemble's own configuration. False by default. */
+  readonly ensembleTracker?: boolean | undefined;
+  /** Added to every session. None by default. */
+  readonly authorization?: readonly Authorization[] | undefined;
+  /** False by default. */
+  readonly canBeReadOnly?: boolean | undefined;
+  /** As of `ZooKeeper`. */
+  readonly frameBytesMax?: number | undefined;
+  /** As of `ZooKeeper`. */
+  readonly replyBytesMax?: number | undefined;
+  /** As of `ZooKeeper`. */
+  readonly connectionEvents?: boolean | undefined;
+  /** Known of the servers by all sessions. */
+  readonly persistentWatches: PersistentWatchSupport;
+  readonly sessionTimeoutMs: number;
+  readonly connectionTimeoutMs: number;
+  /** Of a call with all its retries. None by default. */
+  readonly operationTimeoutMs?: number | undefined;
+  readonly retryPolicy: RetryPolicy;
+  /** Hold good news back for the pauses of this policy. None by default. */
+  readonly circuitBreaking?: RetryPolicy | undefined;
+  /** `DEBUG=zookeeper:*` by default. */
+  readonly logger?: Logger | undefined;
+  readonly ports: Ports;
+}
+
+/** One attempt of something that is retried. Numbered from 1. */
+export type Attempt<T> = (zk: ZooKeeper, attemptNumber: number) => Promise<T>;
+
+/**
+ * Marks the error of a retry loop that has given up. A loop around another one doesn't start again with such an error, so that nested
+ * loops don't multiply their attempts (CURATOR-559). The inner one may be that of another copy of this package.
+ */
+const GIVEN_UP = Symbol.for('curator-ts.given-up');
+
+/** How much work goes on in the background at a time: an outage must not end in a storm. */
+const BACKGROUND_COUNT_MAX = 32;
+/** Between two rounds of retries of the same work in the background. */
+const BACKGROUND_PAUSE_MS = 1000;
+/** How long calls that wait are kept from hearing that the client is closed. */
+const CLOSING_MS = 1000;
+/** Between two sessions when the server refuses the credentials: it would refuse them again. */
+const AUTH_FAILED_PAUSE_MS = 5000;
+/** How often the ensemble provider is asked while there is no connection. */
+const ENSEMBLE_POLL_MS = 1000;
+
+export class FrameworkConnection {
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly connectionTimeoutMs: number;
+  /** Tells of what is `watched`, once for each event. */
+  readonly defaultWatcher = (event: WatchedEvent): void => {
+    // What happens to the connection is told as states.
+    if (event.type !== EventType.None) this.#events.emit('watched', event);
+  };
+  readonly #options: FrameworkConnectionOptions;
+  readonly #events: EventSource<FrameworkEvents>;
+  readonly #log: ConnectionLog;
+  readonly #credentials: Credentials;
+  /** A connection that doesn't count yet, because the server has not accepted the credentials. */
+  #unannounced: Extract<ConnectionStateInput, { kind: 'connected' }> | undefined;
+  readonly #identity = Symbol('client');
+  readonly #chart = new ConnectionStateChart();
+  /** Between the chart and the listeners, if that was asked for. */
+  readonly #breaker: CircuitBreaker | undefined;
+  #lifecycle: Lifecycle = 'LATENT';
+  #handle: ZooKeeper | undefined;
+  /** Whether the server of a later session may be behind what this client has seen in earlier ones. */
+  #mayBeBehind = false;
+  #forgetHandle: () => void = () => undefined;
+  #closed: Promise<void> | undefined;
+  #closedInTime: Promise<void> | undefined;
+  #leaseTimer: Timer | undefined;
+  readonly #tracker: EnsembleTracker | undefined;
+  /** The provider's string, as it was last taken over. */
+  #connectString: string | undefined;
+  #hasProviderFailed = false;
+  #ensembleTimer: Timer | undefined;
+  /** Present while the credentials have been refused, until a server accepts them. */
+  #authFailure: AuthFailedError | undefined;
+  #authTimer: Timer | undefined;
+  /** When the present SUSPENDED began. */
+  #suspendedAt = 0;
+  #lastDelivered: ConnectionState | undefined;
+  /** Who waits for a connection. */
+  readonly #connectionWaiters = new Set<() => void>();
+  /** One for each promise of this object that is not settled: rejects it. */
+  readonly #closeListeners = new CloseListeners();
+  /** What goes on without its caller and has not begun, oldest first. Grows by at most one for each call that failed. */
+  readonly #background: Attempt<void>[] = [];
+  /** How many have begun. */
+  #backgroundCount = 0;
+
+  constructor(options: FrameworkConnectionOptions) {
+    this.#options = options;
+    this.clock = options.ports.clock;
+    this.random = options.ports.random;
+    this.connectionTimeoutMs = options.connectionTimeoutMs;
+    const { ensembleProvider: provider, ensembleTracker } = options;
+    const logger = options.logger ?? debugLogger('zookeeper:framework');
+    this.#log = new ConnectionLog(logger, () => ({ handle: this.#handle, state: this.state }));
+    this.#credentials = new Credentials(options.authorization ?? []);
+    this.#events = new EventSource(options.logger, this.#onListenerError, EVENTS);
+    this.#breaker = this.#newBreaker(options.circuitBreaking);
+    this.#tracker = ensembleTracker ? new EnsembleTracker({ provider, logger }) : undefined;
+  }
+
+  get lifecycle(): Lifecycle {
+    return this.#lifecycle;
+  }
+
+  get state(): ConnectionState | undefined {
+    return this.#chart.state;
+  }
+
+  /** The state that listeners have heard of last. */
+  get lastDelivered(): ConnectionState | undefined {
+    return this.#lastDelivered;
+  }
+
+  get connected(): boolean {
+    return this.#lifecycle === 'STARTED' && isConnectedState(this.#chart.state);
+  }
+
+  get zookeeper(): ZooKeeper {
+    this.assertStarted();
+    if (this.#handle === undefined) throw new IllegalStateError('the client has no handle yet');
+    return this.#handle;
+  }
+
+  get sessionId(): SessionId {
+    return this.#lifecycle === 'STARTED' ? (this.#handle?.sessionId ?? NO_SESSION) : NO_SESSION;
+  }
+
+  get leaseEnd(): number {
+    return this.#lifecycle === 'STARTED'
+      ? (this.#handle?.leaseEnd ?? Number.NEGATIVE_INFINITY)
+      : Number.NEGATIVE_INFINITY;
+  }
+
+  on<Name extends keyof FrameworkEvents>(event: Name, listener: (...args: FrameworkEvents[Name]) => void): () => void {
+    return this.#events.on(event, listener);
+  }
+
+  /** @throws IllegalStateError before `start`, ClientClosedError after `close` */
+  assertStarted(): void {
+    if (this.#lifecycle === 'LATENT') throw new IllegalStateError('the client has not been started');
+    if (this.#lifecycle === 'STOPPED') throw new ClientClosedError('the client is closed');
+  }
+
+  start(): void {
+    if (this.#lifecycle === 'STOPPED') throw new ClientClosedError('a closed client cannot be started');
+    if (this.#lifecycle === 'STARTED') throw new IllegalStateError('a client cannot be started more than once');
+    this.#options.ensembleProvider.start?.();
+    this.#openHandle();
+    this.#lifecycle = 'STARTED';
+    publishClient(() => ({ client: this.#identity, status: 'disconnected' }));
+    this.#events.emit('lifecycle', 'STARTED');
+  }
+
+  close(): Promise<void> {
+    if (this.#closed !== undefined) return this.#closed;
+    this.#lifecycle = 'STOPPED';
+    this.#forgetHandle();
+    this.#leaseTimer?.cancel();
+    this.#authTimer?.cancel();
+    this.#ensembleTimer?.cancel();
+    this.#breaker?.close();
+    this.#options.ensembleProvider.close?.();
+    const closed = this.#handle?.close() ?? Promise.resolve();
+    this.#closed = closed;
+    this.#closedInTime = this.#withinClosingTime(closed);
+    this.#closeListeners.run();
+    publishClient(() => ({ client: this.#identity, status: 'closed' }));
+    this.#events.emit('lifecycle', 'STOPPED');
+    return closed;
+  }
+
+  /**
+   * Resolves when the session is closed, or was given up; where the server doesn't answer, after a second. Until then nobody is told that the
+   * client is closed: what they do about it, such as ending the process, must not leave a session behind with all that it holds.
+   */
+  async whenClosed(): Promise<void> {
+    await this.#closedInTime;
+  }
+
+  #withinClosingTime(closed: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.clock.after(CLOSING_MS, resolve);
+      void closed.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** For failures that no caller hears of. That the client was closed is none, once it is. */
+  reportError(error: unknown, what = 'in the background'): void {
+    if (this.#lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
+    if (this.#events.has('error')) this.#events.emit('error', error);
+    else this.#log.write('error', { line: `${what}: ${describeError(error, { stack: true })}` });
+  }
+
+  /** Programs hear of their own mistakes in the same place, whoever has called them. */
+  readonly #onListenerError = (error: unknown): void => this.reportError(error, 'a listener threw');
+
+  // Sessions and states.
+
+  #openHandle(): void {
+    const { logger } = this.#options;
+    const { sessionTimeoutMs, canBeReadOnly, frameBytesMax, replyBytesMax, persistentWatches, ports } = this.#options;
+    const { connectionEvents } = this.#options;
+    const connectString = this.#askProvider();
+    const handle = new ZooKeeper({
+      connectString,
+      namedServers: this.#tracker?.namedServers,
+      sessionTimeoutMs,
+      connectionTimeoutMs: this.connectionTimeoutMs,
+      canBeReadOnly,
+      frameBytesMax,
+      replyBytesMax,
+      connectionEvents,
+      persistentWatches,
+      after: this.#handle,
+      onListenerError: this.#onListenerError,
+      ports,
+      logger: logger && toDetails(logger),
+    });
+    this.#handle = handle;
+    this.#unannounced = undefined;
+    this.#connectString = connectString;
+    this.#forgetHandle = handle.on('session', (state) => this.#onSession(handle, state));
+    this.#credentials.presentTo(handle, () => this.#onConnected(handle));
+  }
+
+  /** Adds an identity to the present session and, once a server has accepted it, to all later ones. */
+  async addAuth(handle: ZooKeeper, identity: Authorization): Promise<void> {
+    if (this.#credentials.has(identity)) return;
+    await handle.addAuth(identity.scheme, identity.auth);
+    if (handle !== this.#handle) throw new SessionExpiredError('the session has expired: auth');
+    this.#credentials.add(identity);
+  }
+
+  /** The session is over: a new handle, then whoever waits for the old one is told. */
+  #replaceHandle(): void {
+    const old = this.#handle;
+    this.#forgetHandle();
+    this.#authTimer?.cancel();
+    this.#openHandle();
+    this.#mayBeBehind = true;
+    if (old?.state !== 'CLOSED') old?.abandon();
+  }
+
+  /** The servers have refused the credentials, and would again: the next session can wait. */
+  #onAuthFailed(): void {
+    this.#authTimer?.cancel();
+    this.#authTimer = this.clock.after(AUTH_FAILED_PAUSE_MS, () => {
+      this.#replaceHandle();
+      this.#checkLease();
+    });
+    if (this.#authFailure !== undefined) return;
+    this.#authFailure = new AuthFailedError(`the server did not accept the credentials: ${this.#connectString}`);
+    this.reportError(this.#authFailure);
+  }
+
+  /**
+   * The ensemble provider may have another connect string: the session goes on with it, or another takes its place. Only without a
+   * connection: one that works is worth more than a list, whose names may mean nothing here.
+   */
+  #followEnsemble(): void {
+    this.#ensembleTimer?.cancel();
+    const handle = this.#handle;
+    if (this.#lifecycle !== 'STARTED' || handle === undefined || handle.server !== undefined) return;
+    this.#ensembleTimer = this.clock.after(ENSEMBLE_POLL_MS, () => this.#followEnsemble());
+    const { ensembleProvider } = this.#options;
+    const connectString = this.#askProvider();
+    if (connectString === this.#connectString) return;
+    this.#connectString = connectString;
+    try {
+      const { chroot } = parseConnectString(connectString);
+      this.#log.write('info', { line: `the ensemble is at ${connectString}` });
+      if (ensembleProvider.updateServerListEnabled() && chroot === parseConnectString(handle.connectString).chroot) {
+        handle.updateServerList(connectString, { namedServers: this.#tracker?.namedServers });
+      } else {
+        this.#step({ kind: 'expired' });
+      }
+    } catch (error) {
+      this.reportError(error);
+    }
+  }
+
+  /** The provider's connect string. If it fails after the start, the last good one stays, and the failure is reported once. */
+  #askProvider(): string {
+    try {
+      const connectString = this.#options.ensembleProvider.getConnectionString();
+      parseConnectString(connectString);
+      this.#hasProviderFailed = false;
+      return connectString;
+    } catch (error) {
+      if (this.#connectString === undefined) throw error;
+      // Later, because a listener may close the client, which is in the middle of changing its session.
+      if (!this.#hasProviderFailed) this.clock.soon(() => this.reportError(error));
+      this.#hasProviderFailed = true;
+      return this.#connectString;
+    }
+  }
+
+  /** The client is connected when the session is, and the server has accepted its credentials. */
+  #onConnected(handle: ZooKeeper): void {
+    const connected = this.#unannounced;
+    if (connected === undefined || !this.#credentials.areAccepted || this.#lifecycle !== 'STARTED') return;
+    this.#unannounced = undefined;
+    this.#authFailure = undefined;
+    if (!connected.readOnly) this.#catchUp(handle);
+    this.#step(connected);
+    this.#tracker?.read(handle);
+  }
+
+  #onSession(handle: ZooKeeper, state: KeeperState): void {
+    this.#unannounced = undefined;
+    switch (state) {
+      case KeeperState.SyncConnected:
+      case KeeperState.ConnectedReadOnly:
+        this.#unannounced = {
+          kind: 'connected',
+          sessionId: handle.sessionId,
+          readOnly: state === KeeperState.ConnectedReadOnly,
+        };
+        this.#onConnected(handle);
+        break;
+      case KeeperState.Disconnected:
+        this.#step({ kind: 'disconnected' });
+        break;
+      case KeeperState.AuthFailed:
+        // If the session began well, the refused identity may be a later one, which the next session doesn't present.
+        if (!this.#credentials.areAccepted) this.#onAuthFailed();
+        this.#step({ kind: this.#credentials.areAccepted ? 'expired' : 'authFailed' });
+        break;
+      case KeeperState.Expired:
+      case KeeperState.Closed:
+        // However it ended; and if this client had closed it, it would not listen any more.
+        this.#step({ kind: 'expired' });
+        break;
+      default:
+        // Nothing of the connection has changed.
+        break;
+    }
+    this.#followEnsemble();
+  }
+
+  /**
+   * The first request of a later session: its server may be behind what this client has seen, and must catch up before anybody reads. So
+   * what is read there is newer than what is known from earlier sessions, whatever the zxids say. Should it fail, the next connection asks.
+   */
+  #catchUp(handle: ZooKeeper): void {
+    if (!this.#mayBeBehind) return;
+    this.#mayBeBehind = false;
+    handle.sync('/').catch(() => {
+      this.#mayBeBehind = true;
+    });
+  }
+
+  /** Never re-entered from a listener: sessions and timers call back from the event loop alone. */
+  #step(input: ConnectionStateInput): void {
+    const entered = this.#chart.step(input);
+    if (entered.includes('SUSPENDED')) this.#suspendedAt = this.clock.now();
+    if (entered.includes('LOST')) this.#log.noteLoss(input.kind);
+    // Before anybody hears of LOST, so that a listener which goes on at once does so in the new session.
+    if (input.kind === 'expired' || (input.kind === 'leaseEnded' && this.#hasLease())) this.#replaceHandle();
+    if (this.connected) for (const wake of [...this.#connectionWaiters]) wake();
+    for (const state of entered) {
+      // A listener has closed the client.
+      if (this.#lifecycle !== 'STARTED') break;
+      if (this.#breaker === undefined) this.#deliver(state);
+      else this.#breaker.step(state);
+    }
+    this.#checkLease();
+  }
+
+  #newBreaker(policy: RetryPolicy | undefined): CircuitBreaker | undefined {
+    if (policy === undefined) return undefined;
+    const { clock, random } = this;
+    return new CircuitBreaker({ policy, clock, random, deliver: (state) => this.#deliver(state) });
+  }
+
+  #deliver(state: ConnectionState): void {
+    const previous = this.#lastDelivered;
+    this.#lastDelivered = state;
+    this.#log.writeState(state);
+    publishClient(() => ({ client: this.#identity, status: isConnectedState(state) ? 'connected' : 'disconnected' }));
+    publishConnectionState(() => ({ state, previous, sessionId: this.sessionId }));
+    this.#events.emit('state', state, previous);
+  }
+
+  /**
+   * Ends the session here when the server may have ended it there. Looks again when that could be, as far as is known now:
+   * each answer from the server moves it.
+   */
+  #checkLease(): void {
+    this.#leaseTimer?.cancel();
+    const lostAt = this.#lostAt();
+    if (lostAt === undefined) return;
+    const leftMs = lostAt - this.clock.now();
+    if (leftMs > 0) this.#leaseTimer = this.clock.after(leftMs, () => this.#checkLease());
+    else this.#step({ kind: 'leaseEnded' });
+  }
+
+  /** When LOST is due, as far as is known now; undefined while there is nothing to lose. */
+  #lostAt(): number | undefined {
+    if (this.#lifecycle !== 'STARTED') return undefined;
+    if (this.#hasLease()) return this.leaseEnd;
+    // There was no session yet. As in Curator, LOST comes when one would have ended.
+    return this.#chart.state === 'SUSPENDED' ? this.#suspendedAt + this.#options.sessionTimeoutMs : undefined;
+  }
+
+  #hasLease(): boolean {
+    return Number.isFinite(this.leaseEnd);
+  }
+
+  // Waiting.
+
+  /** Resolves to whether there is a connection, at the latest after `timeoutMs`; without it, waits for one. */
+  async awaitConnection({
+    timeoutMs,
+    signal,
+    isOwnLimit = false,
+  }: {
+    timeoutMs?: number | undefined;
+    signal?: AbortSignal | undefined;
+    /** The client's, not that of a program's call: see `Clock.limit`. */
+    isOwnLimit?: boolean;
+  }): Promise<boolean> {
+    signal?.throwIfAborted();
+    if (this.connected) return true;
+    const start = (ms: number, run: () => void): Timer =>
+      isOwnLimit ? this.clock.after(ms, run) : startLimit(this.clock, ms, run);
+    return this.#interruptible(signal, (resolve) => {
+      const onConnected = () => resolve(true);
+      this.#connectionWaiters.add(onConnected);
+      const timer = timeoutMs === undefined ? undefined : start(timeoutMs, () => resolve(false));
+      return () => {
+        this.#connectionWaiters.delete(onConnected);
+        timer?.cancel();
+      };
+    });
+  }
+
+  /** Resolves when the client is in a state for which `isAwaited` holds, also if it is there only for a moment; to false after `timeoutMs`. */
+  async awaitState(
+    isAwaited: (state: ConnectionState) => boolean,
+    { timeoutMs, signal }: { timeoutMs?: number | undefined; signal?: AbortSignal | undefined },
+  ): Promise<boolean> {
+    signal?.throwIfAborted();
+    if (this.state !== undefined && isAwaited(this.state)) return true;
+    return this.#interruptible(signal, (resolve) => {
+      const stopListening = this.on('state', (state) => {
+        if (isAwaited(state)) resolve(true);
+      });
+      const timer = timeoutMs === undefined ? undefined : startLimit(this.clock, timeoutMs, () => resolve(false));
+      return () => {
+        stopListening();
+        timer?.cancel();
+      };
+    });
+  }
+
+  /** What a call that finds no connection fails with. */
+  connectionLoss(waitedMs: number): ConnectionLossError {
+    return new ConnectionLossError(`no connection to ${this.#connectString} within ${waitedMs} ms`, {
+      failures: new Map(this.#handle?.connectFailures),
+      cause: this.#authFailure,
+    });
+  }
+
+  /**
+   * Tries until it works, the failure is no matter of the connection, or the policy gives up; then rejects with the last
+   * error. Each attempt gets the present handle, and is made only with a connection; if there is none within the connection
+   * timeout, that is its failure. Ends at once with `ClientClosedError` on close and with the signal's reason on abort, and
+   * doesn't wait for an attempt under way: attempts should hand the signal on. Where calls have a time limit, it ends with
+   * `OperationTimeoutError` then.
+   */
+  async retry<T>(attempt: Attempt<T>, { signal }: { signal?: AbortSignal | undefined } = {}): Promise<T> {
+    if (this.#lifecycle === 'STOPPED') await this.whenClosed();
+    this.assertStarted();
+    checkSignal(signal);
+    const { operationTimeoutMs } = this.#options;
+    if (operationTimeoutMs === undefined) return this.#retry(attempt, signal);
+    const limit = new AbortController();
+    const timer = startLimit(this.clock, operationTimeoutMs, () =>
+      limit.abort(this.#operationTimeout(operationTimeoutMs)),
+    );
+    const stopWaiting = signal && onAbort(signal, () => limit.abort(signal.reason));
+    if (signal?.aborted) limit.abort(signal.reason);
+    try {
+      return await this.#retry(attempt, limit.signal);
+    } finally {
+      timer.cancel();
+      stopWaiting?.();
+    }
+  }
+
+  #operationTimeout(timeoutMs: number): OperationTimeoutError {
+    const server = this.#handle?.server;
+    if (server !== undefined) return new OperationTimeoutError(`no answer from ${server} within ${timeoutMs} ms`);
+    const cause = this.connectionLoss(timeoutMs);
+    return new OperationTimeoutError(cause.message, { cause });
+  }
+
+  async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+    const startedAt = this.clock.now();
+    let attemptNumber = 0;
+    for (let retryCount = 0; ; retryCount++) {
+      try {
+        if (
+          !this.connected &&
+          !(await this.awaitConnection({ timeoutMs: this.connectionTimeoutMs, signal, isOwnLimit: true }))
+        ) {
+          throw this.connectionLoss(this.connectionTimeoutMs);
+        }
+        attemptNumber++;
+        return await this.#interruptible(signal, (resolve, reject) => {
+          attempt(this.zookeeper, attemptNumber).then(resolve, reject);
+          return () => undefined;
+        });
+      } catch (error) {
+        const elapsedMs = this.clock.now() - startedAt;
+        const isGivenUp = signal?.aborted === true && error === signal.reason;
+        const delayMs = isGivenUp ? undefined : this.#nextDelayMs({ retryCount, elapsedMs, error });
+        if (delayMs === undefined) {
+          addCallers(error);
+          throw error;
+        }
+        this.#log.write('debug', {
+          line: `attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`,
+        });
+        await this.#sleep(delayMs, signal);
+      }
+    }
+  }
+
+  #nextDelayMs(failure: { retryCount: number; elapsedMs: number; error: unknown }): number | undefined {
+    const { error } = failure;
+    if (!isZooKeeperError(error) || !isRetryable(error) || GIVEN_UP in error) return undefined;
+    const delayMs = this.#options.retryPolicy.nextDelayMs({ ...failure, random: this.random });
+    if (delayMs !== undefined && !(delayMs >= 0)) {
+      throw new InvalidArgumentError('retryPolicy', `its nextDelayMs returned ${String(delayMs)}`, { cause: error });
+    }
+    publishRetry(() => ({ attempt: failure.retryCount + 1, elapsedMs: failure.elapsedMs, delayMs, error }));
+    if (delayMs === undefined) Object.defineProperty(error, GIVEN_UP, { value: true });
+    return delayMs;
+  }
+
+  #sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return this.#interruptible(signal, (resolve) => {
+      const timer = this.clock.after(ms, resolve);
+      return () => timer.cancel();
+    });
+  }
+
+  /**
+   * A promise that is settled by what `begin` starts, by the signal, or by closing the client. `begin` must not settle it
+   * before it has returned; it returns what cleans up, which is then called exactly once.
+   */
+  #interruptible<T>(
+    signal: AbortSignal | undefined,
+    begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void,
+  ): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      this.assertStarted();
+      signal?.throwIfAborted();
+      const finish = (settle: () => void) => {
+        if (!this.#closeListeners.remove(interruption)) return;
+        stopWaiting?.();
+        cleanUp();
+        settle();
+      };
+      const onClose = () =>
+        finish(() => void this.whenClosed().then(() => reject(new ClientClosedError('the client was closed'))));
+      const onAborted = () => finish(() => reject(signal?.reason));
+      const cleanUp = begin(
+        (value) => finish(() => resolve(value)),
+        (error) => finish(() => reject(error)),
+      );
+      const interruption = this.#closeListeners.add(onClose);
+      const stopWaiting = signal === undefined ? undefined : onAbort(signal, onAborted);
+      // What was begun may have closed the client, or fired the signal, by itself.
+      if (this.#lifecycle === 'STOPPED') onClose();
+      else if (signal?.aborted) onAborted();
+    });
+  }
+
+  // In the background.
+
+  /** Tries until it works, is refused (then `error` events tell) or the client is closed. */
+  guarantee(attempt: Attempt<void>): void {
+    if (this.#lifecycle !== 'STARTED') return;
+    this.#background.push(attempt);
+    if (this.#backgroundCount === BACKGROUND_COUNT_MAX) return;
+    this.#backgroundCount++;
+    this.#runBackground()
+      .catch((error) => this.reportError(error))
+      .finally(() => this.#backgroundCount--);
+  }
+
+  async #runBackground(): Promise<void> {
+    for (let attempt = this.#background.shift(); attempt !== undefined; attempt = this.#background.shift()) {
+      while (this.#lifecycle === 'STARTED' && !(await this.#isDone(attempt))) await this.#pauseBackground();
+    }
+  }
+
+  /** False if it is to be tried again. */
+  async #isDone(attempt: Attempt<void>): Promise<boolean> {
+    try {
+      await this.#retry(attempt, undefined);
+    } catch (error) {
+      if (isRetryable(error)) return false;
+      if (this.#lifecycle !== 'STOPPED') this.reportError(error);
+    }
+    return true;
+  }
+
+  /** Until there is a connection, and never shorter than the pause, whatever the retry policy says (CURATOR-209). */
+  async #pauseBackground(): Promise<void> {
+    try {
+      await this.#sleep(BACKGROUND_PAUSE_MS);
+      await this.awaitConnection({});
+    } catch (error) {
+      // Closing the client is the only thing that ends this wait, and there is nobody to tell.
+      if (!hasCode(error, 'CLIENT_CLOSED')) throw error;
+    }
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Work that makes sense only within one session (Curator's `SessionFailRetryLoop`): what it has made of ephemerals, watches and locks
+ * goes when the session goes, so the rest of the work must not go on in the next one as if nothing had happened.
+ *
+ * What must always hold: no request of a scope reaches another session than its own, and at most one run of the work is under way.
+ */
+import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
+import { callListener } from '../event-source.ts';
+import { onAbort } from '../on-abort.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
+
+/** The session that a piece of work began in is over. What it did before may have happened; its ephemerals are gone, or will be. */
+export class SessionFailedError extends ZooKeeperError {
+  override readonly name = 'SessionFailedError';
+  override readonly code = 'SESSION_FAILED';
+}
+
+shareClasses({ SessionFailedError });
+
+/** What the work gets. */
+export interface SessionScope<Client> {
+  /** The client, bound to the session: once that is over, every operation rejects with {@link SessionFailedError}, and its recipes end. */
+  readonly client: Client;
+  readonly sessionId: SessionId;
+  /** Aborted when the session is over, with a {@link SessionFailedError}, or with `ClientClosedError` when the client is closed. */
+  readonly signal: AbortSignal;
+  /** How many times the work has been begun, this time included. */
+  readonly attemptNumber: number;
+}
+
+export interface WithSessionOptions {
+  /** When the session is over: begin again in the next one, or reject with {@link SessionFailedError}. `RETRY` by default. */
+  readonly mode?: 'RETRY' | 'FAIL' | undefined;
+  /** Aborting ends the wait for a session. Work that is under way has to look at the signal itself. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const OPTIONS = optionNames<keyof WithSessionOptions>({ mode: true, signal: true });
+
+/** One session, for as long as the work runs. */
+export class BoundSession {
+  readonly id: SessionId;
+  readonly #zookeeper: ZooKeeper;
+  readonly #over = new AbortController();
+  readonly #stopListening: () => void;
+
+  constructor(zookeeper: ZooKeeper) {
+    this.#zookeeper = zookeeper;
+    this.id = zookeeper.sessionId;
+    this.#stopListening = zookeeper.on('session', (state) => this.#onState(state));
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  /** The connection's retry loop, in this session alone. Rejects as soon as the session is over. */
+  retry<T>(connection: FrameworkConnection, attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      this.signal.throwIfAborted();
+      const inSession: Attempt<T> = async (zk, attemptNumber) => {
+        this.#endUnlessIn(zk);
+        this.signal.throwIfAborted();
+        return await attempt(zk, attemptNumber);
+      };
+      const stopWaiting = onAbort(this.signal, () => reject(this.signal.reason));
+      connection.retry(inSession, { signal }).finally(stopWaiting).then(resolve, reject);
+    });
+  }
+
+  /** A wait that the caller's signal ends, and the end of the session as well. */
+  async during<T>(wait: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const signals = signal === undefined ? [this.signal] : [signal, this.signal];
+    for (const each of signals) each.throwIfAborted();
+    const either = new AbortController();
+    const stops = signals.map((each) => onAbort(each, () => either.abort(each.reason)));
+    try {
+      return await wait(either.signal);
+    } finally {
+      for (const stop of stops) stop();
+    }
+  }
+
+  /** A listener of the bound client. It ends with the session; the last `lifecycle` event, STOPPED, ends the client's recipes. */
+  on<Name extends keyof FrameworkEvents>(
+    connection: FrameworkConnection,
+    event: Name,
+    listener: (...args: FrameworkEvents[Name]) => void,
+  ): () => void {
+    const stopListening = connection.on(event, listener);
+    const stopWaiting = onAbort(this.signal, () => {
+      stopListening();
+      if (event !== 'lifecycle' || connection.lifecycle === 'STOPPED') return;
+      // The name of the event has been checked, which the compiler doesn't carry over to the listener.
+      const onLifecycle = listener as (...args: readonly unknown[]) => void;
+      callListener({ report: (error) => connection.reportError(error) }, onLifecycle, 'STOPPED');
+    });
+    return () => {
+      stopListening();
+      stopWaiting();
+    };
+  }
+
+  /** @throws the reason why the session is over, if it is */
+  assertAlive(zookeeper: ZooKeeper): void {
+    this.#endUnlessIn(zookeeper);
+    this.signal.throwIfAborted();
+  }
+
+  leave(): void {
+    this.#stopListening();
+  }
+
+  #onState(state: KeeperState): void {
+    if (state === KeeperState.Closed) this.#over.abort(new ClientClosedError('the client was closed'));
+    else if (state === KeeperState.Expired || state === KeeperState.AuthFailed) this.#end();
+    // A session of a read-only server is replaced by one of the ensemble.
+    else this.#endUnlessIn(this.#zookeeper);
+  }
+
+  /** The session may be over, and the word of it on its way. */
+  #endUnlessIn(zookeeper: ZooKeeper): void {
+    if (zookeeper !== this.#zookeeper || zookeeper.sessionId !== this.id) this.#end();
+  }
+
+  #end(): void {
+    this.#over.abort(new SessionFailedError(`the session ${toHex(this.id)} is over`));
+  }
+}
+
+/**
+ * Runs `work` in one session, and again in the next one if it was over before the work was.
+ * @param toClient makes the view of the client that is bound to the session
+ * @param outer the session that the calling client is bound to, if it is
+ */
+export async function withSession<Client, T>(
+  connection: FrameworkConnection,
+  toClient: (session: BoundSession) => Client,
+  work: (scope: SessionScope<Client>) => Promise<T>,
+  options: WithSessionOptions,
+  outer: BoundSession | undefined,
+): Promise<T> {
+  checkOptions('withSession(work, options)', options, OPTIONS);
+  const { mode = 'RETRY', signal } = options;
+  if (mode !== 'RETRY' && mode !== 'FAIL')
+    throw new InvalidArgumentError('mode', `${String(mode)} is not RETRY or FAIL`);
+  for (let attemptNumber = 1; ; attemptNumber++) {
+    const session = new BoundSession(await nextSession(connection, outer, signal));
+    try {
+      const { id: sessionId } = session;
+      const result = await work({ client: toClient(session), sessionId, signal: session.signal, attemptNumber });
+      session.assertAlive(connection.zookeeper);
+      return result;
+    } catch (error) {
+      // Whatever the work makes of it, it is the end of the session that counts.
+      const reason: unknown = session.signal.aborted ? session.signal.reason : error;
+      if (mode === 'FAIL' || !hasCode(reason, 'SESSION_FAILED') || !session.signal.aborted) throw reason;
+    } finally {
+      session.leave();
+    }
+  }
+}
+
+/** A bound client has no next session. It says that it is closed, because callers answer `SessionFailedError` with another try. */
+function nextSession(
+  connection: FrameworkConnection,
+  outer: BoundSession | undefined,
+  signal: AbortSignal | undefined,
+): Promise<ZooKeeper> {
+  if (outer === undefined) return connection.retry(async (zk) => zk, { signal });
+  return outer
+    .retry(connection, async (zk) => zk, signal)
+    .catch((cause: unknown) => {
+      throw hasCode(cause, 'SESSION_FAILED')
+        ? new ClientClosedError('the client has ended with its session', { cause })
+        : cause;
+    });
+}

@@ -1,0 +1,143 @@
+/** Options of `CuratorFramework`, checked when a client is built: types promise more than callers keep. */
+
+import type { Authorization } from '../connection/credentials.ts';
+import type { ConnectionState } from '../connection-state.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { checkLogger } from '../logger.ts';
+import { SchemaSet } from '../schema/schema-set.ts';
+import { parseConnectString } from '../session/connect-string.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import {
+  checkBoolean,
+  checkCompatibility,
+  checkFrameBytes,
+  checkMethods,
+  checkMs,
+  checkSignal,
+  toBytes,
+} from '../zookeeper/arguments.ts';
+import type { ConnectOptions, Ensemble, FrameworkOptions } from './options.ts';
+
+const OPTIONS = optionNames<keyof ConnectOptions>({
+  sessionTimeoutMs: true,
+  connectionTimeoutMs: true,
+  operationTimeoutMs: true,
+  retry: true,
+  retryPolicy: true,
+  namespace: true,
+  defaultData: true,
+  circuitBreaking: true,
+  schemaSet: true,
+  connectionStateErrorPolicy: true,
+  authorization: true,
+  aclProvider: true,
+  compressionProvider: true,
+  enableCompression: true,
+  canBeReadOnly: true,
+  frameBytesMax: true,
+  replyBytesMax: true,
+  connectionEvents: true,
+  zookeeperCompatibility: true,
+  useContainerParents: true,
+  ensembleTracker: true,
+  logger: true,
+  ports: true,
+  clock: true,
+  signal: true,
+});
+
+const BOOLEANS = [
+  'canBeReadOnly',
+  'enableCompression',
+  'useContainerParents',
+  'ensembleTracker',
+  'connectionEvents',
+] as const;
+
+export const checkOptionNames = (options: FrameworkOptions): void =>
+  checkOptions('connect(connectString, options)', options, OPTIONS);
+
+/** @throws InvalidArgumentError naming the option and the rule */
+export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOptions): void {
+  if (typeof ensemble === 'object' && ensemble !== null) {
+    checkMethods(ensemble, 'ensembleProvider', ENSEMBLE_PROVIDER);
+  } else {
+    parseConnectString(ensemble);
+  }
+  if (options.retry === undefined) throw new InvalidArgumentError('retryPolicy', 'it is required');
+  checkMethods(options.retry, 'retryPolicy', ['nextDelayMs']);
+  checkMs(options.sessionTimeoutMs ?? 1, 'sessionTimeoutMs');
+  checkMs(options.connectionTimeoutMs ?? 1, 'connectionTimeoutMs');
+  if (options.operationTimeoutMs !== undefined) checkMs(options.operationTimeoutMs, 'operationTimeoutMs');
+  for (const option of BOOLEANS) checkBoolean(options[option], option);
+  for (const option of ['frameBytesMax', 'replyBytesMax'] as const) checkFrameBytes(options[option], option);
+  const { namespace, defaultData, connectionStateErrorPolicy: policy, aclProvider, compressionProvider } = options;
+  if (namespace !== undefined && typeof namespace !== 'string') {
+    throw new InvalidArgumentError('namespace', 'not a string');
+  }
+  toBytes(defaultData, 'defaultData');
+  checkCompatibility(options.zookeeperCompatibility);
+  if (policy !== undefined && policy !== 'standard' && policy !== 'session') {
+    throw new InvalidArgumentError('connectionStateErrorPolicy', `${String(policy)} is not standard or session`);
+  }
+  if (aclProvider !== undefined) checkMethods(aclProvider, 'aclProvider', ['getDefaultAcl', 'getAclForPath']);
+  if (compressionProvider !== undefined) {
+    checkMethods(compressionProvider, 'compressionProvider', ['compress', 'decompress']);
+  }
+  if (options.circuitBreaking !== undefined) checkMethods(options.circuitBreaking, 'circuitBreaking', ['nextDelayMs']);
+  if (options.schemaSet !== undefined && !(options.schemaSet instanceof SchemaSet)) {
+    throw new InvalidArgumentError('schemaSet', 'not a SchemaSet');
+  }
+  if (options.clock !== undefined) checkMethods(options.clock, 'clock', ['now', 'wallTime', 'after', 'soon']);
+  if (options.logger !== undefined) checkLogger(options.logger);
+}
+
+const ENSEMBLE_PROVIDER = ['getConnectionString', 'setConnectionString', 'updateServerListEnabled'] as const;
+
+/** The same with copies of the secrets, as bytes. */
+export function checkAuthorization(authorization: readonly Authorization[]): readonly Authorization[] {
+  if (!Array.isArray(authorization)) throw new InvalidArgumentError('authorization', 'not a list');
+  return authorization.map(({ scheme, auth }: Authorization) => {
+    if (typeof scheme !== 'string' || scheme === '') {
+      throw new InvalidArgumentError('authorization', 'without a scheme');
+    }
+    return { scheme, auth: Buffer.from(toBytes(auth, 'authorization')) };
+  });
+}
+
+/** The arguments of `addAuth`, with a copy of the secret. */
+export function checkIdentity(scheme: string, auth: Uint8Array | string): Authorization {
+  if (typeof scheme !== 'string' || scheme === '') throw new InvalidArgumentError('scheme', 'must be a name');
+  if (auth === undefined) throw new InvalidArgumentError('auth', 'it is required');
+  return { scheme, auth: Buffer.from(toBytes(auth, 'auth')) };
+}
+
+const STATES = optionNames<ConnectionState>({
+  CONNECTED: true,
+  SUSPENDED: true,
+  RECONNECTED: true,
+  LOST: true,
+  READ_ONLY: true,
+});
+
+export function checkState(state: ConnectionState): void {
+  if (!STATES.has(state)) {
+    throw new InvalidArgumentError('state', `${String(state)} is none of ${[...STATES].join(', ')}`);
+  }
+}
+
+interface WaitOptions {
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const WAIT_OPTIONS = optionNames<keyof WaitOptions>({ timeoutMs: true, signal: true });
+
+/** How long to wait, and for whom: `timeoutMs` from 0 on. */
+export function checkWait(call: string, options: WaitOptions): WaitOptions {
+  checkOptions(call, options, WAIT_OPTIONS);
+  const { timeoutMs, signal } = options;
+  if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs', { min: 0 });
+  checkSignal(signal);
+  return options;
+}

@@ -1,0 +1,226 @@
+/** What a `CuratorFramework` is made of, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
+import { shareClasses } from 'zookeeper-protocol-ts';
+import type { Authorization } from '../connection/credentials.ts';
+import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
+import type { EnsembleProvider } from '../ensemble/ensemble-provider.ts';
+import type { Logger } from '../logger.ts';
+import type { ACLProvider } from '../operations/acl-provider.ts';
+import type { CompressionProvider } from '../operations/compression.ts';
+import type { RetryPolicy } from '../retry.ts';
+import type { SchemaSet } from '../schema/schema-set.ts';
+import type { ZookeeperCompatibility } from '../session/persistent-watch-support.ts';
+import type { Clock, Ports } from '../session/transport.ts';
+
+/** What a client is made of, beside the connect string. */
+export interface FrameworkOptions {
+  /** Asked for; the server may grant another. 60 000 by default. */
+  readonly sessionTimeoutMs?: number | undefined;
+  /** How long an attempt waits for a connection. 15 000 by default. */
+  readonly connectionTimeoutMs?: number | undefined;
+  /**
+   * How long a call may take, with all its retries: then it rejects with `OperationTimeoutError`, and its outcome is unknown. Without it,
+   * the retry policy decides; with the default one, a call fails after a minute without a connection. 10 000 suits most services.
+   */
+  readonly operationTimeoutMs?: number | undefined;
+  /** For `connect`, `new ExponentialBackoffRetry(1000, 3)` by default. */
+  readonly retry?: RetryPolicy | undefined;
+  /** Another name of {@link retry}, as in Curator. */
+  readonly retryPolicy?: RetryPolicy | undefined;
+  /** Put in front of all paths; made by the client when it is first needed. `billing`, or `apps/billing`. */
+  readonly namespace?: string | undefined;
+  /** What create and setData write when they are given no data. Empty by default (in Curator: the host's address). */
+  readonly defaultData?: Uint8Array | string | undefined;
+  /**
+   * After a lost connection, tell of the next one only when it has lasted to the end of a pause: how long the pauses are, and how many, is
+   * for this policy to say. Calls go on at once all the same, and bad news is told at once. None by default.
+   */
+  readonly circuitBreaking?: RetryPolicy | undefined;
+  /** What may be done with which path, checked before anything is sent. Everything by default. */
+  readonly schemaSet?: SchemaSet | undefined;
+  /** When recipes give up what they hold. `standard` by default. */
+  readonly connectionStateErrorPolicy?: ConnectionStateErrorPolicy | undefined;
+  /**
+   * Who the client is, in every session. If the servers refuse it, `connect` rejects with `AuthFailedError`. A running client emits one
+   * `error` event, stays LOST, and tries another session every 5 seconds.
+   */
+  readonly authorization?: readonly Authorization[] | undefined;
+  /** The ACLs of znodes that are made without one. Open to all by default. */
+  readonly aclProvider?: ACLProvider | undefined;
+  /** How data are compressed, where that is asked for. gzip by default. */
+  readonly compressionProvider?: CompressionProvider | undefined;
+  /** Compress what is written and decompress what is read, unless a call says otherwise. False by default. */
+  readonly enableCompression?: boolean | undefined;
+  /** Make do with a server that has lost its quorum, while there is no better one: state READ_ONLY. False by default. */
+  readonly canBeReadOnly?: boolean | undefined;
+  /**
+   * The largest request sent and the largest answer accepted, bytes: the servers' `jute.maxbuffer`, 0xfffff by default. A call that
+   * exceeds it fails alone, with `FrameTooLargeError`.
+   */
+  readonly frameBytesMax?: number | undefined;
+  /** The largest answer accepted, where it may be larger than a request: a list of children is often. `frameBytesMax` by default. */
+  readonly replyBytesMax?: number | undefined;
+  /**
+   * Call the watchers of reads at every change of the connection and the session as well (type `None`), as Java's client does. False by default:
+   * each is called once, when its znode changes or, after a lost session, when the next one is connected.
+   */
+  readonly connectionEvents?: boolean | undefined;
+  /**
+   * `'ZOOKEEPER_3_5'`: never ask for persistent watches. Servers before 3.6 refuse them by ending the connection: by default, `'LATEST'`,
+   * each of them does so once. Watch streams and caches work on all servers.
+   */
+  readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
+  /** Whether parents that are asked for as containers, and namespaces, are containers. True by default. */
+  readonly useContainerParents?: boolean | undefined;
+  /** Follow the ensemble's own configuration: servers that join and leave. True by default. */
+  readonly ensembleTracker?: boolean | undefined;
+  /**
+   * Takes the log lines: `console`, a pino logger. One line when an outage begins, one when it ends, one if the session is lost; each
+   * attempt and retry at the level `debug`. `DEBUG=zookeeper:*` by default.
+   */
+  readonly logger?: Logger | undefined;
+  /** Clock, network and randomness; the machine's own by default. */
+  readonly ports?: Ports | undefined;
+  /** Replaces only the clock of the ports, for example by a `TestingClock`. */
+  readonly clock?: Clock | undefined;
+}
+
+/** How to connect at once. */
+export interface ConnectOptions extends FrameworkOptions {
+  /** Aborting gives up; the client is then closed. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The connect string, or what knows it. */
+export type Ensemble = string | EnsembleProvider;
+
+/** Makes a `CuratorFramework`. Where to connect and the retry policy are required. */
+export class CuratorFrameworkBuilder<Client> {
+  readonly #open: (ensemble: Ensemble, options: FrameworkOptions) => Client;
+  #ensemble: Ensemble = '';
+  #options: FrameworkOptions = {};
+
+  /** For `CuratorFramework.builder()`. */
+  constructor(open: (ensemble: Ensemble, options: FrameworkOptions) => Client) {
+    this.#open = open;
+  }
+
+  /** `host:port,host:port/chroot`. This or {@link ensembleProvider}: the later call wins. */
+  connectString(connectString: string): this {
+    this.#ensemble = connectString;
+    return this;
+  }
+
+  ensembleProvider(provider: EnsembleProvider): this {
+    this.#ensemble = provider;
+    return this;
+  }
+
+  ensembleTracker(ensembleTracker: boolean): this {
+    return this.#with({ ensembleTracker });
+  }
+
+  sessionTimeoutMs(sessionTimeoutMs: number): this {
+    return this.#with({ sessionTimeoutMs });
+  }
+
+  connectionTimeoutMs(connectionTimeoutMs: number): this {
+    return this.#with({ connectionTimeoutMs });
+  }
+
+  operationTimeoutMs(operationTimeoutMs: number): this {
+    return this.#with({ operationTimeoutMs });
+  }
+
+  retryPolicy(retry: RetryPolicy): this {
+    return this.#with({ retry });
+  }
+
+  namespace(namespace: string): this {
+    return this.#with({ namespace });
+  }
+
+  /** One identity, or a list of them. Each call replaces the ones before, as in Curator. */
+  authorization(scheme: string, auth: Uint8Array | string): this;
+  authorization(list: readonly Authorization[]): this;
+  authorization(schemeOrList: string | readonly Authorization[], auth: Uint8Array | string = ''): this {
+    const authorization = typeof schemeOrList === 'string' ? [{ scheme: schemeOrList, auth }] : schemeOrList;
+    return this.#with({ authorization });
+  }
+
+  aclProvider(aclProvider: ACLProvider): this {
+    return this.#with({ aclProvider });
+  }
+
+  compressionProvider(compressionProvider: CompressionProvider): this {
+    return this.#with({ compressionProvider });
+  }
+
+  enableCompression(): this {
+    return this.#with({ enableCompression: true });
+  }
+
+  canBeReadOnly(canBeReadOnly: boolean): this {
+    return this.#with({ canBeReadOnly });
+  }
+
+  frameBytesMax(frameBytesMax: number): this {
+    return this.#with({ frameBytesMax });
+  }
+
+  replyBytesMax(replyBytesMax: number): this {
+    return this.#with({ replyBytesMax });
+  }
+
+  zookeeperCompatibility(zookeeperCompatibility: ZookeeperCompatibility): this {
+    return this.#with({ zookeeperCompatibility });
+  }
+
+  connectionEvents(connectionEvents: boolean): this {
+    return this.#with({ connectionEvents });
+  }
+
+  dontUseContainerParents(): this {
+    return this.#with({ useContainerParents: false });
+  }
+
+  defaultData(defaultData: Uint8Array | string): this {
+    return this.#with({ defaultData });
+  }
+
+  connectionStateErrorPolicy(connectionStateErrorPolicy: ConnectionStateErrorPolicy): this {
+    return this.#with({ connectionStateErrorPolicy });
+  }
+
+  /** Curator's `connectionStateListenerManagerFactory(circuitBreaking(policy))`. */
+  circuitBreaking(circuitBreaking: RetryPolicy): this {
+    return this.#with({ circuitBreaking });
+  }
+
+  schemaSet(schemaSet: SchemaSet): this {
+    return this.#with({ schemaSet });
+  }
+
+  logger(logger: Logger): this {
+    return this.#with({ logger });
+  }
+
+  clock(clock: Clock): this {
+    return this.#with({ clock });
+  }
+
+  ports(ports: Ports): this {
+    return this.#with({ ports });
+  }
+
+  /** @throws InvalidConnectStringError; InvalidArgumentError naming what is missing or makes no sense */
+  build(): Client {
+    return this.#open(this.#ensemble, this.#options);
+  }
+
+  #with(options: FrameworkOptions): this {
+    this.#options = { ...this.#options, ...options };
+    return this;
+  }
+}
+
+shareClasses({ CuratorFrameworkBuilder });

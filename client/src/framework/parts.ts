@@ -1,0 +1,102 @@
+/** What a `CuratorFramework` and its views consist of, made from the options. */
+
+import { FrameworkConnection } from '../connection/framework-connection.ts';
+import type { BoundSession } from '../connection/with-session.ts';
+import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
+import { FixedEnsembleProvider } from '../ensemble/ensemble-provider.ts';
+import { GzipCompressionProvider } from '../gzip-compression-provider.ts';
+import { debugLogger, type Logger } from '../logger.ts';
+import { type ACLProvider, openAclProvider } from '../operations/acl-provider.ts';
+import type { Compression } from '../operations/compression.ts';
+import { Namespace } from '../operations/namespace.ts';
+import type { UnwantedZnodes } from '../operations/operation-scope.ts';
+import type { WatcherRecord } from '../operations/watcher-record.ts';
+import { ExponentialBackoffRetry } from '../retry.ts';
+import type { SchemaSet } from '../schema/schema-set.ts';
+import { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
+import { systemPorts } from '../session/tcp-transport.ts';
+import { checkAuthorization, checkFrameworkOptions } from './arguments.ts';
+import type { Ensemble, FrameworkOptions } from './options.ts';
+
+/** What a client and its views are made of. */
+export interface FrameworkParts {
+  readonly connection: FrameworkConnection;
+  readonly persistentWatches: PersistentWatchSupport;
+  readonly namespace: Namespace;
+  readonly defaultData: Uint8Array;
+  readonly lockData: Uint8Array;
+  readonly recipeLogger: Logger;
+  readonly errorPolicy: ConnectionStateErrorPolicy;
+  readonly aclProvider: ACLProvider;
+  readonly compression: Compression;
+  readonly schemaSet: SchemaSet | undefined;
+  /** Of a view that lives in one session alone. */
+  readonly session: BoundSession | undefined;
+  readonly shared: {
+    readonly containers: { refused: boolean };
+    /** Roots of namespaces whose znodes are known to have been made. */
+    readonly namespacesMade: Set<string>;
+    readonly unwantedZnodes: UnwantedZnodes;
+  };
+  /** Shared by the views that are made from one which removes its watches. */
+  readonly watcherRecord: WatcherRecord | undefined;
+  /** It neither starts nor closes the connection. */
+  readonly isView: boolean;
+}
+
+/**
+ * Checks the options, and puts the defaults in the place of those that are left out.
+ * @throws InvalidArgumentError, InvalidConnectStringError
+ */
+export function makeParts(ensemble: Ensemble, options: FrameworkOptions): FrameworkParts {
+  checkFrameworkOptions(ensemble, options);
+  const ensembleProvider = typeof ensemble === 'string' ? new FixedEnsembleProvider(ensemble) : ensemble;
+  const { sessionTimeoutMs = 60_000, connectionTimeoutMs = 15_000, ports = systemPorts() } = options;
+  const { retry = new ExponentialBackoffRetry(1000, 3), logger } = options;
+  if (sessionTimeoutMs < connectionTimeoutMs) {
+    (logger ?? debugLogger('zookeeper:framework')).warn(
+      `the session timeout, ${sessionTimeoutMs} ms, is shorter than the connection timeout, ${connectionTimeoutMs} ms`,
+    );
+  }
+  const { namespace = '', defaultData = new Uint8Array(0), connectionStateErrorPolicy = 'standard' } = options;
+  const { aclProvider = openAclProvider, compressionProvider = new GzipCompressionProvider() } = options;
+  const { enableCompression = false, useContainerParents = true } = options;
+  const { ensembleTracker = true, authorization = [] } = options;
+  const persistentWatches = new PersistentWatchSupport(options.zookeeperCompatibility);
+  return {
+    connection: new FrameworkConnection({
+      ensembleProvider,
+      ensembleTracker,
+      authorization: checkAuthorization(authorization),
+      canBeReadOnly: options.canBeReadOnly,
+      frameBytesMax: options.frameBytesMax,
+      replyBytesMax: options.replyBytesMax,
+      connectionEvents: options.connectionEvents,
+      sessionTimeoutMs,
+      connectionTimeoutMs,
+      operationTimeoutMs: options.operationTimeoutMs,
+      retryPolicy: retry,
+      circuitBreaking: options.circuitBreaking,
+      logger,
+      persistentWatches,
+      ports: { clock: options.clock ?? ports.clock, transport: ports.transport, random: ports.random },
+    }),
+    persistentWatches,
+    namespace: new Namespace(namespace),
+    defaultData: Buffer.from(defaultData),
+    lockData: Buffer.from(options.defaultData ?? ports.processName ?? ''),
+    recipeLogger: logger ?? debugLogger('zookeeper:recipe'),
+    errorPolicy: connectionStateErrorPolicy,
+    aclProvider,
+    compression: { provider: compressionProvider, isDefault: enableCompression },
+    schemaSet: options.schemaSet,
+    session: undefined,
+    shared: {
+      containers: { refused: !useContainerParents },
+      namespacesMade: new Set(),
+      unwantedZnodes: new Map(),
+    },
+    watcherRecord: undefined,
+    isView: false,
+  };
+}

@@ -1,0 +1,64 @@
+import { describe, expect, it } from 'vitest';
+import { EventType } from 'zookeeper-protocol-ts';
+import { watch } from '../rx.ts';
+import { inWords, listen, started } from '../watch/watch-stream.fixture.ts';
+
+const asked = (server) => server.received.filter((request) => /^addWatch|^setWatches2/.test(request)).length;
+
+/** Each change while it is watched is heard, whatever the server makes of persistent watches. */
+async function hearsChanges(server, listener) {
+  for (const data of ['one', 'two']) {
+    server.write('/a', data);
+    await server.clock.advance(3000);
+  }
+  return listener.heard().filter((words) => words.startsWith('changed'));
+}
+
+describe.each([
+  ['refuses them, and ends the connection (3.5)', false, 1],
+  ['ends the connection before the refusal arrives (3.5)', 'hang up', 4],
+  ['refuses them as unreadable (WatchManagerOptimized)', 'unreadable', 1],
+])('a server that %s', (_, persistentWatches, questions) => {
+  it('is not asked again, by this session or the next one', async () => {
+    const { server, client } = await started({ paths: ['/a'] });
+    server.persistentWatches = persistentWatches;
+    const listener = listen(inWords);
+    const states: string[] = [];
+    watch(client, '/a').data$.subscribe(listener);
+    await server.clock.advance(20_000);
+    client.on('state', (state) => states.push(state));
+    watch(client, '/a').children$.subscribe(listen(String));
+    expect(await hearsChanges(server, listener)).toEqual(['changed /a - → one', 'changed /a one → two']);
+    expect([asked(server), states]).toEqual([questions, []]);
+
+    server.expire(client.sessionId);
+    await server.clock.advance(3000);
+    expect(client.state).toBe('RECONNECTED');
+    expect(await hearsChanges(server, listener)).toHaveLength(2);
+    expect(asked(server)).toBe(questions);
+    await Promise.all([client.close(), server.clock.advance(3000)]);
+  });
+
+  it('is no end for watches that came from another one', async () => {
+    const { server, client } = await started({ paths: ['/a', '/b'] });
+    const listener = listen(inWords);
+    const types: number[] = [];
+    watch(client, '/a').data$.subscribe(listener);
+    void client.addWatch('/b', ({ type }) => void (type !== -1 && types.push(type)));
+    void client.getData('/b', { watcher: ({ type }) => void (type !== -1 && types.push(type)) });
+    await server.clock.advance(3000);
+    expect(server.watches).not.toEqual([]);
+
+    server.persistentWatches = persistentWatches;
+    server.dropConnections();
+    await server.clock.advance(20_000);
+    expect(client.connected).toBe(true);
+    expect(types).toEqual([EventType.PersistentWatchRemoved]);
+    expect(await hearsChanges(server, listener)).toHaveLength(2);
+    server.write('/b', 'one');
+    await server.clock.advance(100);
+    expect(types).toEqual([EventType.PersistentWatchRemoved, EventType.NodeDataChanged]);
+    expect(asked(server)).toBeLessThanOrEqual(2 + questions);
+    await Promise.all([client.close(), server.clock.advance(3000)]);
+  });
+});

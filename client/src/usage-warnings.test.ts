@@ -1,0 +1,109 @@
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { connect } from './framework/framework.ts';
+import { FakeServer } from './operations/fake-server.fixture.ts';
+import { transactionOp } from './operations/transaction.ts';
+import { checkOptions, optionNames } from './usage-warnings.ts';
+import { started } from './watch/watch-stream.fixture.ts';
+
+const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+beforeEach(() => void warnings.mockClear());
+afterAll(() => warnings.mockRestore());
+const told = () => warnings.mock.calls.map(([warning]) => warning.message);
+
+async function advancing<T>(server: FakeServer, call: Promise<T>): Promise<T> {
+  call.catch(() => undefined);
+  await server.clock.advance(1000);
+  return call;
+}
+
+const NAMES = optionNames({ sessionTimeoutMs: true, retry: true, mode: true });
+
+describe('options', () => {
+  it.each([
+    ['sessionTimeout', 'did you mean sessionTimeoutMs?'],
+    ['sessiontimeoutms', 'did you mean sessionTimeoutMs?'],
+    ['sesionTimeoutMs', 'did you mean sessionTimeoutMs?'],
+    ['retryPolicy', 'did you mean retry?'],
+    ['mdoe', 'did you mean mode?'],
+    ['timeout', 'did you mean sessionTimeoutMs?'],
+    ['spinDelay', 'did you mean retry?'],
+    ['ephemeral', 'did you mean mode?'],
+    ['colour', 'there are sessionTimeoutMs, retry, mode'],
+  ])('%s is told once: %s', (name, advice) => {
+    const call = `call(${name})`;
+    for (let i = 0; i < 2; i++) checkOptions(call, { [name]: 1, mode: undefined }, NAMES);
+    expect(told()).toEqual([`${call} has no option "${name}", which is ignored: ${advice}`]);
+  });
+
+  it.each(['text', Buffer.from('bytes'), 5000, null, ['a'], () => 1])('%j in their place is refused', (options) => {
+    expect(() => checkOptions('call()', options, NAMES)).toThrow(
+      /^options: call\(\) takes an object with options, not /,
+    );
+  });
+});
+
+describe('a client', () => {
+  it.each([
+    ['connected', 'did you mean state?'],
+    ['expired', 'did you mean state?'],
+    ['lifeCycle', 'did you mean lifecycle?'],
+    ['colour', 'there are state, error, lifecycle, watched'],
+  ])('warns of a listener for %s, with the line that adds it', async (name, advice) => {
+    const { client } = await started();
+    client.on(name, () => undefined);
+    expect(told()).toEqual([`there is no event "${name}" to listen for: ${advice}`]);
+    expect(warnings.mock.calls[0][0].stack).toContain('mistakes.test.ts');
+  });
+
+  it('asks the retry policy that it was given as retryPolicy', async () => {
+    const server = new FakeServer();
+    server.fate = ({ operation }) => (operation === 'getData' ? 'lose request' : undefined);
+    const retryPolicy = { nextDelayMs: vi.fn() };
+    const client = await advancing(server, connect(server.connectString, { retryPolicy, ports: server.ports }));
+    await expect(advancing(server, client.getData('/'))).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+    expect(retryPolicy.nextDelayMs).toHaveBeenCalledOnce();
+    expect(told()).toEqual([]);
+    await advancing(server, client.close());
+  });
+
+  it('refuses data where the options stand, and makes no znode', async () => {
+    const { server, client } = await started();
+    await expect(client.create('/a', 'text')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', argument: 'options' });
+    expect(server.received).toEqual([]);
+  });
+
+  it.each([
+    ['create', () => transactionOp.create('/a', 'text'), 'a string'],
+    ['setData', () => transactionOp.setData('/a', 'text', 0), 'a number'],
+    ['delete', () => transactionOp.delete('/a', 0), 'a number'],
+    ['check', () => transactionOp.check('/a', 99), 'a number'],
+  ])('refuses a transaction with a %s that was made with something else than options', async (_, make, given) => {
+    const { server, client } = await started();
+    const refused = client.transaction([client.op.create('/b'), { ...make() }]);
+    await expect(refused).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', argument: 'options' });
+    await expect(refused).rejects.toThrow(`an object with options, not ${given}`);
+    expect(told()).toEqual([expect.stringContaining(`an object with options, not ${given}`)]);
+    expect(server.received).toEqual([]);
+  });
+
+  it('tells that a znode is emptied by a value that is not there, with the line that does it', async () => {
+    const { server, client } = await started({ paths: ['/a', '/b'] });
+    const writing = [client.setData('/a', undefined), client.setData('/b'), client.setData('/b', '')];
+    await server.clock.settle();
+    await Promise.all(writing);
+    expect(told()).toEqual([`setData(path, undefined) empties the znode /a; pass '' if that is meant`]);
+    expect(warnings.mock.calls[0][0].stack.split('\n')[1]).toContain('mistakes.test.ts');
+  });
+
+  it.each([
+    [undefined, 'the connect string must be a string, not undefined'],
+    ['zk1:2181/app,zk2:2181/app', 'a chroot stands once, behind the last host'],
+    ['zk1/app,zk2/app', 'a chroot stands once, behind the last host'],
+  ])('refuses to connect to %s', async (connectString, message) => {
+    await expect(connect(connectString)).rejects.toThrow(message);
+  });
+
+  it('takes a chroot with a comma', async () => {
+    await expect(connect('127.0.0.1:1/a,b/c', { connectionTimeoutMs: 50 })).rejects.toThrow('127.0.0.1:1/a,b/c');
+  });
+});

@@ -1,0 +1,114 @@
+/**
+ * Mistakes of programs that types can't exclude. What no correct program does is refused; of what one might do there is a warning of
+ * the process (`process.on('warning')`, `--trace-warnings`, `--no-warnings`), once each.
+ */
+import { isMisreadFlag } from 'zookeeper-protocol-ts';
+import { InvalidArgumentError } from './errors.ts';
+import { findMeant } from './name-suggestions.ts';
+
+const told = new Set<string>();
+/** Some warnings name a path, so there is no end to them. Beyond this count they may be repeated. */
+const TOLD_COUNT_MAX = 1000;
+
+type AnyFunction = (...args: never[]) => unknown;
+
+/**
+ * A warning for {@link warnOfMistake}, where it is known only later that it was a mistake.
+ * @param above the function whose callers its stack begins with
+ */
+export function toWarning(message: string, above: AnyFunction): Error {
+  const warning = new Error(message);
+  warning.name = 'ZooKeeperWarning';
+  Error.captureStackTrace(warning, above);
+  return warning;
+}
+
+/** @param above the function whose callers the stack begins with */
+export function warnOfMistake(mistake: string | Error, above: AnyFunction = warnOfMistake): void {
+  const warning = typeof mistake === 'string' ? toWarning(mistake, above) : mistake;
+  if (told.has(warning.message)) return;
+  if (told.size === TOLD_COUNT_MAX) told.clear();
+  told.add(warning.message);
+  process.emitWarning(warning);
+}
+
+/** The names of the options of a call. */
+export interface OptionNames extends ReadonlySet<string> {
+  /** Those that are true or false. */
+  readonly flags?: ReadonlySet<string>;
+}
+
+/** The names of all options of a kind, with `'flag'` for the booleans. The compiler reports a name that is missing. */
+export function optionNames<Name extends PropertyKey>(names: Readonly<Record<Name, true | 'flag'>>): OptionNames {
+  const flags = Object.entries(names).flatMap(([name, kind]) => (kind === 'flag' ? [name] : []));
+  return Object.assign(new Set(Object.keys(names)), { flags: new Set(flags) });
+}
+
+/**
+ * Warns of options with unknown names, and checks the values of flags.
+ * @param call how the program calls what takes the options: `create(path, options)`
+ * @throws InvalidArgumentError if it is no object with options: text, bytes
+ */
+export function checkOptions(call: string, options: object, names: OptionNames): void {
+  const given: unknown = options;
+  if (typeof given !== 'object' || given === null || given instanceof Uint8Array || Array.isArray(given)) {
+    throw new InvalidArgumentError('options', `${call} takes an object with options, not ${nameOfKind(given)}`);
+  }
+  for (const name in options) {
+    if (!names.has(name)) warnOfUnknown(call, name, names);
+    else if (names.flags?.has(name)) checkFlag(call, name, Reflect.get(options, name));
+  }
+}
+
+/**
+ * A flag that is no boolean counts by its truthiness, with a warning.
+ * @throws InvalidArgumentError if that is the opposite of what it says: `'false'`, `'0'`
+ */
+export function checkFlag(call: string, name: string, value: unknown): void {
+  if (value === undefined || typeof value === 'boolean') return;
+  if (isMisreadFlag(value)) {
+    throw new InvalidArgumentError(name, `the text ${JSON.stringify(value)} would count as true: pass a boolean`);
+  }
+  warnOfMistake(`the option ${name} of ${call} takes true or false, not ${nameOfKind(value)}`, checkFlag);
+}
+
+const SIGNAL = optionNames<'signal'>({ signal: true });
+
+/** Of calls that can only be given up. Returns their signal. */
+export function checkSignalOption(
+  call: string,
+  options: { readonly signal?: AbortSignal | undefined },
+): AbortSignal | undefined {
+  checkOptions(call, options, SIGNAL);
+  return options.signal;
+}
+
+function warnOfUnknown(call: string, name: string, names: ReadonlySet<string>): void {
+  warnOfMistake(
+    `${call} has no option ${JSON.stringify(name)}, which is ignored: ${adviceFor(name, names)}`,
+    checkOptions,
+  );
+}
+
+/**
+ * A listener for an event that there isn't would never be called.
+ * @param above the function whose callers the warning names
+ */
+export function checkEventName(name: unknown, names: ReadonlySet<string>, above: AnyFunction): void {
+  if (typeof name === 'string' && names.has(name)) return;
+  warnOfMistake(`there is no event ${JSON.stringify(name)} to listen for: ${adviceFor(String(name), names)}`, above);
+}
+
+function adviceFor(name: string, names: ReadonlySet<string>): string {
+  const meant = findMeant(name, names);
+  return meant === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${meant}?`;
+}
+
+/** Of a value that is none of those that are wanted, in messages. */
+export const nameOfKind = (value: unknown): string => {
+  if (value === null || value === undefined) return String(value);
+  if (value instanceof Uint8Array) return 'bytes';
+  if (typeof value === 'object' && 'then' in value) return 'a promise, which has to be awaited';
+  if (Array.isArray(value)) return 'a list';
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+};

@@ -1,0 +1,26 @@
+/**
+ * What a create is refused with. It is the parent that is missing; at the top of the tree that can only be the chroot, of which the user's
+ * paths say nothing.
+ */
+import { ErrorCode, parentOf } from 'zookeeper-protocol-ts';
+import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors.ts';
+import type { Chroot } from '../session/chroot.ts';
+
+export function createRefusal(
+  code: number,
+  { path, chroot, operationCodes }: { path: string; chroot: Chroot; operationCodes?: readonly string[] },
+): ZooKeeperError {
+  if (code !== ErrorCode.NO_NODE) return errorFromCode(code, path, operationCodes);
+  const parent = parentOf(path);
+  if (parent !== '/' || chroot.path === '/') {
+    return new NoNodeError(`no such znode: ${path}: its parent ${parent} does not exist`, { path, operationCodes });
+  }
+  const advice =
+    path === '/' ? 'nor does its parent' : `create('/') makes it${hasParent(chroot) ? ', if its parent exists' : ''}`;
+  return new NoNodeError(
+    `no such znode: ${path}: the chroot of the connect string, ${chroot.path}, does not exist; ${advice}`,
+    { path, operationCodes },
+  );
+}
+
+const hasParent = ({ path }: Chroot): boolean => parentOf(path) !== '/';

@@ -1,0 +1,71 @@
+/** The options of the operations of `ZooKeeper`, and their names: callers in JavaScript may give others. */
+import { OpCode, opCodeName, type WatcherType } from 'zookeeper-protocol-ts';
+import type { Watcher } from '../session/watch-registry.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import type { CreateOptions, ReconfigOptions } from './arguments.ts';
+import type { CallOptions } from './call.ts';
+
+/** Leaves a one-shot watch: see {@link Watcher}. */
+export interface WatchOptions extends CallOptions {
+  readonly watcher?: Watcher | undefined;
+}
+
+/** How to list children. */
+export interface ListOptions extends WatchOptions {
+  /** Accepts a list of up to so many bytes, even if the client's own `replyBytesMax` is lower. */
+  readonly replyBytesMax?: number | undefined;
+}
+
+/** Demands a version: the call is refused with `BadVersionError` if the znode has another. Any version without it. */
+export interface VersionOptions extends CallOptions {
+  readonly version?: number | undefined;
+}
+
+/** Which watches of a path are removed. */
+export interface RemoveWatchesOptions extends CallOptions {
+  /** The one to remove; all of the path without it. */
+  readonly watcher?: Watcher | undefined;
+  /** `WatcherType.Any` by default. `Data` is what getData and exists leave, `Children` what getChildren leaves. */
+  readonly type?: WatcherType | undefined;
+  /** Say nothing to the server: it keeps the watch, and its events go nowhere. */
+  readonly local?: boolean | undefined;
+}
+
+const CALL = { signal: true, timeoutMs: true } as const;
+const PLAIN = optionNames<keyof CallOptions>(CALL);
+const CREATE = optionNames<keyof (CallOptions & CreateOptions)>({
+  ...CALL,
+  data: true,
+  mode: true,
+  acl: true,
+  ttlMs: true,
+});
+const VERSION = optionNames<keyof VersionOptions>({ ...CALL, version: true });
+const WATCH = optionNames<keyof WatchOptions>({ ...CALL, watcher: true });
+
+const BY_OPERATION: ReadonlyMap<OpCode, ReadonlySet<string>> = new Map([
+  [OpCode.create2, CREATE],
+  [OpCode.createContainer, CREATE],
+  [OpCode.createTTL, CREATE],
+  [OpCode.delete, VERSION],
+  [OpCode.setData, VERSION],
+  [OpCode.setACL, VERSION],
+  [OpCode.exists, WATCH],
+  [OpCode.getData, WATCH],
+  [OpCode.getChildren2, optionNames<keyof ListOptions>({ ...CALL, watcher: true, replyBytesMax: true })],
+  [OpCode.addWatch, optionNames<keyof WatchOptions | 'recursive'>({ ...CALL, watcher: true, recursive: true })],
+  [OpCode.removeWatches, optionNames<keyof RemoveWatchesOptions>({ ...CALL, watcher: true, type: true, local: true })],
+  [
+    OpCode.reconfig,
+    optionNames<keyof (CallOptions & ReconfigOptions)>({
+      ...CALL,
+      joining: true,
+      leaving: true,
+      newMembers: true,
+      fromConfig: true,
+    }),
+  ],
+]);
+
+export const checkCallOptions = (opCode: OpCode, options: CallOptions): void =>
+  checkOptions(`the call of ${opCodeName(opCode)}`, options, BY_OPERATION.get(opCode) ?? PLAIN);

@@ -1,0 +1,48 @@
+/** The lifecycle of recipes that show the content of a cache in another form. */
+
+import { mayBeIgnored } from '../error-events.ts';
+import type { RecipeState } from '../recipe-state.ts';
+
+export interface CacheCallOptions {
+  /** Aborting rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What a view needs from the cache behind it. */
+export interface ViewedCache {
+  readonly state: RecipeState;
+  start(options: CacheCallOptions): Promise<unknown>;
+  rebuild(options: CacheCallOptions): Promise<void>;
+  close(): Promise<void>;
+}
+
+export abstract class CacheView implements AsyncDisposable {
+  readonly #cache: ViewedCache;
+
+  protected constructor(cache: ViewedCache) {
+    this.#cache = cache;
+  }
+
+  get state(): RecipeState {
+    return this.#cache.state;
+  }
+
+  /** Resolves when everything has been read, also if the path does not exist. Rejects as `CuratorCache.start`. */
+  start(options: CacheCallOptions = {}): Promise<this> {
+    return mayBeIgnored(this.#cache.start(options).then(() => this));
+  }
+
+  /** Resolves when this shows every write that was finished before the call. See `CuratorCache.rebuild`. */
+  rebuild(options: CacheCallOptions = {}): Promise<void> {
+    return this.#cache.rebuild(options);
+  }
+
+  /** Removes the watches. The last data can still be read. May be called again. */
+  close(): Promise<void> {
+    return this.#cache.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * One znode, kept here as it is on the servers, or known to be missing (Curator's `NodeCache`): the {@link CuratorCache} of a single
+ * node, whose events are one. It makes no parents: a watch needs none. What it has can still be read when it, or the client, is closed.
+ */
+import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import type { OptionsFor } from '../serializer.ts';
+import { CacheView } from './cache-view.ts';
+import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
+
+/** As those of {@link CuratorCacheOptions}. */
+export type NodeCacheOptions<T = Uint8Array> = Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData'>;
+
+const OPTIONS = optionNames<keyof NodeCacheOptions>({ serializer: true, compressedData: 'flag' });
+
+/** Event name → the arguments of its listeners. */
+export interface NodeCacheEvents<T> extends ErrorEvents {
+  readonly nodeChanged: readonly [node: ChildData<T> | undefined];
+}
+
+/**
+ * ```ts
+ * await using config = await new NodeCache(client, '/config', { serializer: json<Config>() }).start();
+ * config.on('nodeChanged', (node) => apply(node?.value));
+ * ```
+ */
+export class NodeCache<T = Uint8Array> extends CacheView {
+  readonly path: string;
+  readonly #cache: CuratorCache<T>;
+  readonly #events: EventSource<NodeCacheEvents<T>>;
+
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, NodeCacheOptions<T>>) {
+    checkOptions('new NodeCache(client, path, options)', options, OPTIONS);
+    const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, singleNode: true });
+    super(cache);
+    this.#cache = cache;
+    this.#events = eventsOf(client, ['nodeChanged']);
+    this.path = path;
+    const tell = (_oldNode: unknown, node: ChildData<T> | undefined) => this.#events.emit('nodeChanged', node);
+    this.#cache.on('created', tell);
+    this.#cache.on('changed', tell);
+    this.#cache.on('deleted', tell);
+    this.#cache.on('error', (error) => tellError(this.#events, client, error));
+  }
+
+  /** The znode; undefined if there is none, and before the cache has started. */
+  getCurrentData(): ChildData<T> | undefined {
+    return this.#cache.get(this.path);
+  }
+
+  /**
+   * `nodeChanged`: the znode was created, written or deleted, then undefined; one that was deleted and created again is told as both.
+   * `error`: as of `CuratorCache.on`. Returns what removes the listener.
+   */
+  on<Name extends keyof NodeCacheEvents<T>>(
+    name: Name,
+    listener: (...args: NodeCacheEvents<T>[Name]) => void,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+}
+
+shareClasses({ NodeCache });

@@ -1,0 +1,130 @@
+/**
+ * A znode and what is below it, as deep as is wanted (Curator's `TreeCache`): a {@link CuratorCache} with a depth and a selector, under
+ * the names of its events. It can still be read when it, or the client, is closed.
+ */
+import {
+  type CuratorFramework,
+  checkOptions,
+  type EventSource,
+  InvalidArgumentError,
+  nameOf,
+  optionNames,
+  shareClasses,
+  type TreeSelector,
+  warnOfMistake,
+} from 'zookeeper-client-ts';
+import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { checkRecipe } from '../recipe-arguments.ts';
+import type { OptionsFor } from '../serializer.ts';
+import { CacheView } from './cache-view.ts';
+import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
+
+/** Which part of the tree is wanted. */
+export type TreeCacheSelector = TreeSelector;
+
+/** How to cache a tree. */
+export interface TreeCacheOptions<T = Uint8Array>
+  extends Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData' | 'cacheData' | 'createPath'> {
+  /** How many levels below the path belong to it: with 0 the znode at the path alone. No limit by default. */
+  readonly maxDepth?: number | undefined;
+  /** By default everything belongs to it. */
+  readonly selector?: TreeCacheSelector | undefined;
+}
+
+const OPTIONS = optionNames<keyof TreeCacheOptions>({
+  serializer: true,
+  compressedData: 'flag',
+  cacheData: 'flag',
+  createPath: 'flag',
+  maxDepth: true,
+  selector: true,
+});
+
+/** Event name → the arguments of its listeners. */
+export interface TreeCacheEvents<T> extends ErrorEvents {
+  readonly nodeAdded: readonly [node: ChildData<T>];
+  readonly nodeUpdated: readonly [node: ChildData<T>, oldNode: ChildData<T>];
+  readonly nodeRemoved: readonly [oldNode: ChildData<T>];
+  readonly initialized: readonly [];
+}
+
+/**
+ * ```ts
+ * await using tree = await new TreeCache(client, '/apps', { maxDepth: 2 }).start();
+ * for (const [name, node] of tree.getCurrentChildren('/apps') ?? []) show(name, node.data);
+ * ```
+ */
+export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<ChildData<T>> {
+  readonly path: string;
+  readonly #cache: CuratorCache<T>;
+  readonly #events: EventSource<TreeCacheEvents<T>>;
+
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, TreeCacheOptions<T>>) {
+    checkOptions('new TreeCache(client, path, options)', options, OPTIONS);
+    checkRecipe(client, path);
+    const { maxDepth = Number.POSITIVE_INFINITY, selector, ...cacheOptions } = options;
+    if (maxDepth === null || !(maxDepth >= 0)) {
+      throw new InvalidArgumentError('maxDepth', `${String(maxDepth)} is not a number from 0 on`);
+    }
+    if (typeof maxDepth !== 'number') warnOfMistake('the option maxDepth of a TreeCache takes a number');
+    const root = depthOf(path);
+    const wanted: TreeSelector = {
+      traverseChildren: (each) => depthOf(each) - root < maxDepth && (selector?.traverseChildren(each) ?? true),
+      acceptChild: (each) => selector?.acceptChild(each) ?? true,
+    };
+    const cache = new CuratorCache(client, path, {
+      keepOnClose: true,
+      ...cacheOptions,
+      selector: wanted,
+      singleNode: Number(maxDepth) === 0,
+    });
+    super(cache);
+    this.#cache = cache;
+    this.#events = eventsOf(client, ['nodeAdded', 'nodeUpdated', 'nodeRemoved', 'initialized']);
+    this.path = path;
+    this.#cache.on('created', (_oldNode, node) => this.#events.emit('nodeAdded', node));
+    this.#cache.on('changed', (oldNode, node) => this.#events.emit('nodeUpdated', node, oldNode));
+    this.#cache.on('deleted', (oldNode) => this.#events.emit('nodeRemoved', oldNode));
+    this.#cache.on('synced', () => this.#events.emit('initialized'));
+    this.#cache.on('error', (error) => tellError(this.#events, client, error));
+  }
+
+  get size(): number {
+    return this.#cache.size;
+  }
+
+  /** The znode of that path, if there is one. */
+  getCurrentData(path: string): ChildData<T> | undefined {
+    return this.#cache.get(path);
+  }
+
+  /** The children of a znode by their names, sorted; undefined if there is no such znode. */
+  getCurrentChildren(path: string): ReadonlyMap<string, ChildData<T>> | undefined {
+    if (this.#cache.get(path) === undefined) return undefined;
+    const children = [...this.#cache.childrenOf(path)].map((node) => [nameOf(node.path), node] as const);
+    return new Map(children.sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  /** All znodes, each before those below it. */
+  [Symbol.iterator](): Generator<ChildData<T>, undefined> {
+    return this.#cache[Symbol.iterator]();
+  }
+
+  /**
+   * - `nodeAdded`, `nodeUpdated`, `nodeRemoved`: parents are added before their children, and removed after them.
+   * - `initialized`: the tree is known as it is now: in the beginning, and again after each outage.
+   * - `error`: as of `CuratorCache.on`.
+   *
+   * Returns what removes the listener.
+   */
+  on<Name extends keyof TreeCacheEvents<T>>(
+    name: Name,
+    listener: (...args: TreeCacheEvents<T>[Name]) => void,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+}
+
+shareClasses({ TreeCache });
+
+const depthOf = (path: string): number => (path === '/' ? 0 : path.split('/').length - 1);

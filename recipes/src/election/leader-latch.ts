@@ -1,0 +1,393 @@
+/**
+ * Leader election for as long as the process lives: who starts a latch takes part until it closes it, and leads from being
+ * first in line until it loses that place (Curator's `LeaderLatch`, znodes `latch-`, compatible with it on the same path).
+ *
+ * What must always hold:
+ * - One story at a time: a latch waits, leads, waits again. Every transition is a step of `#run`, so they can't overlap.
+ * - An outage ends the leadership but not the znode. When the session survives, so does the place in line: on RECONNECTED it
+ *   is looked at again, not given up (CURATOR-644, 645). Only a znode that is gone, or not ours, is replaced.
+ * - Listeners and waiters are told of each leadership once, and of its end once, in order.
+ */
+import {
+  ClientClosedError,
+  type CuratorFramework,
+  checkFlag,
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  onAbort,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts';
+import type { GrantingRecipe } from '../diagnostics.ts';
+import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { ExpectedStart } from '../forgotten-start.ts';
+import { Contender } from '../ownership/contenders.ts';
+import { type Ownership, whenEnded } from '../ownership/ownership.ts';
+import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
+import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
+import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
+import { checkRecipe } from '../recipe-arguments.ts';
+import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { leaderOf, type Participant, participantsOf } from './participant.ts';
+
+export interface LeaderLatchOptions extends PlainNameOption {
+  /** What this participant calls itself; stored in its znode. Default: empty. */
+  readonly id?: string | undefined;
+  /** Whether `notLeader` is called when `close()` ends the leadership. Default: NOTIFY_LEADER. */
+  readonly closeMode?: 'SILENT' | 'NOTIFY_LEADER' | undefined;
+}
+
+/** How a latch is, for health checks and logs: plain values, safe for JSON. */
+export interface LeaderLatchStatus {
+  readonly path: string;
+  readonly id: string;
+  readonly state: RecipeState;
+  readonly isLeading: boolean;
+  readonly isPaused: boolean;
+  /** When it began to lead, in ISO 8601. Undefined while it doesn't. */
+  readonly since: string | undefined;
+  /** The fencing token of its leadership. Undefined while it doesn't lead. */
+  readonly token: string | undefined;
+  readonly isConnected: boolean;
+}
+
+/** How to close a latch. */
+export interface CloseLatchOptions {
+  /** Whether `notLeader` is called if this ends a leadership; `closeMode` decides by default. */
+  readonly notify?: boolean | undefined;
+  /**
+   * Work that the leader finishes first: the latch goes on leading until this is settled, or the leadership is lost. A second `close()`
+   * without it ends the leadership at once.
+   */
+  readonly after?: PromiseLike<unknown> | undefined;
+}
+
+const OPTIONS = optionNames<keyof LeaderLatchOptions>({ id: true, plainName: true, closeMode: true });
+
+interface LeaderLatchEvents extends ErrorEvents {
+  leader: readonly [leadership: Ownership];
+  notLeader: readonly [leadership: Ownership];
+}
+
+/**
+ * ```ts
+ * await using latch = new LeaderLatch(client, '/master', { id: 'node-1' }).start();
+ * const leadership = await latch.leadership({ signal });
+ * ```
+ */
+export class LeaderLatch implements AsyncDisposable {
+  readonly path: string;
+  readonly id: string;
+  readonly #client: CuratorFramework;
+  readonly #closeMode: 'SILENT' | 'NOTIFY_LEADER';
+  readonly #recipe: GrantingRecipe;
+  readonly #plainName: string | undefined;
+  readonly #contender: Contender;
+  readonly #events: EventSource<LeaderLatchEvents>;
+  readonly #closing = new AbortController();
+  /** Fires when the latch is to leave the line, for a pause or for good. */
+  #standing = new AbortController();
+  /** Present from {@link pause} on: resolves when we have left the line. */
+  #pause: Promise<void> | undefined;
+  #tellLeft: () => void = () => undefined;
+  #goOn: () => void = () => undefined;
+  /** Those who wait in {@link leadership}. */
+  readonly #waiters = new Set<Waiter>();
+  readonly #expectedStart: ExpectedStart;
+  #state: RecipeState = 'LATENT';
+  /** Present from being granted until the end was told. */
+  #leadership: Ownership | undefined;
+  /** Of the present leadership, by the wall clock. */
+  #leadingSince = 0;
+  #isSilent = false;
+  #running: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+  #stopWaitingForListeners: () => void = () => undefined;
+  #stopWaitingForWork: () => void = () => undefined;
+
+  constructor(client: CuratorFramework, path: string, options: LeaderLatchOptions = {}) {
+    checkRecipe(client, path);
+    checkOptions('new LeaderLatch(client, path, options)', options, OPTIONS);
+    const { id = '', plainName, closeMode = 'NOTIFY_LEADER' } = options;
+    checkPlainName(plainName);
+    this.#events = eventsOf(client, ['leader', 'notLeader']);
+    this.#client = client;
+    this.path = path;
+    this.id = id;
+    this.#recipe = { recipe: 'LeaderLatch', kind: 'leadership', path, id };
+    this.#plainName = plainName;
+    this.#closeMode = closeMode;
+    this.#expectedStart = new ExpectedStart(client.clock, this, 'LeaderLatch');
+    this.#contender = new Contender(client, path, {
+      lineName: LINE_NAME,
+      plainName,
+      id,
+      data: id,
+      report: this.#report,
+    });
+  }
+
+  get state(): RecipeState {
+    return this.#state;
+  }
+
+  /** Whether it leads at this moment, see {@link Ownership.isHeld}. */
+  get hasLeadership(): boolean {
+    return this.#leadership?.isHeld() ?? false;
+  }
+
+  get status(): LeaderLatchStatus {
+    const { path, id, state, hasLeadership: isLeading } = this;
+    return {
+      ...{ path, id, state, isLeading, isPaused: this.#pause !== undefined && state !== 'CLOSED' },
+      since: isLeading ? new Date(this.#leadingSince).toISOString() : undefined,
+      token: isLeading ? String(this.#leadership?.token) : undefined,
+      isConnected: this.#client.connected,
+    };
+  }
+
+  /**
+   * - `leader`: it leads now. The same znode can be granted again after an outage, with a new handle and the same token.
+   * - `notLeader`: that leadership has ended; `leadership.signal.reason` says why. The latch goes on taking part. It leads again, and leaves
+   *   the line when it is closed, when async listeners are done.
+   * - `error`: something could not be done (a missing permission, strangers on the path). The latch goes on.
+   *
+   * Returns what removes the listener.
+   */
+  on<Name extends keyof LeaderLatchEvents>(
+    name: Name,
+    listener: (...args: LeaderLatchEvents[Name]) => void,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  /**
+   * Begins to take part. Returns at once; if the client is not started or not connected, the latch waits for that.
+   * @throws RecipeStateError if it was started or closed before
+   */
+  start(): this {
+    if (this.#state !== 'LATENT') throw new RecipeStateError(`the latch at ${this.path} can't be started again`);
+    this.#expectedStart.cancel();
+    this.#state = 'STARTED';
+    this.#running = this.#run();
+    return this;
+  }
+
+  /**
+   * Resolves with the present leadership, or the next one. Giving it up with `release()` sends the latch to the end of the
+   * line. Rejects with `signal.reason`; when the latch or the client is closed; and when the server refuses to let the latch
+   * take part: it goes on trying, and a later call may succeed.
+   */
+  leadership(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Ownership> {
+    return new Promise((resolve, reject) => {
+      checkSignalOption('leadership(options)', options);
+      const { signal } = options;
+      signal?.throwIfAborted();
+      if (this.#state === 'CLOSED') throw this.#closing.signal.reason;
+      this.#noteCallOfListener();
+      this.#expectedStart.expect();
+      if (this.#leadership?.isHeld()) return resolve(this.#leadership);
+      const settleBy =
+        <T>(settle: (value: T) => void) =>
+        (value: T): void => {
+          this.#waiters.delete(waiter);
+          stopListening?.();
+          settle(value);
+        };
+      const waiter: Waiter = { resolve: settleBy(resolve), reject: settleBy(reject) };
+      this.#waiters.add(waiter);
+      const stopListening = signal && onAbort(signal, () => waiter.reject(signal.reason));
+    });
+  }
+
+  /**
+   * Gives up leading, and stands in no line until {@link resume}: while this process should do other things. Resolves when our znode is gone,
+   * as {@link close} does, or when it is resumed. Those who wait for the leadership go on waiting.
+   */
+  pause(): Promise<void> {
+    this.#noteCallOfListener();
+    if (this.#state === 'CLOSED') return this.close();
+    if (this.#pause === undefined) {
+      this.#pause = new Promise((resolve) => {
+        this.#tellLeft = resolve;
+      });
+      if (this.#state === 'LATENT') this.#tellLeft();
+      this.#standing.abort(new RecipeStateError(`the latch at ${this.path} pauses`));
+      this.#leadership?.end('RELEASED');
+    }
+    return this.#pause;
+  }
+
+  /** Takes part again, at the end of the line. */
+  resume(): void {
+    if (this.#pause === undefined || this.#state === 'CLOSED') return;
+    this.#pause = undefined;
+    this.#standing = new AbortController();
+    this.#tellLeft();
+    this.#goOn();
+  }
+
+  /** All who take part, the leader first. */
+  async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
+    checkSignalOption('getParticipants(options)', options);
+    return participantsOf(this.#client, {
+      path: this.path,
+      lineName: LINE_NAME,
+      plainName: this.#plainName,
+      ...options,
+    });
+  }
+
+  /** Who is first in line; undefined if nobody takes part. */
+  async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
+    checkSignalOption('getLeader(options)', options);
+    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
+  }
+
+  /**
+   * Gives up leading and taking part. Resolves when our znode is gone, as {@link Ownership.release} does: without a connection
+   * at once. May be called twice, also before `start`, or while that is under way.
+   */
+  close({ notify = this.#closeMode === 'NOTIFY_LEADER', after }: CloseLatchOptions = {}): Promise<void> {
+    checkFlag('close(options)', 'notify', notify);
+    this.#noteCallOfListener();
+    if (after === undefined) this.#stopWaitingForWork();
+    this.#closed ??= this.#close({ notify, after });
+    return this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close({ notify, after }: CloseLatchOptions): Promise<void> {
+    this.#expectedStart.cancel();
+    if (after !== undefined) await this.#finishWork(after);
+    this.#isSilent = !notify;
+    this.#end(new RecipeStateError(`the latch at ${this.path} is closed`));
+    await this.#running;
+    this.#rejectWaiters();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    try {
+      for (;;) {
+        const standing = this.#standing.signal;
+        const askedAt = this.#client.clock.now();
+        const leadership = standing.aborted ? await this.#sitOut() : await this.#nextLeadership(standing);
+        // Closed, paused, or in doubt again, since it was granted.
+        signal.throwIfAborted();
+        if (standing.aborted || !leadership?.isHeld()) continue;
+        OwnershipLog.start(this.#client, leadership, { recipe: this.#recipe, askedAt, whyReleased: this.#whyReleased });
+        this.#lead(leadership);
+        await whenEnded(leadership);
+        this.#leadership = undefined;
+        if (!this.#isSilent) await this.#tellEnd(leadership);
+      }
+    } catch (error) {
+      // Closed, by its user or with its client; nothing else ends the loop.
+      this.#end(error);
+    }
+    await this.#contender.leave().catch(this.#report);
+    if (this.#client.lifecycle === 'STOPPED') await this.#client.whenClosed();
+    this.#rejectWaiters();
+  }
+
+  /** Resolves when the work is settled, or has no leader any more, or nobody wants to wait for it. */
+  async #finishWork(work: PromiseLike<unknown>): Promise<void> {
+    const done = Promise.resolve(work).catch(this.#report);
+    if (!this.#leadership?.isHeld()) return;
+    const hurried = new Promise<void>((resolve) => {
+      this.#stopWaitingForWork = resolve;
+    });
+    await Promise.race([done, whenEnded(this.#leadership), hurried]);
+  }
+
+  /** Undefined if it was paused meanwhile. */
+  async #nextLeadership(signal: AbortSignal): Promise<Ownership | undefined> {
+    try {
+      return await traceWait(this.#recipe, signal, () =>
+        this.#contender.acquireAtLast({ signal, onRefusal: this.#onRefusal }),
+      );
+    } catch (error) {
+      if (error === signal.reason) return undefined;
+      throw error;
+    }
+  }
+
+  /** Until it is resumed or closed. */
+  async #sitOut(): Promise<undefined> {
+    await this.#contender.leave().catch(this.#report);
+    this.#tellLeft();
+    if (this.#pause === undefined || this.#closing.signal.aborted) return;
+    const stop: (() => void)[] = [];
+    await new Promise<void>((resolve) => {
+      this.#goOn = resolve;
+      stop.push(
+        onAbort(this.#closing.signal, resolve),
+        this.#client.on('lifecycle', () => resolve()),
+      );
+    });
+    for (const each of stop) each();
+    if (this.#client.lifecycle === 'STOPPED') throw new ClientClosedError(`the client was closed: ${this.path}`);
+  }
+
+  /** Whoever leads next, here or elsewhere, does so when the listeners have stopped what they began. */
+  async #tellEnd(leadership: Ownership): Promise<void> {
+    let unsubscribe: (() => void) | undefined;
+    const interrupted = new Promise<void>((resolve) => {
+      this.#stopWaitingForListeners = resolve;
+      unsubscribe = this.#client.on('lifecycle', () => resolve());
+    });
+    const done = runHolding(this, leadership, () => this.#events.emitAndWait('notLeader', leadership));
+    await Promise.race([done, interrupted]);
+    unsubscribe?.();
+  }
+
+  /** A listener that waits for the latch to close, or to lead again, must not wait for itself. */
+  #noteCallOfListener(): void {
+    if (isCalledFrom(this)) this.#stopWaitingForListeners();
+  }
+
+  #lead(leadership: Ownership): void {
+    this.#leadership = leadership;
+    this.#leadingSince = this.#client.clock.wallTime();
+    for (const waiter of [...this.#waiters]) waiter.resolve(leadership);
+    if (!this.#isSilent) this.#events.emit('leader', leadership);
+  }
+
+  readonly #whyReleased = (): string | undefined => {
+    if (this.#state === 'CLOSED') return 'the latch was closed';
+    return this.#pause === undefined ? undefined : 'the latch was paused';
+  };
+
+  readonly #onRefusal = (error: unknown): void => {
+    for (const waiter of [...this.#waiters]) waiter.reject(error);
+    this.#report(error);
+  };
+
+  #end(reason: unknown): void {
+    this.#state = 'CLOSED';
+    this.#closing.abort(reason);
+    this.#standing.abort(reason);
+    this.#leadership?.end('RELEASED');
+  }
+
+  /** When nothing is left of ours: the rejection may end the process. */
+  #rejectWaiters(): void {
+    for (const waiter of [...this.#waiters]) waiter.reject(this.#closing.signal.reason);
+  }
+
+  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+}
+
+shareClasses({ LeaderLatch });
+
+interface Waiter {
+  readonly resolve: (leadership: Ownership) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+const LINE_NAME = 'latch-';

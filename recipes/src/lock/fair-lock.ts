@@ -1,0 +1,259 @@
+/**
+ * A lock whose contenders stand in a line: what the mutex and the two sides of a read-write lock are (Curator's
+ * `InterProcessMutex` with its `LockInternals`).
+ *
+ * What must always hold:
+ * - Each `acquire` is a contender of its own, with a znode of its own, unless its caller shows that it is the owner: by
+ *   running in a `using` of this lock, or of another object for the same one, or by a handle. Then it enters again, without waiting for itself.
+ * - The znode goes with the last handle that is released. A handle that was lost still has to be released: its holder may be
+ *   at work, and only it knows when that is over.
+ * - Only what was acquired can be released (CURATOR-337): there is no `release` but on the handle.
+ */
+import {
+  type CuratorFramework,
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  joinPath,
+  optionNames,
+} from 'zookeeper-client-ts';
+import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
+import type { GrantingRecipe } from '../diagnostics.ts';
+import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { ContenderList } from '../ownership/contender-list.ts';
+import { childrenOf, type LineName, lineNameOf, lineUp } from '../ownership/contender-names.ts';
+import { Contender } from '../ownership/contenders.ts';
+import type { OwnedZnode } from '../ownership/owned-znode.ts';
+import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
+import { OwnershipLog } from '../ownership/ownership-log.ts';
+import type { PlainNameOption } from '../ownership/plain-contender.ts';
+import { heldInScope, runHolding, type ScopeGrant } from '../ownership/reentrancy.ts';
+import { checkRecipe } from '../recipe-arguments.ts';
+import { RecipeStateError } from '../recipe-state.ts';
+import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
+import { readContender, waitForLock } from './lock-wait.ts';
+import { isRevocation } from './revocation.ts';
+
+export interface LockOptions {
+  /**
+   * Content of the znodes of this lock's contenders. Default: the client's `defaultData` if that is set, otherwise `host:pid`.
+   * If somebody listens for `revoke`, the default is empty, as in Curator.
+   */
+  readonly data?: Uint8Array | string | undefined;
+}
+
+const OPTIONS = optionNames<keyof LockOptions>({ data: true });
+
+export const checkLockOptions = (call: string, options: LockOptions): void => checkOptions(call, options, OPTIONS);
+
+export interface LockAcquireOptions extends AcquireOptions {
+  /** What the caller holds of this lock already: it enters again, and holds until both handles have been released. */
+  readonly owner?: Ownership | undefined;
+}
+
+export interface LockEvents extends ErrorEvents {
+  /** Somebody has asked for `held` to be given up: `attemptRevoke`. It may come before `acquire` has resolved. */
+  readonly revoke: readonly [held: Ownership];
+}
+
+interface LineLockOptions extends LockOptions, PlainNameOption {
+  /** Its name in logs and diagnostics. A lock without one is part of another recipe, and reports nothing. */
+  readonly recipe?: string | undefined;
+  readonly lineName: LineName;
+  /**
+   * For one who doesn't hold this lock, but may hold something that gives it a place, or bars it: makes the znode that is
+   * granted to it without waiting. Undefined if it must stand in line.
+   */
+  readonly placeFor?: (options: LockAcquireOptions) => Promise<OwnedZnode> | undefined;
+}
+
+interface LockGrant {
+  readonly znode: OwnedZnode;
+  readonly lock: LineLock;
+  readonly log: OwnershipLog | undefined;
+}
+
+/** What was granted, by all locks. */
+const grants = new WeakMap<Ownership, LockGrant>();
+
+/** Which lock is entered again by who holds this. */
+export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
+  const lock = held && grants.get(held)?.lock;
+  return held === undefined || lock === undefined ? [] : [{ lock, held }];
+}
+
+export class LineLock implements InterProcessLock<Ownership> {
+  readonly path: string;
+  readonly #client: CuratorFramework;
+  readonly #options: LineLockOptions;
+  readonly #recipe: GrantingRecipe | undefined;
+  readonly #events: EventSource<LockEvents>;
+  /** Those that have not ended. */
+  readonly #held = new Set<Ownership>();
+
+  constructor(client: CuratorFramework, path: string, options: LineLockOptions) {
+    checkRecipe(client, path);
+    this.#events = eventsOf(client, ['revoke']);
+    this.path = path;
+    this.#client = client;
+    this.#options = options;
+    const { recipe } = options;
+    this.#recipe = recipe === undefined ? undefined : { recipe, kind: 'lock', path, id: '' };
+  }
+
+  /** Whether anybody holds it through this object at this moment. */
+  get isAcquiredInThisProcess(): boolean {
+    return [...this.#held].some((held) => held.isHeld());
+  }
+
+  /**
+   * - `revoke`: see {@link LockEvents};
+   * - `error`: what is worth knowing although nothing stops (strangers on the path, a znode that could not be deleted).
+   *
+   * Returns what removes the listener.
+   */
+  on<Name extends keyof LockEvents>(name: Name, listener: (...args: LockEvents[Name]) => void): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  /**
+   * Waits for its turn, in the order of the calls as the server got them. Before the client is started or connected it just
+   * waits. An owner enters again at once.
+   * @throws AcquireTimeoutError, OwnershipLostError if the owner has lost what it holds, RecipeStateError if `owner` holds
+   * nothing of this lock, ClientClosedError, and what the server refuses
+   */
+  async acquire(options: LockAcquireOptions = {}): Promise<Ownership> {
+    checkAcquireOptions('acquire', options);
+    return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
+  }
+
+  /** Undefined, and nothing is left behind, if it would have to wait for others or for a connection. */
+  async tryAcquire(options: Omit<LockAcquireOptions, 'timeoutMs'> = {}): Promise<Ownership | undefined> {
+    checkAcquireOptions('tryAcquire', options);
+    const { signal, owner } = options;
+    return this.#wait('tryAcquire', { signal, owner });
+  }
+
+  /**
+   * Acquires, runs `work`, and releases; settles as `work` does. Whatever `work` calls and awaits owns the lock: its own
+   * `acquire` and `using` of this lock enter again. If the lock is lost, `held.signal` says so, and `work` goes on until it
+   * returns.
+   */
+  async using<T>(work: (held: Ownership) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
+    const held = await this.acquire(options);
+    return runAndRelease(held, { work: () => runHolding(this, held, () => work(held)), report: this.#report });
+  }
+
+  /** The znodes of all who hold or wait, here and elsewhere, in their order. Of a side of a read-write lock, only of that side. */
+  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+    const signal = checkSignalOption('getParticipantNodes(options)', options);
+    const { lineName, plainName } = this.#options;
+    const { names } = lineUp(await childrenOf(this.#client, this.path, { signal }), lineName, plainName);
+    return names
+      .filter((name) => lineName === 'lock-' || lineNameOf(name) === lineName)
+      .map((name) => joinPath(this.path, name));
+  }
+
+  /** For the other side of the same lock: what the caller holds of this one, by its handle or its scope. */
+  holdOf(owner: Ownership | undefined): Ownership | undefined {
+    if (owner === undefined) return heldInScope(this, (other) => other instanceof LineLock && other.#admitsTo(this));
+    const grant = grants.get(owner);
+    if (grant === undefined) return undefined;
+    return grant.lock.#admitsTo(this) ? owner : undefined;
+  }
+
+  /**
+   * Whether who holds this lock holds the other one by it. Programs make an object for each call: what counts is the line that it stands for.
+   * A mutex and a read-write lock at one path are one lock; a writer that wants to read has a place of its own, though.
+   */
+  #admitsTo(other: LineLock): boolean {
+    if (this.#client !== other.#client || this.path !== other.path) return false;
+    const [mine, wanted] = [this.#options.lineName, other.#options.lineName];
+    return mine === wanted || mine === 'lock-' || (mine === '__WRIT__' && wanted === 'lock-');
+  }
+
+  /** @param method how a contender acquires, if the caller has to stand in line */
+  #wait(
+    method: 'acquire' | 'tryAcquire',
+    { owner, signal, timeoutMs }: LockAcquireOptions,
+  ): Promise<Ownership | undefined> {
+    const client = this.#client;
+    const askedAt = client.clock.now();
+    const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
+    return waitForLock(
+      { client, path: this.path, recipe: this.#recipe, signal, timeoutMs, undo, findFirst: () => this.#findFirst() },
+      async (signal) =>
+        (await this.#enter({ owner, signal }, askedAt)) ??
+        this.#stand((contender) => contender[method]({ signal }), askedAt),
+    );
+  }
+
+  async #findFirst(): Promise<FirstInLine | undefined> {
+    const view = ContenderList.of(this.#client, this.path, this.#options.plainName);
+    return view?.readFirst((name) => readContender(this.#client, this.path, name));
+  }
+
+  /** Grants the lock to a caller that owns it already. Undefined for other callers. */
+  async #enter(options: LockAcquireOptions, askedAt: number): Promise<Ownership | undefined> {
+    const own = this.holdOf(options.owner);
+    const grant = own && grants.get(own);
+    if (own !== undefined && grant !== undefined) {
+      own.signal.throwIfAborted();
+      const again = grant.znode.share();
+      grant.log?.addHandle(again);
+      return this.#note(again, { ...grant, lock: this });
+    }
+    const place = await this.#options.placeFor?.(options);
+    if (place !== undefined) {
+      const granted = place.grant();
+      if (granted !== undefined) return this.#noteWon(place, granted, askedAt);
+      await place.delete().catch(this.#report);
+      throw new OwnershipLostError(place.path, 'LOST');
+    }
+    if (options.owner === undefined) return undefined;
+    throw new RecipeStateError(`${options.owner.path} gives no place in the line at ${this.path}`, { path: this.path });
+  }
+
+  async #stand<Granted extends Ownership | undefined>(
+    acquire: (contender: Contender) => Promise<Granted>,
+    askedAt: number,
+  ): Promise<Granted> {
+    let isRevoked = false;
+    let granted: Ownership | undefined;
+    const tellIfRevoked = () => {
+      if (isRevoked && granted !== undefined) this.#events.emit('revoke', granted);
+    };
+    const contender = new Contender(this.#client, this.path, {
+      lineName: this.#options.lineName,
+      plainName: this.#options.plainName,
+      id: '',
+      data: this.#options.data ?? (this.#events.has('revoke') ? '' : this.#client.lockData),
+      report: this.#report,
+      onData: (data) => {
+        isRevoked = isRevocation(data);
+        tellIfRevoked();
+      },
+    });
+    const ownership = await acquire(contender);
+    if (ownership !== undefined && contender.znode !== undefined) {
+      granted = this.#noteWon(contender.znode, ownership, askedAt);
+      tellIfRevoked();
+    }
+    return ownership;
+  }
+
+  #noteWon(znode: OwnedZnode, held: Ownership, askedAt: number): Ownership {
+    const recipe = this.#recipe;
+    const log = recipe && OwnershipLog.start(this.#client, held, { recipe, askedAt });
+    return this.#note(held, { znode, lock: this, log });
+  }
+
+  #note(held: Ownership, grant: LockGrant): Ownership {
+    grants.set(held, grant);
+    if (held.isHeld()) this.#held.add(held);
+    held.signal.addEventListener('abort', () => this.#held.delete(held), { once: true });
+    return held;
+  }
+
+  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+}

@@ -1,0 +1,27 @@
+/**
+ * A mutex that isn't re-entrant (Curator's `InterProcessSemaphoreMutex`): a semaphore with one lease, compatible with it on
+ * the same path. Whoever has the handle may release it. Where re-entrance is welcome, `InterProcessMutex` needs fewer writes.
+ *
+ *     <path>/_c_<uuid>-lock-<10 digits>     its holder, in one line with mutexes, read-write locks and elections at that path
+ *
+ * What must always hold: it has its lease before it stands in that line. No other kind takes leases, so they can't wait for each other.
+ */
+import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
+import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
+import { LineLock } from './fair-lock.ts';
+import { InterProcessSemaphoreV2, type SemaphoreOptions } from './semaphore.ts';
+
+export class InterProcessSemaphoreMutex extends InterProcessSemaphoreV2 {
+  readonly #exclusion: LineLock;
+
+  constructor(client: CuratorFramework, path: string, options: SemaphoreOptions = {}) {
+    super(client, path, 1, options);
+    this.#exclusion = new LineLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX });
+  }
+
+  protected override get exclusion(): LineLock {
+    return this.#exclusion;
+  }
+}
+
+shareClasses({ InterProcessSemaphoreMutex });

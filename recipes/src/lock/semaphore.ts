@@ -1,0 +1,201 @@
+/**
+ * So many leases and no more, across all processes (Curator's `InterProcessSemaphoreV2`, compatible with it on the same path):
+ *
+ *     <path>/locks/_c_<uuid>-lock-<10 digits>      who is about to lease, a line
+ *     <path>/leases/_c_<uuid>-lease-<10 digits>    the leases
+ *
+ * The limit is stored nowhere: all processes must be given the same one, or follow the same shared count.
+ *
+ * What must always hold:
+ * - A lease is granted only when the server has listed it among no more leases than the limit. Whoever counts has made its
+ *   leases before, so two who count at the same time can't both find room for the last one.
+ * - Only the first of the line waits for leases, and watches; a lease that is returned wakes one, and those who want many aren't
+ *   overtaken by those who want one, but while there is room for all who are known. All leases of one acquire are taken in one turn: nobody waits with half of them in hand, and nobody
+ *   stands behind others with any: they would wait for each other. Whoever has lost its place has given them back before it joins again.
+ * - All or nothing: whatever an acquire rejects with, it leaves no lease behind (CURATOR-335, 462).
+ * - A change of the limit wakes who waits (CURATOR-75). Nobody loses a lease by it.
+ * - Strangers among the leases are not counted. (Curator counts them.)
+ */
+import {
+  type CuratorFramework,
+  checkMethods,
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  InvalidArgumentError,
+  joinPath,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts';
+import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
+import type { GrantingRecipe } from '../diagnostics.ts';
+import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { ContenderList } from '../ownership/contender-list.ts';
+import { childrenOf, lineUp } from '../ownership/contender-names.ts';
+import { baseOf } from '../ownership/owned-znode.ts';
+import type { Ownership } from '../ownership/ownership.ts';
+import { OwnershipLog } from '../ownership/ownership-log.ts';
+import { runHoldingAll } from '../ownership/reentrancy.ts';
+import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
+import { type LineLock, scopesOf } from './fair-lock.ts';
+import {
+  LEASE,
+  LEASES,
+  LeaseTaker,
+  type LeaseTakerParts,
+  type LeaseWish,
+  type SharedCountReader,
+} from './lease-taker.ts';
+import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
+import { readContender, waitForLock } from './lock-wait.ts';
+import { HeldTogether, releaseAll } from './ownership-group.ts';
+
+export type { SharedCountReader };
+
+export interface SemaphoreOptions {
+  /** Content of the znodes of its leases. Default: the client's `defaultData` if that is set, otherwise `host:pid`. */
+  readonly data?: Uint8Array | string | undefined;
+}
+
+const OPTIONS = optionNames<keyof SemaphoreOptions>({ data: true });
+
+/**
+ * ```ts
+ * const workers = new InterProcessSemaphoreV2(client, '/limits/workers', 10);
+ * await using lease = await workers.acquire({ signal });
+ * await using three = await workers.acquireMany(3, { timeoutMs: 5_000 });
+ * ```
+ */
+export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
+  readonly path: string;
+  readonly #client: CuratorFramework;
+  readonly #limit: SharedCountReader;
+  readonly #isFixed: boolean;
+  readonly #data: Uint8Array | string | undefined;
+  readonly #events: EventSource<ErrorEvents>;
+
+  /** @param maxLeases the limit, or what tells it: then a change counts from the next lease on */
+  constructor(
+    client: CuratorFramework,
+    path: string,
+    maxLeases: number | SharedCountReader,
+    options: SemaphoreOptions = {},
+  ) {
+    checkOptions('new InterProcessSemaphoreV2(client, path, maxLeases, options)', options, OPTIONS);
+    const { data } = options;
+    checkRecipe(client, path);
+    if (typeof maxLeases === 'object') checkMethods(maxLeases, 'maxLeases', ['getCount', 'on']);
+    else checkWhole('maxLeases', maxLeases, { min: 1, max: Number.MAX_SAFE_INTEGER });
+    this.#events = eventsOf(client, []);
+    this.path = path;
+    this.#client = client;
+    this.#isFixed = typeof maxLeases === 'number';
+    this.#limit = typeof maxLeases === 'number' ? { getCount: () => maxLeases, on: () => () => undefined } : maxLeases;
+    this.#data = data ?? client.lockData;
+  }
+
+  /** For who excludes also mutexes, read-write locks and elections at its path: the line in which it stands with them while it has a lease. */
+  protected get exclusion(): LineLock | undefined {
+    return undefined;
+  }
+
+  /** What is worth knowing although nothing stops (strangers among the leases). Returns what removes the listener. */
+  on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  /**
+   * Waits for a lease.
+   * @throws AcquireTimeoutError, ClientClosedError, and what the server refuses
+   */
+  async acquire(options: AcquireOptions = {}): Promise<Ownership> {
+    const [lease] = await this.#acquire(1, options);
+    return grantedInTime(lease, this.path);
+  }
+
+  /**
+   * Waits for that many leases, and gets all of them or none. They may also be released one by one: they are its `parts`.
+   * @throws AcquireTimeoutError, ClientClosedError, what the server refuses; InvalidArgumentError if there can never be so many
+   */
+  async acquireMany(quantity: number, options: AcquireOptions = {}): Promise<HeldTogether<Ownership>> {
+    if (!(Number.isSafeInteger(quantity) && quantity > 0))
+      throw new InvalidArgumentError('quantity', `must be a whole number from 1 on, not ${quantity}`);
+    if (this.#isFixed && quantity > this.#limit.getCount())
+      throw new InvalidArgumentError('quantity', `${quantity} leases of ${this.#limit.getCount()} can't be granted`);
+    return new HeldTogether(this.path, await this.#acquire(quantity, options));
+  }
+
+  /**
+   * Undefined, and nothing is left behind, if there is no lease to be had at once. That may also be because somebody else is
+   * just about to take one.
+   */
+  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Ownership | undefined> {
+    checkAcquireOptions('tryAcquire', options);
+    return (await this.#take({ quantity: 1, isPatient: false }, { signal: options.signal }))?.[0];
+  }
+
+  /** Leases, runs `work`, and gives the lease back; settles as `work` does. */
+  async using<T>(work: (lease: Ownership) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
+    const lease = await this.acquire(options);
+    const scopes = scopesOf(baseOf(lease));
+    return runAndRelease(lease, { work: () => runHoldingAll(scopes, () => work(lease)), report: this.#report });
+  }
+
+  /** The znodes of all leases, here and elsewhere, also of the one that somebody waits for. */
+  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
+    const signal = checkSignalOption('getParticipantNodes(options)', options);
+    const folder = joinPath(this.path, LEASES);
+    return lineUp(await childrenOf(this.#client, folder, { signal }), LEASE).names.map((name) =>
+      joinPath(folder, name),
+    );
+  }
+
+  async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
+    checkAcquireOptions('acquire', options);
+    const { signal, timeoutMs } = options;
+    const leases = await this.#take({ quantity, isPatient: timeoutMs !== 0 }, { signal, timeoutMs });
+    return grantedInTime(leases, this.path);
+  }
+
+  #take(
+    wish: Omit<LeaseWish, 'signal'>,
+    { signal, timeoutMs }: AcquireOptions,
+  ): Promise<readonly Ownership[] | undefined> {
+    const client = this.#client;
+    const { path } = this;
+    const name = this.exclusion === undefined ? 'InterProcessSemaphoreV2' : 'InterProcessSemaphoreMutex';
+    const recipe: GrantingRecipe = { recipe: name, kind: 'lock', path, id: '' };
+    const askedAt = client.clock.now();
+    const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
+    const findFirst = () => this.#findFirst();
+    return waitForLock({ client, path, recipe, signal, timeoutMs, undo, findFirst }, async (signal) => {
+      const leases = await new LeaseTaker(this.#parts, { ...wish, signal }).take();
+      for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
+      return leases;
+    });
+  }
+
+  /** The oldest lease. A semaphore mutex that has its lease waits for another kind of lock instead. */
+  async #findFirst(): Promise<FirstInLine | undefined> {
+    const client = this.#client;
+    const view = this.exclusion && ContenderList.of(client, this.path);
+    if (view !== undefined) return view.readFirst((name) => readContender(client, this.path, name));
+    const folder = joinPath(this.path, LEASES);
+    return readContender(client, folder, lineUp(await childrenOf(client, folder), LEASE).names[0]);
+  }
+
+  get #parts(): LeaseTakerParts {
+    return {
+      client: this.#client,
+      path: this.path,
+      limit: this.#limit,
+      exclusion: this.exclusion,
+      data: this.#data,
+      report: this.#report,
+    };
+  }
+
+  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+}
+
+shareClasses({ InterProcessSemaphoreV2 });

@@ -1,0 +1,125 @@
+/**
+ * Joins a line under a name without `_c_<uuid>-`, because older programs sort their contenders by name.
+ *
+ * Without the uuid, a create whose reply is lost leaves an unknown znode, which would block the line for the rest of the session.
+ * So one client creates one such znode at a time. After a connection fault it deletes each other znode that this call may have
+ * created: same name, same session, same data, and newer than the start of the call.
+ */
+import {
+  type CreatedZnode,
+  type CuratorFramework,
+  hasCode,
+  InvalidArgumentError,
+  isRetryable,
+  joinPath,
+} from 'zookeeper-client-ts';
+import { checkRecipePath } from '../recipe-arguments.ts';
+import { unlessAborted } from '../wake-up.ts';
+import { childrenOf } from './contender-names.ts';
+import { deleteNowOrLater } from './owned-znode.ts';
+
+export interface PlainNameOption {
+  /**
+   * For a path that is shared with a program which doesn't use Curator's names: what that program's znodes are called before their
+   * sequence number, such as `lock-`. Ours get the same name, and every child that ends in a sequence number counts as a contender.
+   */
+  readonly plainName?: string | undefined;
+}
+
+/** @throws InvalidArgumentError */
+export function checkPlainName(plainName: string | undefined): void {
+  if (plainName === undefined) return;
+  if (typeof plainName !== 'string' || plainName.includes('/')) {
+    throw new InvalidArgumentError(
+      'plainName',
+      `the start of a znode's name is needed, such as 'lock-', not ${String(plainName)}`,
+    );
+  }
+  checkRecipePath(`/${plainName}0`, 'plainName');
+}
+
+interface PlainJoin {
+  readonly path: string;
+  readonly plainName: string;
+  readonly data: Uint8Array | string | undefined;
+  readonly signal: AbortSignal;
+  readonly report: (error: unknown) => void;
+}
+
+/** The latest join of each client, its views included. Never rejects. */
+const latestJoins = new WeakMap<object, Promise<unknown>>();
+
+/** Rejects as soon as the signal fires; the znode is then deleted in the background. */
+export async function joinUnderPlainName(client: CuratorFramework, join: PlainJoin): Promise<CreatedZnode> {
+  const { connection } = client.watchScope;
+  const creating = Promise.resolve(latestJoins.get(connection)).then(() => createOnlyOne(client, join));
+  const settled = creating.catch(() => undefined);
+  latestJoins.set(connection, settled);
+  try {
+    return await unlessAborted(creating, join.signal);
+  } catch (error) {
+    settled.then((created) => created && deleteNowOrLater(client, created.path)).catch(join.report);
+    throw error;
+  }
+}
+
+async function createOnlyOne(client: CuratorFramework, join: PlainJoin): Promise<CreatedZnode> {
+  const { path, plainName, data, signal, report } = join;
+  const after = (await client.checkExists(path, { signal }))?.pzxid ?? 0n;
+  let wasDisconnected = false;
+  const unsubscribe = client.zookeeper.on('session', () => {
+    wasDisconnected = true;
+  });
+  let created: CreatedZnode | undefined;
+  try {
+    // Persistent parents: the older program may expect the path to stay.
+    const options = { mode: 'EPHEMERAL_SEQUENTIAL', parents: true, storingStat: true, data } as const;
+    created = await client.create(`${path === '/' ? '' : path}/${plainName}`, options);
+    return created;
+  } finally {
+    unsubscribe();
+    if (wasDisconnected || created === undefined)
+      await deleteOrphans(client, { ...join, after, keep: created?.path }).catch(report);
+  }
+}
+
+interface OrphanSearch extends PlainJoin {
+  /** The last change among the children before our first attempt. */
+  readonly after: bigint;
+  readonly keep: string | undefined;
+}
+
+/** Retries until it is done, or the client is closed. */
+async function deleteOrphans(client: CuratorFramework, search: OrphanSearch): Promise<void> {
+  const { path, plainName } = search;
+  for (;;) {
+    await client.blockUntilConnected();
+    try {
+      // Another server may have executed the create.
+      await client.sync(path);
+      const names = (await childrenOf(client, path)).filter((name) => name.startsWith(plainName));
+      await Promise.all(names.map((name) => deleteIfOrphan(client, joinPath(path, name), search)));
+      return;
+    } catch (error) {
+      if (hasCode(error, 'NOT_READ_ONLY')) await client.waitForState('CONNECTED');
+      else if (!isRetryable(error)) throw error;
+    }
+  }
+}
+
+async function deleteIfOrphan(
+  client: CuratorFramework,
+  znode: string,
+  { after, keep, data }: OrphanSearch,
+): Promise<void> {
+  if (znode === keep) return;
+  try {
+    const stat = await client.checkExists(znode);
+    if (stat?.ephemeralOwner !== client.sessionId || stat.czxid <= after) return;
+    const found = await client.getData(znode);
+    if (found.data.equals(Buffer.from(data ?? client.defaultData))) await client.delete(znode);
+  } catch (error) {
+    // It is gone, or it is closed to us and so not ours.
+    if (!hasCode(error, 'NO_NODE', 'NO_AUTH')) throw error;
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * The depth and age of a queue, for health checks and metrics. They are read from the server, because a consumer that
+ * is stuck or behind does not see its queue grow.
+ */
+import { type CuratorFramework, joinPath, type Timer } from 'zookeeper-client-ts';
+import { isQueueDepthWanted, publishQueueDepth } from '../diagnostics.ts';
+import { bySequence, readListing } from './item/item-names.ts';
+import { namesIn } from './item/listing.ts';
+import { UnreadableItems } from './item/unreadable-items.ts';
+
+/** What waits in a queue, for health checks. */
+export interface QueueBacklog {
+  /** How many items no consumer holds. */
+  readonly waiting: number;
+  /** When the first of them was stored, by the servers' clock. Undefined if none waits. */
+  readonly oldestAt: Date | undefined;
+}
+
+async function readBacklog(
+  client: CuratorFramework,
+  { path, lockPath, prefix }: Pick<MeasuredQueue, 'path' | 'lockPath' | 'prefix'>,
+): Promise<QueueBacklog> {
+  // Locks first: an item that is acknowledged in between is not among the children any more.
+  const [locked, unreadable, children] = await Promise.all([
+    lockPath === undefined ? [] : namesIn(client, lockPath),
+    new UnreadableItems(client, path).names(),
+    namesIn(client, path),
+  ]);
+  const others = new Set([...locked, ...unreadable]);
+  const waiting = readListing(children, { ...bySequence, prefix }).items.filter(({ name }) => !others.has(name));
+  for (const [index, { name }] of waiting.entries()) {
+    const stat = await client.checkExists(joinPath(path, name));
+    // Those before it have been taken in the meantime.
+    if (stat !== undefined) return { waiting: waiting.length - index, oldestAt: new Date(stat.ctime) };
+  }
+  return { waiting: 0, oldestAt: undefined };
+}
+
+interface MeasuredQueue {
+  readonly recipe: string;
+  readonly path: string;
+  readonly lockPath?: string;
+  readonly prefix: string;
+  readonly hasConsumers: () => boolean;
+}
+
+const INTERVAL_MS = 5_000;
+/** A long queue is measured less often, so that its lists take the same bytes per second. */
+const INTERVAL_MS_PER_ITEM = 1;
+/** A queue without consumers is measured for so long after its last use: programs may never close it. */
+const UNUSED_MS_MAX = 600_000;
+
+/** Publishes the backlog at intervals, while the queue is in use and somebody subscribes. */
+export class BacklogGauge {
+  readonly #client: CuratorFramework;
+  readonly #queue: MeasuredQueue;
+  #usedAt = 0;
+  #timer: Timer | undefined;
+  /** Present while the gauge runs. */
+  #stopListening: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(client: CuratorFramework, queue: MeasuredQueue) {
+    this.#client = client;
+    this.#queue = queue;
+  }
+
+  onUse(): void {
+    const client = this.#client;
+    if (!isQueueDepthWanted() || this.#isClosed || client.lifecycle === 'STOPPED') return;
+    this.#usedAt = client.clock.now();
+    if (this.#stopListening !== undefined) return;
+    this.#stopListening = client.on('lifecycle', () => {
+      if (client.lifecycle === 'STOPPED') this.close();
+    });
+    this.#timer = client.clock.after(0, () => void this.#tick());
+  }
+
+  /** Reads the backlog, and publishes it if the gauge runs. */
+  async measure(): Promise<QueueBacklog> {
+    const backlog = await readBacklog(this.#client, this.#queue);
+    const { recipe, path } = this.#queue;
+    if (this.#stopListening !== undefined)
+      publishQueueDepth(() => ({ recipe, path, depth: backlog.waiting, oldestAt: backlog.oldestAt }));
+    return backlog;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stop();
+  }
+
+  /** Never rejects. */
+  async #tick(): Promise<void> {
+    const client = this.#client;
+    const { recipe, path, hasConsumers } = this.#queue;
+    const isUsed = hasConsumers() || client.clock.now() - this.#usedAt < UNUSED_MS_MAX;
+    if (!isUsed || !isQueueDepthWanted()) return this.#stop();
+    let intervalMs = INTERVAL_MS;
+    try {
+      if (client.connected) intervalMs = Math.max(intervalMs, (await this.measure()).waiting * INTERVAL_MS_PER_ITEM);
+    } catch (error) {
+      client.log('debug', () => ({ line: `the depth of the queue ${path} can't be read: ${error}`, recipe, path }));
+    }
+    if (!this.#isClosed) this.#timer = client.clock.after(intervalMs, () => void this.#tick());
+  }
+
+  #stop(): void {
+    if (this.#stopListening === undefined) return;
+    this.#stopListening();
+    this.#stopListening = undefined;
+    this.#timer?.cancel();
+    const { recipe, path } = this.#queue;
+    publishQueueDepth(() => ({ recipe, path, depth: undefined }));
+  }
+}

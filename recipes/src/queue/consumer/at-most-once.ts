@@ -1,0 +1,151 @@
+/**
+ * Delivery `at-most-once` (Curator's queues without a `lockPath`, compatible with them on the same path): an item is read, then deleted,
+ * and then delivered to whoever deleted it.
+ *
+ * What must always hold:
+ * - Nobody delivers what somebody else may have deleted. So if the answer to the deletion is lost, and the item is gone afterwards, it is
+ *   not delivered, and that is reported.
+ * - Reading ahead changes nothing on the server. A watch discards the data when its znode changes.
+ * - What can't be read is not deleted: it goes to `errorPath`, or stays. (Curator's consumer deletes it.)
+ */
+import { ConnectionLossError, hasCode, joinPath, type WatchedEvent, type ZnodeData } from 'zookeeper-client-ts';
+import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
+import { removeWatcher } from '../item/child-watch.ts';
+import { refusedAt } from '../item/exactly-once.ts';
+import { decodeAttempts, encodeItems } from '../item/item-format.ts';
+import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
+import type { ReadItem, Settlement } from '../item/message.ts';
+import { type DeliveryScope, type ItemTaker, storeItem, type Taken } from './delivery.ts';
+import { TransactionBatches } from './transaction-batches.ts';
+
+export class AtMostOnce<T> implements ItemTaker<T> {
+  readonly #scope: DeliveryScope<T>;
+  readonly #deleting: TransactionBatches;
+  readonly #stopListening: () => void;
+  /** How often the connection has changed: an answer may have been lost if it did. */
+  #changes = 0;
+  /** By path. A read that has failed resolves to undefined: `take` repeats it, and handles the error. */
+  readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
+  #isClosed = false;
+
+  constructor(scope: DeliveryScope<T>) {
+    this.#scope = scope;
+    this.#deleting = new TransactionBatches(scope.client);
+    this.#stopListening = scope.client.on('state', () => {
+      this.#changes++;
+      this.#discardAhead();
+    });
+  }
+
+  async take(item: ItemName): Promise<Taken<T>> {
+    const { client, read, report, errorPath } = this.#scope;
+    const path = joinPath(this.#scope.path, item.name);
+    try {
+      const ahead = this.#ahead.get(path);
+      this.#ahead.delete(path);
+      const { data, stat } = (await ahead) ?? (await client.getData(path));
+      let items: readonly ReadItem<T>[];
+      let attempts: Attempts;
+      try {
+        items = read(path, data);
+        attempts = decodeAttempts(data);
+      } catch (error) {
+        report(error, path);
+        if (errorPath === undefined) return { kind: 'unusable' };
+        await this.#moveAway(path, { errorPath, label: item.label, data, version: stat.version });
+        this.#scope.onDeleted?.(item.name);
+        this.#scope.onLeft(item.name);
+        return { kind: 'gone' };
+      }
+      const retryAt = retryTimeOf(attempts, client.clock.wallTime());
+      if (retryAt !== undefined || this.#isClosed) {
+        this.#scope.onLeft(item.name, retryAt);
+        return { kind: 'gone' };
+      }
+      if (!(await this.#delete(path, stat.version))) return { kind: 'gone' };
+      this.#scope.onDeleted?.(item.name);
+      const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, attempts);
+      return { kind: 'taken', path, items, held: undefined, settle };
+    } catch (error) {
+      if (hasCode(error, 'NO_NODE')) return { kind: 'gone' };
+      // Somebody has written to it in between.
+      if (hasCode(error, 'BAD_VERSION')) return this.take(item);
+      throw error;
+    }
+  }
+
+  readAhead(items: readonly ItemName[]): void {
+    const { client } = this.#scope;
+    for (const { name } of items) {
+      const path = joinPath(this.#scope.path, name);
+      if (this.#ahead.has(path)) continue;
+      this.#ahead.set(
+        path,
+        client.getData(path, { watcher: this.#onChanged }).catch(() => undefined),
+      );
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopListening();
+    this.#discardAhead();
+  }
+
+  readonly #onChanged = ({ path }: WatchedEvent): void => void this.#ahead.delete(path);
+
+  #discardAhead(): void {
+    const { client, report } = this.#scope;
+    for (const [path, reading] of this.#ahead) {
+      void reading.then(() => removeWatcher(client, path, { watcher: this.#onChanged, report }));
+    }
+    this.#ahead.clear();
+  }
+
+  /** Whether we have deleted it. */
+  async #delete(path: string, version: number): Promise<boolean> {
+    const changes = this.#changes;
+    try {
+      await this.#deleting.transaction([this.#scope.client.op.delete(path, { version })]);
+      return true;
+    } catch (error) {
+      if (!hasCode(error, 'NO_NODE')) throw error;
+      if (changes !== this.#changes) {
+        const details = { path, cause: error };
+        this.#scope.report(
+          new ConnectionLossError(`not delivered, for somebody else may have it: ${path}`, details),
+          path,
+        );
+      }
+      return false;
+    }
+  }
+
+  async #moveAway(
+    path: string,
+    { errorPath, version, ...item }: { errorPath: string; label: string; data: Uint8Array; version: number },
+  ): Promise<void> {
+    const { client } = this.#scope;
+    for (;;) {
+      try {
+        await client.transaction([client.op.delete(path, { version }), storeItem(client, errorPath, item)]);
+        return;
+      } catch (error) {
+        if (!hasCode(error, 'NO_NODE') || refusedAt(error) === 0) throw error;
+        await client.createContainers(errorPath);
+      }
+    }
+  }
+
+  /** Its znode is gone: another one is made. */
+  async #storeAgain({ label }: ItemName, settlement: Settlement, before: Attempts): Promise<void> {
+    const { client, requeue, errorPath, limit } = this.#scope;
+    const now = client.clock.wallTime();
+    const { requeued, rejected, attempts } = countAttempt(settlement, { before, limit, now });
+    if (requeued.length > 0) await requeue(label, encodeItems(requeued, attempts));
+    if (rejected.length > 0 && errorPath !== undefined) {
+      const path = joinPath(errorPath, `${ITEM_PREFIX}${label}`);
+      await client.create(path, { mode: 'PERSISTENT_SEQUENTIAL', data: encodeItems(rejected), containers: true });
+    }
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * A consumer by callback (Curator's `QueueConsumer`): one call after the other, or `concurrency` lines of them, as long as it isn't stopped,
+ * whatever goes wrong.
+ *
+ * What must always hold: a message is settled by what its call came to. The next call doesn't wait for that, as far as `prefetch` lets it: messages
+ * that are acknowledged meanwhile share a transaction. The end waits for all.
+ */
+import { type Clock, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { doneUnlessOffline } from '../../closing.ts';
+import { GrowingPause } from '../../growing-pause.ts';
+import { isInterruption } from '../../ownership/ownership.ts';
+import { isCalledFrom, runHolding } from '../../ownership/reentrancy.ts';
+import { pause } from '../../wake-up.ts';
+import type { QueueMessage, Verdict } from '../item/message.ts';
+import type { StartSpan } from '../item/trace.ts';
+import type { QueueConsumer } from './consumer.ts';
+
+/** Its messages are settled by what the call comes to. */
+export type CallbackConsumer<T> = (
+  value: T,
+  message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>,
+) => void | PromiseLike<void>;
+
+export interface MessageLoopOptions<T> {
+  readonly errorMode: 'requeue' | 'delete' | 'reject';
+  /** How many calls may run at the same time. 1 by default. */
+  readonly concurrency?: number | undefined;
+  /** Whether the consumer has a limit of attempts, and so a pause for each message that has failed. */
+  readonly hasLimit?: boolean | undefined;
+  readonly clock: Clock;
+  /** Without it, the end waits for a connection. */
+  readonly client?: CuratorFramework | undefined;
+  /** @param item the path of the item that the error is about */
+  readonly report: (error: unknown, item?: string) => void;
+  readonly startSpan?: StartSpan | undefined;
+  readonly newConsumer: () => QueueConsumer<T>;
+  readonly onEnd: () => void;
+}
+
+/** Before the servers are asked again for what they have refused, ms. */
+const REFUSED_PAUSE_MS = 5_000;
+
+const verdictOf: Readonly<Record<MessageLoopOptions<unknown>['errorMode'], Verdict>> = {
+  requeue: 'requeue',
+  delete: 'ack',
+  reject: 'reject',
+};
+
+export class MessageLoop<T> {
+  readonly #consume: CallbackConsumer<T>;
+  readonly #options: MessageLoopOptions<T>;
+  readonly #closing = new AbortController();
+  #consumer: QueueConsumer<T>;
+  /** What its messages are settled by. None of it rejects. */
+  readonly #settling = new Set<Promise<boolean>>();
+  #running: Promise<void> = Promise.resolve();
+  /** The calls that are under way. */
+  readonly #calls = new Set<Promise<unknown>>();
+  /** Resolves when what they had in hand has been given back without them. */
+  readonly #interrupted: Promise<void>;
+  #onInterrupted: () => void = () => undefined;
+  #onClosedByCall: () => void = () => undefined;
+  /** Resolves when one of the calls closes the loop. Another callback that waited for that call could deadlock. */
+  readonly closedByCall = new Promise<void>((resolve) => (this.#onClosedByCall = resolve));
+
+  constructor(consume: CallbackConsumer<T>, options: MessageLoopOptions<T>) {
+    this.#consume = consume;
+    this.#options = options;
+    this.#consumer = options.newConsumer();
+    this.#interrupted = new Promise((resolve) => (this.#onInterrupted = resolve));
+  }
+
+  start(): this {
+    this.#running = this.#run();
+    return this;
+  }
+
+  /** It ends with the loop, which settles what is in hand. */
+  get consumer(): QueueConsumer<T> {
+    return this.#consumer;
+  }
+
+  /**
+   * Resolves when the calls that are under way are over, and all messages are settled; without a connection, when the calls are over. From
+   * within a call it waits for none.
+   */
+  async close(): Promise<void> {
+    const ended = this.end();
+    if (isCalledFrom(this)) this.#onClosedByCall();
+    else await ended;
+  }
+
+  /** {@link close}, but it also waits for the call that it is called from. */
+  async end(): Promise<void> {
+    this.#consumer.stop();
+    this.#closing.abort();
+    await Promise.race([this.#whenOver(), this.#interrupted]);
+  }
+
+  /**
+   * For one that is being closed: the calls get so long. Then their messages are given back, which fires `held.signal`, and {@link close}
+   * waits for the calls no more.
+   */
+  interruptAfter(timeoutMs: number): void {
+    const timer = this.#options.clock.after(timeoutMs, async () => {
+      await this.#consumer.return();
+      this.#onInterrupted();
+    });
+    void this.#running.then(() => timer.cancel());
+  }
+
+  async #whenOver(): Promise<void> {
+    // A call that ends the loop before its first `await` is not among the calls yet.
+    do await Promise.allSettled(this.#calls);
+    while (this.#calls.size > 0);
+    const { client } = this.#options;
+    await (client === undefined ? this.#running : doneUnlessOffline(client, this.#running));
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    const { concurrency = 1, clock, report, newConsumer, onEnd } = this.#options;
+    const { signal } = this.#closing;
+    for (;;) {
+      const ends = await Promise.allSettled(Array.from({ length: concurrency }, () => this.#handleInTurn()));
+      // One of them is told why the consumer has ended, if it has failed.
+      const failure = ends.find((end) => end.status === 'rejected');
+      if (failure === undefined || signal.aborted || hasCode(failure.reason, 'CLIENT_CLOSED')) break;
+      report(failure.reason);
+      await pause(clock, REFUSED_PAUSE_MS, signal);
+      if (signal.aborted) break;
+      await this.#endConsumer();
+      this.#consumer = newConsumer();
+    }
+    await this.#endConsumer();
+    onEnd();
+  }
+
+  /** One message after the other. Rejects with what ends the consumer. */
+  async #handleInTurn(): Promise<void> {
+    const growingPause = new GrowingPause();
+    for (let next = await this.#consumer.next(); !next.done; next = await this.#consumer.next()) {
+      if (await this.#handle(next.value)) growingPause.reset();
+      else await pause(this.#options.clock, growingPause.next(), this.#closing.signal);
+    }
+  }
+
+  /** It gives back what is not settled. */
+  async #endConsumer(): Promise<void> {
+    await Promise.all(this.#settling);
+    await this.#consumer.return();
+  }
+
+  /** Never rejects. False if the call has failed, and may be repeated at once. */
+  async #handle(message: QueueMessage<T>): Promise<boolean> {
+    const { value, path, held, trace } = message;
+    let verdict: Verdict | 'release' = 'ack';
+    let isDone = true;
+    const span = this.#options.startSpan?.(message);
+    const work = async () => await this.#consume(value, { path, held, ...(trace && { trace }) });
+    const call = runHolding(this, held, () => span?.run(work) ?? work());
+    this.#calls.add(call);
+    try {
+      await call;
+    } catch (error) {
+      isDone = false;
+      if (held === undefined || !isInterruption(held.signal, error)) {
+        span?.end({ error });
+        this.#options.report(error, path);
+      }
+      // It was interrupted, and has not failed: it is delivered again.
+      verdict = held?.signal.aborted ? 'release' : verdictOf[this.#options.errorMode];
+    }
+    span?.end();
+    this.#calls.delete(call);
+    const settling = this.#settle(message, verdict).finally(() => this.#settling.delete(settling));
+    this.#settling.add(settling);
+    if (verdict === 'requeue' && this.#options.hasLimit) return await settling;
+    // Its znode is gone: what is to be stored again is nowhere else.
+    if (message.held === undefined) await settling;
+    return isDone;
+  }
+
+  /** Never rejects. False if it could not be done. */
+  async #settle(message: QueueMessage<T>, verdict: Verdict | 'release'): Promise<boolean> {
+    try {
+      if (verdict === 'release') await message.held?.release();
+      else await message[verdict]();
+      return true;
+    } catch (error) {
+      this.#options.report(error, message.path);
+      // It may still be locked, for nobody.
+      await message.held?.release();
+      return false;
+    }
+  }
+}

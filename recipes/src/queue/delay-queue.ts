@@ -1,0 +1,143 @@
+/**
+ * A queue whose items are due at a time, and not consumed before it, by the wall clock of its client (Curator's `DistributedDelayQueue`,
+ * compatible with it on the same path). The earliest comes first; two of the same millisecond come in the order in which they were put.
+ * While others are due, a consumer looks once a second for earlier ones.
+ *
+ * An item that is put again keeps its time. (Curator's requeue drops it: the item then comes before all others.)
+ */
+import {
+  type CuratorFramework,
+  hasCode,
+  InvalidArgumentError,
+  joinPath,
+  nameOfKind,
+  shareClasses,
+  warnOfMistake,
+  type ZnodeData,
+} from 'zookeeper-client-ts';
+import type { OptionsFor } from '../serializer.ts';
+import { storeItem } from './consumer/delivery.ts';
+import { ExactlyOnce } from './item/exactly-once.ts';
+import { byDueTime, delayLabel, ITEM_PREFIX } from './item/item-names.ts';
+import { ItemQueue, type QueueOptions } from './item-queue.ts';
+import type { PutOptions } from './producer/producer.ts';
+import { createdPath, findStored } from './producer/stored-items.ts';
+import { ItemNotWaitingError, takeOut, type WaitingItem } from './producer/waiting-item.ts';
+
+/** Not after so many items: each list has all that are not due yet, which may be many. */
+const MS_BEFORE_REFRESH = 1000;
+
+/** See the file's comment. */
+export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
+  readonly #client: CuratorFramework;
+
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, QueueOptions<T>>) {
+    super(client, path, options, {
+      recipe: 'DistributedDelayQueue',
+      order: byDueTime,
+      msBeforeRefresh: MS_BEFORE_REFRESH,
+    });
+    this.#client = client;
+  }
+
+  /**
+   * As `DistributedQueue.put`.
+   * @param dueAt when it may be consumed: a `Date`, or ms since 1970
+   */
+  put(value: T, dueAt: Date | number, options: PutOptions = {}): Promise<void> {
+    return this.putMulti([value], dueAt, options);
+  }
+
+  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  async putMulti(values: readonly T[], dueAt: Date | number, options: PutOptions = {}): Promise<void> {
+    await this.store(toLabel(dueAt), values, options);
+  }
+
+  /** {@link put}, for what may change: resolves to the path of the item, by which every process can {@link cancel} or {@link reschedule} it. */
+  async schedule(value: T, dueAt: Date | number, options: PutOptions = {}): Promise<string> {
+    const label = toLabel(dueAt);
+    return (await this.storeAndFind(label, [value], options)) ?? this.#pathOfNone(label);
+  }
+
+  /**
+   * Deletes the item, due or not, unless a consumer has it in hand.
+   * @param path what {@link schedule} or {@link reschedule} resolved to, or `message.path`
+   * @throws ItemNotWaitingError if a consumer has it in hand, or it is gone: its `reason` says which
+   */
+  async cancel(path: string): Promise<void> {
+    const item = this.#itemAt(path);
+    await this.#exactlyOnce((once) => takeOut(this.#client, once, item));
+  }
+
+  /**
+   * Gives the item another time, in one transaction: it is delivered at the old one or at the new one, and not twice. Resolves to its new path.
+   * @throws ItemNotWaitingError as {@link cancel}
+   */
+  async reschedule(path: string, dueAt: Date | number): Promise<string> {
+    const item = this.#itemAt(path);
+    const label = toLabel(dueAt);
+    const client = this.#client;
+    return this.#exactlyOnce(async (once) => {
+      const { data, stat } = await this.#read(path);
+      const storing = storeItem(client, this.path, { label, data });
+      const [result] = await takeOut(client, once, { ...item, version: stat.version }, [storing]);
+      if (result !== undefined) return createdPath(result) ?? this.#pathOfNone(label);
+      const stored = [{ name: `${ITEM_PREFIX}${label}`, data }];
+      const [found] = await findStored(client, this.path, { zxid: await once.lastZxid(), stored });
+      return found ?? this.#pathOfNone(label);
+    });
+  }
+
+  async #read(path: string): Promise<ZnodeData> {
+    try {
+      // Whoever has stored it may have done so through a server that is ahead of ours.
+      await this.#client.sync(this.path);
+      return await this.#client.getData(path);
+    } catch (error) {
+      throw hasCode(error, 'NO_NODE') ? new ItemNotWaitingError(path, 'GONE') : error;
+    }
+  }
+
+  async #exactlyOnce<R>(run: (once: ExactlyOnce) => Promise<R>): Promise<R> {
+    const once = new ExactlyOnce(this.#client, this.path, this.report);
+    try {
+      return await run(once);
+    } finally {
+      await once.close();
+    }
+  }
+
+  /** Of an item that was gone before its path was known: no znode can have it, for it lacks the number. */
+  #pathOfNone(label: string): string {
+    return joinPath(this.path, `${ITEM_PREFIX}${label}`);
+  }
+
+  #itemAt(path: string): WaitingItem {
+    const name = typeof path === 'string' ? path.slice(path.lastIndexOf('/') + 1) : '';
+    if (!name.startsWith(ITEM_PREFIX) || path !== joinPath(this.path, name))
+      throw new InvalidArgumentError('path', `${String(path)} is not the path of an item of ${this.path}`);
+    return { path, lock: joinPath(this.lockPath, name) };
+  }
+}
+
+shareClasses({ DistributedDelayQueue });
+
+function toLabel(dueAt: Date | number): string {
+  checkDueTime(dueAt);
+  const dueMs = Math.ceil(Number(dueAt));
+  if (!(Number.isSafeInteger(dueMs) && dueMs >= 0))
+    throw new InvalidArgumentError('dueAt', `${String(dueAt)} is not a time from 1970 on`);
+  return delayLabel(dueMs);
+}
+
+function checkDueTime(dueAt: Date | number): void {
+  if (typeof dueAt !== 'number' && Object.prototype.toString.call(dueAt) !== '[object Date]') {
+    throw new InvalidArgumentError('dueAt', `a Date or a number is needed, not ${nameOfKind(dueAt)}`);
+  }
+  const dueMs = Number(dueAt);
+  if (dueMs > 0 && dueMs < YEARS_3_MS) {
+    warnOfMistake('dueAt is a time, ms since 1970, and this one was soon after: for a delay, add it to Date.now()');
+  }
+}
+
+const YEARS_3_MS = 3 * 365 * 24 * 60 * 60 * 1000;

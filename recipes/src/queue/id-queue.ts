@@ -1,0 +1,102 @@
+/**
+ * A queue whose items have ids, by which they can be taken out again (Curator's `DistributedIdQueue`, compatible with it on the same
+ * path). Several may have the same id, unless `uniqueIds` is set; ids don't change the order.
+ */
+import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, shareClasses } from 'zookeeper-client-ts';
+import type { OptionsFor } from '../serializer.ts';
+import { ExactlyOnce } from './item/exactly-once.ts';
+import { bySequence, compareItems, type ItemName, idLabel } from './item/item-names.ts';
+import { QueueView, type ViewUser } from './item/view.ts';
+import { ItemQueue, type QueueOptions } from './item-queue.ts';
+import type { PutOptions } from './producer/producer.ts';
+import { type ItemNotWaitingError, takeOut } from './producer/waiting-item.ts';
+
+/** What a queue with ids is like. */
+export interface IdQueueOptions<T> extends QueueOptions<T> {
+  /**
+   * Whether `put` refuses an id that is in the queue: one whose item waits, or is in the hands of a consumer. It holds among all who put with this
+   * option. With delivery `at-most-once` an item is not in the queue any more when a consumer has it.
+   */
+  readonly uniqueIds?: boolean | undefined;
+}
+
+/** See the file's comment. `/` and `|` in an id count as `_`. */
+export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
+  readonly #client: CuratorFramework;
+  readonly #user: ViewUser = { needsEveryChange: true };
+  /** Kept from the first `remove` on, so that later ones need no list. */
+  #view: QueueView | undefined;
+  #isClosed = false;
+
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, IdQueueOptions<T>>) {
+    const { uniqueIds = false } = options;
+    if (typeof uniqueIds !== 'boolean')
+      throw new InvalidArgumentError('uniqueIds', `${String(uniqueIds)} is not true or false`);
+    super(client, path, options, { recipe: 'DistributedIdQueue', order: bySequence, hasUniqueIds: uniqueIds });
+    this.#client = client;
+  }
+
+  /** As `DistributedQueue.put`. @throws DuplicateIdError with `uniqueIds`, if the id is in the queue: nothing was stored */
+  put(value: T, id: string, options: PutOptions = {}): Promise<void> {
+    return this.putMulti([value], id, options);
+  }
+
+  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  async putMulti(values: readonly T[], id: string, options: PutOptions = {}): Promise<void> {
+    await this.store(toLabel(id), values, options);
+  }
+
+  /**
+   * Deletes the items with that id which nobody has in hand. Resolves to how many there were; rejects with the first failure, when those
+   * before it are deleted.
+   */
+  async remove(id: string): Promise<number> {
+    const items = await this.#find(toLabel(id));
+    const once = new ExactlyOnce(this.#client, this.path, this.report);
+    let removed = 0;
+    try {
+      for (const { name } of items) if (await this.#remove(once, name)) removed++;
+    } finally {
+      await once.close();
+    }
+    return removed;
+  }
+
+  protected override async onClose(): Promise<void> {
+    this.#isClosed = true;
+    await this.#view?.exit(this.#user, this.report);
+  }
+
+  async #find(label: string): Promise<ItemName[]> {
+    // The events of all earlier changes arrive before this reply.
+    if ((await this.#client.checkExists(this.path)) === undefined) return [];
+    const enter = (user: ViewUser) => QueueView.enter(this.#client, { path: this.path, order: bySequence }, user);
+    if (!this.#isClosed) this.#view ??= enter(this.#user);
+    // The call is a user of its own, because it may outlast the queue.
+    const user = { ...this.#user };
+    const view = enter(user);
+    try {
+      await view.catchUp();
+      return view.items.withLabel(label).sort(compareItems);
+    } finally {
+      await view.exit(user, this.report);
+    }
+  }
+
+  async #remove(once: ExactlyOnce, name: string): Promise<boolean> {
+    try {
+      await takeOut(this.#client, once, { path: joinPath(this.path, name), lock: joinPath(this.lockPath, name) });
+      return true;
+    } catch (error) {
+      if (hasCode<ItemNotWaitingError>(error, 'ITEM_NOT_WAITING')) return false;
+      throw error;
+    }
+  }
+}
+
+shareClasses({ DistributedIdQueue });
+
+function toLabel(id: string): string {
+  if (typeof id !== 'string' || id === '') throw new InvalidArgumentError('id', 'must be a string that is not empty');
+  return idLabel(id);
+}

@@ -1,0 +1,441 @@
+/**
+ * What all queues of items have in common: where things are, how they are consumed, what becomes of errors. The queues differ in the names
+ * that they give, and in the order that they read from them.
+ *
+ *     <path>/queue-<label><sequence>      persistent: the items
+ *     <lockPath>/<name of the item>       ephemeral: who has it in hand, with delivery `at-least-once`
+ *     <path>-producers/<uuid>             ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
+ */
+import {
+  type CuratorFramework,
+  checkOptions,
+  checkSignalOption,
+  EventSource,
+  hasCode,
+  InvalidArgumentError,
+  joinPath,
+  optionNames,
+  shareClasses,
+  startLimit,
+  validatePath,
+  ZooKeeperError,
+} from 'zookeeper-client-ts';
+import { checkTimeout } from '../acquire-timeout.ts';
+import { doneUnlessOffline } from '../closing.ts';
+import { startQueueItem } from '../diagnostics.ts';
+import { isCalledFrom } from '../ownership/reentrancy.ts';
+import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
+import { RecipeStateError } from '../recipe-state.ts';
+import { bytes, deserialize, type Serializer } from '../serializer.ts';
+import { reportUnknownChildren } from '../unknown-children.ts';
+import { BacklogGauge, type QueueBacklog } from './backlog.ts';
+import { type ConsumedQueue, QueueConsumer } from './consumer/consumer.ts';
+import type { Delivery } from './consumer/delivery.ts';
+import { type CallbackConsumer, MessageLoop } from './consumer/message-loop.ts';
+import { type AttemptLimit, RETRY_PAUSE_MS_MAX } from './item/attempts.ts';
+import { decodeItems, encodeItems } from './item/item-format.ts';
+import { ITEM_PREFIX, type QueueOrder } from './item/item-names.ts';
+import type { QueueMessage, ReadItem } from './item/message.ts';
+import { type StartSpan, type TracingSerializer, withSpans } from './item/trace.ts';
+import { type PutOptions, QueueProducer } from './producer/producer.ts';
+
+/** What a queue is like. Those who share a path must agree on the serializer, on the delivery, and on `lockPath`. */
+export interface QueueOptions<T> {
+  /** What the items are. By default bytes. */
+  readonly serializer?: Serializer<T> | undefined;
+  /** Whoever puts waits while the queue has so many. By default it has no bound. */
+  readonly maxItems?: number | undefined;
+  /** Where consumers lock items, with delivery `at-least-once`: `<path>-locks` by default. */
+  readonly lockPath?: string | undefined;
+  /**
+   * Where items go that can't be read, or were rejected: bytes as they are, names as in the queue. Without it those that can't be read stay
+   * in the queue, and each consumer passes over them.
+   */
+  readonly errorPath?: string | undefined;
+}
+
+const OPTIONS = optionNames<keyof QueueOptions<unknown> | 'minItemsBeforeRefresh' | 'uniqueIds'>({
+  serializer: true,
+  maxItems: true,
+  lockPath: true,
+  errorPath: true,
+  minItemsBeforeRefresh: true,
+  uniqueIds: true,
+});
+
+const ATTEMPTS_MAX = 2 ** 31 - 1;
+const CONCURRENCY_MAX = 10_000;
+const RETRY_PAUSE_MS = 1_000;
+const AT_LEAST_ONE = { min: 1, max: Number.MAX_SAFE_INTEGER };
+
+/** How to consume. */
+export interface ConsumeOptions {
+  /** What happens to a message when its consumer crashes. `at-least-once` by default. */
+  readonly delivery?: Delivery | undefined;
+  /**
+   * How many znodes may be on their way or in hand, and not settled. 1 by default: an item is fetched when the one before is settled. Of many, the
+   * next ones are fetched together when half of them have been handed out. With `at-most-once` they are only read ahead, and stay in the queue.
+   */
+  readonly prefetch?: number | undefined;
+  /**
+   * How often a message is tried, by all consumers together, that fails: whose callback throws, or which is settled by `requeue()`. It keeps its
+   * place, waits for `retryPauseMs`, twice as long each time, and goes to `errorPath` in the end. What was interrupted, or given back by
+   * `held.release()`, has not failed. By default there is no limit.
+   */
+  readonly maxAttempts?: number | undefined;
+  /** The pause after the first attempt that has failed: 1,000 by default. None is longer than an hour. */
+  readonly retryPauseMs?: number | undefined;
+  /**
+   * Aborting ends the loop with the signal's reason. What was not handed out is given back at once; what was stays with whoever has it, until it
+   * is settled.
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What becomes of a message whose consumer throws. */
+export type ErrorMode = 'requeue' | 'delete' | 'reject';
+
+/** How to consume by callbacks. */
+export interface OnMessageOptions extends Omit<ConsumeOptions, 'signal'> {
+  /** `requeue` by default, as in Curator; `reject` moves it to `errorPath`. */
+  readonly errorMode?: ErrorMode | undefined;
+  /** How many calls may run at the same time. 1 by default, 10,000 at most. `prefetch` is at least as high. */
+  readonly concurrency?: number | undefined;
+}
+
+const CONSUME_OPTIONS = optionNames<keyof ConsumeOptions>({
+  delivery: true,
+  prefetch: true,
+  maxAttempts: true,
+  retryPauseMs: true,
+  signal: true,
+});
+const CLOSE_OPTIONS = optionNames<keyof CloseQueueOptions>({ timeoutMs: true });
+const ON_MESSAGE_OPTIONS = optionNames<keyof OnMessageOptions>({
+  delivery: true,
+  prefetch: true,
+  maxAttempts: true,
+  retryPauseMs: true,
+  errorMode: true,
+  concurrency: true,
+});
+
+/** How to close a queue. */
+export interface CloseQueueOptions {
+  /**
+   * How long callbacks that are under way get. Then `held.signal` fires, their messages are given back, and `close` resolves. By default it waits
+   * until they are over.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** What an `error` event of a queue is about. */
+export interface QueueErrorContext {
+  /** The path of the queue. */
+  readonly queue: string;
+  /** The path of the item. Undefined if the error concerns no single item. */
+  readonly item: string | undefined;
+}
+
+/** Event name → the arguments of its listeners. */
+export interface QueueEvents extends Record<string, readonly unknown[]> {
+  readonly error: readonly [error: unknown, context: QueueErrorContext];
+}
+
+/** How long `close` waits for the servers after its time limit. */
+const CLOSE_GRACE_MS = 500;
+
+/** A child of a queue's path was found that is no item. It is ignored. Reported once. */
+export class UnknownItemError extends ZooKeeperError {
+  override readonly name = 'UnknownItemError';
+  override readonly code = 'UNKNOWN_ITEM';
+  readonly children: readonly string[];
+
+  constructor(path: string, children: readonly string[]) {
+    super(`${path} has children that are no items of a queue: ${children.join(', ')}`, { path });
+    this.children = children;
+  }
+}
+
+shareClasses({ UnknownItemError });
+
+interface QueueKind {
+  /** Its name in logs and metrics. `DistributedQueue` by default. */
+  readonly recipe?: string;
+  readonly order: QueueOrder;
+  /** When a consumer looks for items that come before those it knows: after so many, or so long. Never by default. */
+  readonly itemsBeforeRefresh?: number | undefined;
+  readonly msBeforeRefresh?: number | undefined;
+  /** Whether a label may be there once. */
+  readonly hasUniqueIds?: boolean | undefined;
+}
+
+/** See `DistributedQueue`, which is the plain one. */
+export class ItemQueue<T> implements AsyncDisposable {
+  readonly path: string;
+  readonly lockPath: string;
+  readonly errorPath: string | undefined;
+  readonly #client: CuratorFramework;
+  readonly #recipe: string;
+  readonly #gauge: BacklogGauge;
+  readonly #serializer: Serializer<T> & Partial<TracingSerializer<T>>;
+  readonly #producer: QueueProducer;
+  /** Stores what consumers give back, also while the queue is full, or being closed. */
+  readonly #returns: QueueProducer;
+  readonly #consumed: ConsumedQueue<T>;
+  readonly #events: EventSource<QueueEvents>;
+  readonly #consumers = new Set<QueueConsumer<T>>();
+  readonly #loops = new Set<MessageLoop<T>>();
+  #closed: Promise<void> | undefined;
+  /** Resolves `#closed`. */
+  #onClosed: () => void = () => undefined;
+
+  protected constructor(client: CuratorFramework, path: string, options: QueueOptions<T>, kind: QueueKind) {
+    checkRecipe(client, path);
+    checkOptions('the options of a queue', options, OPTIONS);
+    const { maxItems = Number.POSITIVE_INFINITY, lockPath = `${path}-locks`, errorPath } = options;
+    checkPaths({ path, lockPath, errorPath });
+    if (maxItems !== Number.POSITIVE_INFINITY) checkWhole('maxItems', maxItems, AT_LEAST_ONE);
+    this.#events = new EventSource(
+      undefined,
+      (error) => client.reportError(error),
+      optionNames<keyof QueueEvents>({ error: true }),
+    );
+    this.path = path;
+    this.lockPath = lockPath;
+    this.errorPath = errorPath;
+    this.#client = client;
+    // Without a serializer T is what it is by default.
+    this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
+    const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
+    this.#recipe = recipe;
+    const hasConsumers = () => this.#consumers.size > 0;
+    this.#gauge = new BacklogGauge(client, { recipe, path, lockPath, prefix: ITEM_PREFIX, hasConsumers });
+    this.#producer = new QueueProducer(client, path, { maxItems, report: this.#report, hasUniqueIds });
+    this.#returns = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report: this.#report });
+    this.#consumed = {
+      ...{ client, path, lockPath, errorPath, report: this.#report },
+      order: kind.order,
+      itemsBeforeRefresh: kind.itemsBeforeRefresh ?? Number.POSITIVE_INFINITY,
+      msBeforeRefresh: kind.msBeforeRefresh ?? Number.POSITIVE_INFINITY,
+      read: (path, data) => deserialize(this.#items, path, data),
+      requeue: (label, data) => this.#putBack(label, data),
+      reportStrangers: (names) => reportUnknownChildren(this.#report, UnknownItemError, path, names),
+    };
+  }
+
+  /**
+   * `error`: an error that no caller receives, with queue and item as the second argument. A callback threw, an item can't be read, or
+   * a child is no item. Without a listener it goes to the client's `error` listeners. Returns a function that removes the listener.
+   */
+  on<Name extends keyof QueueEvents>(name: Name, listener: (...args: QueueEvents[Name]) => void): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  /**
+   * The messages, in their order, as they come: a loop over them never ends by itself. Each loop is a consumer of its own, and begins with its
+   * first step. Leaving it gives back what is not settled. It ends with the signal's reason, `ClientClosedError`, or what the servers refuse;
+   * closing the queue just ends it.
+   */
+  consume(options: ConsumeOptions = {}): AsyncIterable<QueueMessage<T>, undefined> {
+    checkOptions('consume(options)', options, CONSUME_OPTIONS);
+    return { [Symbol.asyncIterator]: () => withSpans(this.#newConsumer(options), this.#startSpan) };
+  }
+
+  /**
+   * Calls `consumer` for one message after the other, or for `concurrency` at a time, as long as the queue is open: each is settled when its call
+   * is over, by `errorMode` if it has thrown. What it throws is an `error` event. Returns what stops that: it resolves when the calls that are
+   * under way are over, and what was not handed out has been given back.
+   */
+  onMessage(consumer: CallbackConsumer<T>, options: OnMessageOptions = {}): () => Promise<void> {
+    checkOptions('onMessage(consumer, options)', options, ON_MESSAGE_OPTIONS);
+    const { errorMode = 'requeue', concurrency = 1, prefetch = 1, ...consuming } = options;
+    const hasLimit = options.maxAttempts !== undefined;
+    if (!['requeue', 'delete', 'reject'].includes(errorMode))
+      throw new InvalidArgumentError('errorMode', `${String(errorMode)} is not requeue, delete or reject`);
+    if (errorMode === 'reject' && this.errorPath === undefined)
+      throw new InvalidArgumentError('errorMode', 'the queue has no errorPath for what is rejected');
+    if (errorMode !== 'requeue' && hasLimit)
+      throw new InvalidArgumentError('maxAttempts', `with errorMode ${errorMode} there is one attempt`);
+    checkWhole('concurrency', concurrency, { min: 1, max: CONCURRENCY_MAX });
+    checkWhole('prefetch', prefetch, AT_LEAST_ONE);
+    const loop = new MessageLoop(consumer, {
+      ...{ errorMode, concurrency, hasLimit },
+      ...{ clock: this.#client.clock, client: this.#client, report: this.#report, startSpan: this.#startSpan },
+      newConsumer: () => this.#newConsumer({ ...consuming, prefetch: Math.max(prefetch, concurrency) }),
+      onEnd: () => void this.#loops.delete(loop),
+    });
+    this.#loops.add(loop.start());
+    return () => loop.close();
+  }
+
+  /**
+   * How many items wait, and since when the oldest has. Values that were put together are one item. Neither what consumers have locked nor what they
+   * could not read counts; in a `DistributedDelayQueue`, what is not due yet does. An item that was requeued is a new one.
+   */
+  async backlog(): Promise<QueueBacklog> {
+    this.#gauge.onUse();
+    return this.#gauge.measure();
+  }
+
+  /**
+   * Resolves when all that was put before is stored; rejects with the first failure among it, or with `signal.reason`. (Curator's tells only
+   * whether it has ended in time.)
+   */
+  async flushPuts(options: PutOptions = {}): Promise<void> {
+    checkSignalOption('flushPuts(options)', options);
+    return this.#producer.flush(options);
+  }
+
+  /**
+   * Ends the consumers, and gives back what is not settled, when callbacks that are under way are over; refuses puts that have not been sent.
+   * Resolves when that is done; without a connection, as soon as nothing is left that could be done without one. May be called again, also to set
+   * a `timeoutMs`. Callbacks with delivery `at-most-once` have no signal, and go on after that limit. Called from a callback, it does not
+   * wait for the calls of that `onMessage`; their messages are settled when they return.
+   */
+  close(options: CloseQueueOptions = {}): Promise<void> {
+    // Events and timers pass signal names, exit codes, errors and events: only a plain object holds options.
+    if (options?.constructor?.name === 'Object') checkOptions('close(options)', options, CLOSE_OPTIONS);
+    const timeoutMs = checkTimeout(options?.timeoutMs);
+    this.#closed ??= new Promise((resolve, reject) => {
+      this.#onClosed = resolve;
+      this.#close().then(resolve, reject);
+    });
+    const loops = [...this.#loops];
+    if (timeoutMs !== Number.POSITIVE_INFINITY) {
+      for (const loop of loops) loop.interruptAfter(timeoutMs);
+      const limit = startLimit(this.#client.clock, timeoutMs + CLOSE_GRACE_MS, this.#onClosed);
+      const cancel = () => limit.cancel();
+      this.#closed.then(cancel, cancel);
+    }
+    if (!loops.some(isCalledFrom)) return this.#closed;
+    const others = loops.map((loop) => Promise.race([loop.close(), loop.closedByCall]));
+    return Promise.race([this.#closed, Promise.all([...others, this.#producer.close()]).then(() => undefined)]);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** For the queues: stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
+  protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
+    checkSignalOption('put(…, options)', options);
+    this.#gauge.onUse();
+    await this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
+  }
+
+  /** {@link store}, and resolves to the path of the znode: undefined if it was gone before its path was known. */
+  protected async storeAndFind(label: string, values: readonly T[], options: PutOptions): Promise<string | undefined> {
+    checkSignalOption('schedule(value, dueAt, options)', options);
+    this.#gauge.onUse();
+    return this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
+  }
+
+  /** For the queues. */
+  protected get report(): (error: unknown) => void {
+    return this.#report;
+  }
+
+  /** For the queues: removes their own watches when the queue closes. Never rejects. */
+  protected async onClose(): Promise<void> {}
+
+  /** The item exists only in memory. So this outlasts an outage, and the queue's `close`. */
+  async #putBack(label: string, data: Uint8Array): Promise<void> {
+    try {
+      if (!this.#client.connected) await this.#client.blockUntilConnected();
+      await this.#returns.put(`${ITEM_PREFIX}${label}`, data);
+    } finally {
+      if (this.#closed !== undefined) await this.#returns.release();
+    }
+  }
+
+  #encode(values: readonly T[]): Uint8Array {
+    return encodeItems(values.map((value) => this.#serializer.serialize(value)));
+  }
+
+  async #close(): Promise<void> {
+    this.#gauge.close();
+    // What a callback waits for may be room in this queue: that ends first.
+    const refused = this.#producer.close();
+    const loops = [...this.#loops];
+    await Promise.all(loops.map((loop) => loop.end()));
+    const ofLoops = new Set(loops.map((loop) => loop.consumer));
+    const others = [...this.#consumers].filter((consumer) => !ofLoops.has(consumer));
+    await Promise.all(others.map((consumer) => consumer.return()));
+    const rest = [refused, this.#returns.release(), this.onClose()];
+    await Promise.all(rest.map((work) => doneUnlessOffline(this.#client, work)));
+  }
+
+  #newConsumer({ delivery = 'at-least-once', prefetch = 1, signal, ...trying }: ConsumeOptions): QueueConsumer<T> {
+    if (delivery !== 'at-least-once' && delivery !== 'at-most-once')
+      throw new InvalidArgumentError('delivery', `${String(delivery)} is not at-least-once or at-most-once`);
+    checkWhole('prefetch', prefetch, AT_LEAST_ONE);
+    const limit = this.#limitOf(trying);
+    if (this.#closed !== undefined) throw new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
+    const consumer = new QueueConsumer(this.#consumed, {
+      ...{ delivery, prefetch, limit, signal },
+      onEnd: () => void this.#consumers.delete(consumer),
+    });
+    this.#consumers.add(consumer);
+    this.#gauge.onUse();
+    return consumer;
+  }
+
+  #limitOf({ maxAttempts, retryPauseMs }: ConsumeOptions): AttemptLimit | undefined {
+    if (maxAttempts === undefined) {
+      if (retryPauseMs === undefined) return undefined;
+      throw new InvalidArgumentError('retryPauseMs', 'is for a queue with maxAttempts');
+    }
+    checkWhole('maxAttempts', maxAttempts, { min: 1, max: ATTEMPTS_MAX });
+    if (retryPauseMs !== undefined) checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
+    if (this.errorPath === undefined)
+      throw new InvalidArgumentError('maxAttempts', 'the queue has no errorPath for what has failed so often');
+    return { maxAttempts, retryPauseMs: retryPauseMs ?? RETRY_PAUSE_MS };
+  }
+
+  /** The items of a znode, each as bytes and as what they mean. */
+  readonly #items: Serializer<readonly ReadItem<T>[]> = {
+    serialize: (items) => encodeItems(items.map(({ payload }) => payload)),
+    deserialize: (data) =>
+      decodeItems(data).map((payload) => ({
+        payload,
+        value: this.#serializer.deserialize(payload),
+        trace: this.#serializer.traceOf?.(payload),
+      })),
+  };
+
+  readonly #startSpan: StartSpan = ({ path, trace }) => {
+    this.#gauge.onUse();
+    return startQueueItem(() => ({ recipe: this.#recipe, path: this.path, item: nameOf(path), trace }));
+  };
+
+  readonly #report = (error: unknown, item?: string): void => {
+    const client = this.#client;
+    const { path } = this;
+    if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
+    if (item !== undefined) {
+      client.log('warn', () => ({
+        line: `item ${nameOf(item)} of the queue ${path} failed: ${textOf(error)}`,
+        ...{ recipe: this.#recipe, path, item: nameOf(item) },
+      }));
+    }
+    if (this.#events.has('error')) this.#events.emit('error', error, { queue: path, item });
+    else client.reportError(error);
+  };
+}
+
+const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
+/** A callback may throw anything, even an object without `toString`. */
+const textOf = (error: unknown): string => (typeof error?.toString === 'function' ? String(error) : typeof error);
+
+/** What is kept in one of them must not turn up in another. */
+function checkPaths(paths: Readonly<Record<'path' | 'lockPath', string> & { errorPath: string | undefined }>): void {
+  const seen = new Set<string>();
+  for (const [argument, path] of Object.entries(paths)) {
+    if (path === undefined) continue;
+    validatePath(joinPath(path, 'x'));
+    if (seen.has(path)) throw new InvalidArgumentError(argument, `${path} is used for something else in this queue`);
+    seen.add(path);
+  }
+}

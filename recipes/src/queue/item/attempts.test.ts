@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { countAttempt, NO_ATTEMPTS, RETRY_PAUSE_MS_MAX, retryTimeOf } from './attempts.ts';
+import { decodeAttempts, decodeItems, encodeItems } from './item-format.ts';
+
+const [one, two] = [Buffer.from('one'), Buffer.from('two')];
+const limit = { maxAttempts: 3, retryPauseMs: 100 };
+const now = 5_000;
+
+describe('a failed attempt', () => {
+  it('is counted, and the pauses double', () => {
+    const settlement = { requeued: [one], rejected: [two] };
+    const first = countAttempt(settlement, { before: NO_ATTEMPTS, limit, now });
+    expect(first).toEqual({ ...settlement, attempts: { failed: 1, retryAt: 5_100 } });
+    const second = countAttempt(settlement, { before: first.attempts, limit, now });
+    expect(second.attempts).toEqual({ failed: 2, retryAt: 5_200 });
+  });
+
+  it('is the last one when the limit is reached, also where others had a higher one', () => {
+    for (const failed of [2, 7]) {
+      const outcome = countAttempt(
+        { requeued: [one], rejected: [two] },
+        { before: { failed, retryAt: 0 }, limit, now },
+      );
+      expect(outcome).toEqual({ requeued: [], rejected: [two, one], attempts: NO_ATTEMPTS });
+    }
+  });
+
+  it('pauses for an hour at most, however many there are', () => {
+    const before = { failed: 5_000, retryAt: 0 };
+    const { attempts } = countAttempt(
+      { requeued: [one], rejected: [] },
+      { before, limit: { maxAttempts: 9_999, retryPauseMs: 1 }, now },
+    );
+    expect(attempts.retryAt).toBe(now + RETRY_PAUSE_MS_MAX);
+  });
+
+  it('is none if nobody has seen the message, or if there is no limit', () => {
+    const before = { failed: 1, retryAt: 17 };
+    const untried = { requeued: [one], rejected: [], isUntried: true };
+    expect(countAttempt(untried, { before, limit, now }).attempts).toBe(before);
+    const settlement = { requeued: [one], rejected: [] };
+    expect(countAttempt(settlement, { before, limit: undefined, now }).attempts).toBe(NO_ATTEMPTS);
+  });
+});
+
+it('a message waits until its time has come, unless a wrong clock has said it', () => {
+  expect(retryTimeOf({ failed: 1, retryAt: now + 10 }, now)).toBe(now + 10);
+  expect(retryTimeOf({ failed: 1, retryAt: now }, now)).toBeUndefined();
+  expect(retryTimeOf({ failed: 1, retryAt: now + RETRY_PAUSE_MS_MAX + 1 }, now)).toBeUndefined();
+});
+
+describe('attempts in the data of an item', () => {
+  const attempts = { failed: 2, retryAt: 1_800_000_000_000 };
+
+  it('stand behind the end, where other readers do not look', () => {
+    const data = encodeItems([one, two], attempts);
+    expect(Buffer.from(data).subarray(0, -13)).toEqual(Buffer.from(encodeItems([one, two])));
+    expect(decodeItems(data).map((item) => Buffer.from(item).toString())).toEqual(['one', 'two']);
+    expect(decodeAttempts(data)).toEqual(attempts);
+  });
+
+  it('are none where there is nothing, or something else', () => {
+    const items = encodeItems([one]);
+    const tail = encodeItems([one], attempts).slice(items.length);
+    const others = [[], [0], tail.slice(1), [...tail, 0], [9, ...tail.slice(1)], [3, 255, ...tail.slice(2)]];
+    for (const other of others) expect(decodeAttempts(Buffer.from([...items, ...other]))).toBe(NO_ATTEMPTS);
+    // A payload that looks like them.
+    expect(decodeAttempts(encodeItems([Buffer.from([2, ...tail])]))).toBe(NO_ATTEMPTS);
+  });
+});

@@ -1,0 +1,122 @@
+/**
+ * The known items of a queue, in memory. An item is free unless it is locked on the server or claimed by a consumer
+ * of this client. An item keeps its `ItemName` object until it is removed: a queue whose path was deleted uses the
+ * same names again, and those are other items.
+ */
+import { compareItems, type ItemName } from './item-names.ts';
+
+export class QueueIndex {
+  readonly #items = new Map<string, ItemName>();
+  readonly #byLabel = new Map<string, Set<ItemName>>();
+  #locks = new Set<string>();
+  /** Item → its owner. */
+  readonly #claims = new Map<ItemName, object>();
+  /** Sorted, the next one last. */
+  #free: ItemName[] = [];
+
+  get size(): number {
+    return this.#items.size;
+  }
+
+  has(name: string): boolean {
+    return this.#items.has(name);
+  }
+
+  isLocked(name: string): boolean {
+    return this.#locks.has(name);
+  }
+
+  withLabel(label: string): ItemName[] {
+    return [...(this.#byLabel.get(label) ?? [])];
+  }
+
+  /** The free items, the next one first. */
+  *free(): Generator<ItemName, undefined> {
+    for (let at = this.#free.length - 1; at >= 0; at--) {
+      const item = this.#free[at];
+      if (item !== undefined) yield item;
+    }
+  }
+
+  /** Replaces all items and locks. The claims of items that are still there stay. */
+  replace(items: readonly ItemName[], locks: readonly string[]): void {
+    const names = new Set(items.map(({ name }) => name));
+    for (const item of this.#items.values()) if (!names.has(item.name)) this.#forget(item);
+    for (const item of items) this.#remember(item);
+    this.#locks = new Set(locks);
+    this.#free = [...this.#items.values()].filter((item) => this.#isFree(item)).sort((a, b) => compare(b, a));
+  }
+
+  add(item: ItemName): void {
+    if (this.#remember(item)) this.#place(item);
+  }
+
+  remove(name: string): void {
+    const item = this.#items.get(name);
+    if (item === undefined) return;
+    this.#forget(item);
+    this.#place(item);
+  }
+
+  setLocked(name: string, isLocked: boolean): void {
+    if (isLocked) this.#locks.add(name);
+    else this.#locks.delete(name);
+    const item = this.#items.get(name);
+    if (item !== undefined) this.#place(item);
+  }
+
+  claim(item: ItemName, owner: object): void {
+    this.#claims.set(item, owner);
+    this.#place(item);
+  }
+
+  /** Returns whether the owner had claimed the item. */
+  release(item: ItemName, owner: object): boolean {
+    if (this.#claims.get(item) !== owner) return false;
+    this.#claims.delete(item);
+    this.#place(item);
+    return true;
+  }
+
+  releaseAll(owner: object): void {
+    for (const item of this.#claims.keys()) this.release(item, owner);
+  }
+
+  /** Returns whether the item is new. */
+  #remember(item: ItemName): boolean {
+    if (this.#items.has(item.name)) return false;
+    this.#items.set(item.name, item);
+    this.#byLabel.set(item.label, (this.#byLabel.get(item.label) ?? new Set<ItemName>()).add(item));
+    return true;
+  }
+
+  #forget(item: ItemName): void {
+    this.#items.delete(item.name);
+    this.#claims.delete(item);
+    const others = this.#byLabel.get(item.label);
+    others?.delete(item);
+    if (others?.size === 0) this.#byLabel.delete(item.label);
+  }
+
+  #isFree(item: ItemName): boolean {
+    return this.#items.get(item.name) === item && !this.#locks.has(item.name) && !this.#claims.has(item);
+  }
+
+  /** Inserts the item among the free ones, or removes it from them. */
+  #place(item: ItemName): void {
+    let [low, high] = [0, this.#free.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (compare(this.#free[middle] ?? item, item) > 0) low = middle + 1;
+      else high = middle;
+    }
+    const isPlaced = this.#free[low] === item;
+    if (isPlaced === this.#isFree(item)) return;
+    if (isPlaced) this.#free.splice(low, 1);
+    else this.#free.splice(low, 0, item);
+  }
+}
+
+/** Znodes that were created by hand may share a sequence number. */
+const compare = (a: ItemName, b: ItemName): number =>
+  compareItems(a, b) || Number(a.name > b.name) - Number(a.name < b.name);

@@ -1,0 +1,312 @@
+/**
+ * What one client knows of a queue. Its consumers share the view: they list the queue once, and claim different items.
+ *
+ * A view starts with a list and a one-shot watch, which is cheapest for one client that works through a queue. It
+ * becomes live when lists get expensive: another client competes for the items, or a long queue has to be known
+ * exactly. A live view follows items and locks by persistent watches, and lists only after an outage. It stays with
+ * lists where the servers refuse such watches.
+ *
+ * What must always hold:
+ * - The view only chooses which item to try. The server decides who gets it.
+ * - Every change on the server either reaches the index or makes the view outdated. So does an outage (CURATOR-623).
+ * - The last user that exits removes all watches and listeners.
+ */
+import {
+  type CuratorFramework,
+  EventType,
+  hasCode,
+  isRetryable,
+  parentOf,
+  type WatchedEvent,
+} from 'zookeeper-client-ts';
+import { Backoff } from '../../conflict-backoff.ts';
+import { removeWatcher } from './child-watch.ts';
+import { MARK_PREFIX } from './exactly-once.ts';
+import { QueueIndex } from './item-index.ts';
+import { type ItemName, type QueueOrder, readItemName, readListing } from './item-names.ts';
+import { ANY_LENGTH, namesIn } from './listing.ts';
+
+/** Users that agree on all of this share a view. */
+export interface ViewedQueue {
+  readonly path: string;
+  readonly order: QueueOrder;
+  /** Undefined if locks don't matter. */
+  readonly lockPath?: string | undefined;
+}
+
+export interface ViewUser {
+  /** Whether it needs new items before it has used up the known ones. */
+  readonly needsEveryChange: boolean;
+  readonly onChange?: () => void;
+  /** Receives the names of children that are no items. */
+  readonly onStrangers?: (names: readonly string[]) => void;
+}
+
+/** A shorter list costs about as much as a few events. */
+const LONG_QUEUE_ITEMS = 32;
+
+const views = new WeakMap<CuratorFramework, Map<string, QueueView[]>>();
+
+export class QueueView {
+  readonly items = new QueueIndex();
+  readonly #client: CuratorFramework;
+  readonly #queue: ViewedQueue;
+  readonly #users = new Set<ViewUser>();
+  readonly #backoff: Backoff;
+  readonly #stopListening: readonly (() => void)[];
+  /** Starts as `listing` on each connection. */
+  #mode: 'listing' | 'live' | 'refused' = 'listing';
+  #outages = 0;
+  #isOutdated = true;
+  #isContended = false;
+  #hasJustCollided = false;
+  #needsEveryChange = false;
+  #refreshing: Promise<void> | undefined;
+  /** Events that arrived while a list was under way. The list may be older than they are. */
+  #overtaking: WatchedEvent[] | undefined;
+
+  private constructor(client: CuratorFramework, queue: ViewedQueue) {
+    this.#client = client;
+    this.#queue = queue;
+    this.#backoff = new Backoff(client);
+    this.#stopListening = [client.on('state', this.#onOutage), client.on('lifecycle', this.#onOutage)];
+  }
+
+  /** The user has to call {@link exit} in the end. */
+  static enter(client: CuratorFramework, queue: ViewedQueue, user: ViewUser): QueueView {
+    const ofClient = views.get(client) ?? new Map<string, QueueView[]>();
+    views.set(client, ofClient);
+    const ofPath = ofClient.get(queue.path) ?? [];
+    const known = ofPath.find((view) => view.#queue.order === queue.order && view.#queue.lockPath === queue.lockPath);
+    const view = known ?? new QueueView(client, queue);
+    if (known === undefined) ofClient.set(queue.path, [...ofPath, view]);
+    view.#users.add(user);
+    view.#needsEveryChange ||= user.needsEveryChange;
+    return view;
+  }
+
+  /** Never rejects. */
+  async exit(user: ViewUser, report: (error: unknown) => void): Promise<void> {
+    if (!this.#users.delete(user) || this.#users.size > 0) return;
+    const { path } = this.#queue;
+    const ofClient = views.get(this.#client);
+    const others = ofClient?.get(path)?.filter((view) => view !== this) ?? [];
+    if (others.length > 0) ofClient?.set(path, others);
+    else ofClient?.delete(path);
+    for (const stop of this.#stopListening) stop();
+    // It may still set a watch. Its caller receives its error.
+    await this.#refreshing?.catch(() => undefined);
+    await Promise.all([
+      removeWatcher(this.#client, path, { watcher: this.#onChildrenChanged, report }),
+      ...this.#folders.map((folder) => removeWatcher(this.#client, folder, { watcher: this.#onEvent, report })),
+    ]);
+  }
+
+  /** Whether a list may show something else than {@link items}. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
+  }
+
+  /** Whether {@link refresh} has to finish before the next item is chosen. */
+  get needsRefresh(): boolean {
+    return this.#refreshing !== undefined || this.#shouldBecomeLive;
+  }
+
+  /** Whether another client has taken an item that this one tried to take. */
+  get isContended(): boolean {
+    return this.#isContended;
+  }
+
+  /** Whether the last attempt has lost its item to another client. */
+  get hasJustCollided(): boolean {
+    return this.#hasJustCollided && this.#mode === 'live';
+  }
+
+  /** Whether no other consumer is known, in this client or in another one. */
+  get isForOne(): boolean {
+    return this.#users.size === 1 && !this.#isContended;
+  }
+
+  /** Whether events have shown that the item is locked or gone. They will also show when it is free again. */
+  isTaken(name: string): boolean {
+    return this.#mode === 'live' && (this.items.isLocked(name) || !this.items.has(name));
+  }
+
+  /** Lists the queue if the view is outdated, and makes the view live if that is due. Callers share the requests. */
+  refresh(): Promise<void> {
+    this.#refreshing ??= this.#refresh().finally(() => {
+      this.#refreshing = undefined;
+    });
+    return this.#refreshing;
+  }
+
+  /** Resolves when {@link items} is at least as new as each reply that the client received before this call. */
+  async catchUp(): Promise<void> {
+    await this.#refreshing;
+    await this.refresh();
+  }
+
+  outdate(): void {
+    this.#isOutdated = true;
+    this.#notify();
+  }
+
+  /** How long to wait before trying the next free item: until it is due, then for the backoff. Infinite without one. */
+  waitMsFor(item: ItemName | undefined): number {
+    const dueInMs = (item?.dueAt ?? Number.POSITIVE_INFINITY) - this.#client.clock.wallTime();
+    // Only a live view learns during a pause what others take.
+    if (dueInMs <= 0) return this.#mode === 'live' ? this.#backoff.remainingMs() : 0;
+    this.#backoff.onIdle();
+    return dueInMs;
+  }
+
+  /** An attempt has got its item. @param startedAt by the monotonic clock */
+  onSuccess(startedAt: number): void {
+    this.#hasJustCollided = false;
+    this.#backoff.onSuccess(startedAt);
+  }
+
+  /** An attempt has found its item locked or gone. */
+  onCollision(startedAt: number): void {
+    this.#isContended = true;
+    this.#hasJustCollided = true;
+    this.#backoff.onCollision(startedAt);
+  }
+
+  /** Ends a claim. Unless the item is gone, it returns to its place. */
+  release(item: ItemName, owner: object, { isGone = false } = {}): void {
+    if (!this.items.release(item, owner)) return;
+    if (isGone) {
+      // No event has removed it. By now there may be another item of this name.
+      this.items.remove(item.name);
+      this.#isOutdated = true;
+    }
+    this.#notify();
+  }
+
+  releaseAll(owner: object): void {
+    this.items.releaseAll(owner);
+    this.#notify();
+  }
+
+  get #folders(): string[] {
+    const { path, lockPath } = this.#queue;
+    return lockPath === undefined ? [path] : [path, lockPath];
+  }
+
+  get #shouldBecomeLive(): boolean {
+    const isLong = this.#needsEveryChange && this.items.size >= LONG_QUEUE_ITEMS;
+    return this.#mode === 'listing' && (this.#isContended || isLong);
+  }
+
+  async #refresh(): Promise<void> {
+    if (this.#users.size === 0) return;
+    try {
+      if (this.#shouldBecomeLive) await this.#becomeLive();
+      if (this.#isOutdated) await this.#list();
+    } catch (error) {
+      this.#isOutdated = true;
+      throw error;
+    } finally {
+      this.#overtaking = undefined;
+    }
+  }
+
+  async #becomeLive(): Promise<void> {
+    const client = this.#client;
+    const outages = this.#outages;
+    let mode: 'live' | 'refused' = 'live';
+    try {
+      for (const folder of this.#folders) await client.addWatch(folder, this.#onEvent, { recursive: true });
+    } catch (error) {
+      if (isRetryable(error) || hasCode(error, 'CLIENT_CLOSED')) throw error;
+      // An old server, a limit of watches, or a schema. Lists work in each case.
+      mode = 'refused';
+    }
+    // If the one-shot watch has not fired by now, the last list still holds, and events continue it.
+    if (outages === this.#outages) this.#mode = mode;
+    // That list did not include the locks of competitors.
+    this.#isOutdated ||= this.#isContended;
+  }
+
+  async #list(): Promise<void> {
+    const { path, lockPath, order } = this.#queue;
+    const isLive = this.#mode === 'live';
+    const overtaking: WatchedEvent[] = [];
+    // Before the request: a change from here on makes the view outdated again.
+    this.#isOutdated = false;
+    this.#overtaking = overtaking;
+    const [children, locks] = await Promise.all([
+      isLive ? namesIn(this.#client, path) : this.#listAndWatch(),
+      isLive && lockPath !== undefined ? this.#listLocks(lockPath) : [],
+    ]);
+    const { items, strangers } = readListing(children, order);
+    this.items.replace(items, locks);
+    for (const event of overtaking) this.#apply(event);
+    if (strangers.length > 0) this.#reportStrangers(strangers);
+    this.#notify();
+  }
+
+  async #listAndWatch(): Promise<string[]> {
+    const { path } = this.#queue;
+    for (;;) {
+      try {
+        return await this.#client.getChildren(path, { ...ANY_LENGTH, watcher: this.#onChildrenChanged });
+      } catch (error) {
+        if (!hasCode(error, 'NO_NODE')) throw error;
+        // The server deletes containers that are empty (CURATOR-308).
+        await this.#client.createContainers(path);
+      }
+    }
+  }
+
+  async #listLocks(lockPath: string): Promise<string[]> {
+    try {
+      return await namesIn(this.#client, lockPath);
+    } catch (error) {
+      // Consumers need no right to list the locks: an attempt finds each of them, too.
+      if (hasCode(error, 'NO_AUTH')) return [];
+      throw error;
+    }
+  }
+
+  readonly #onChildrenChanged = (): void => {
+    if (this.#mode !== 'live') this.outdate();
+  };
+
+  readonly #onOutage = (): void => {
+    this.#outages++;
+    this.#mode = 'listing';
+    this.outdate();
+  };
+
+  readonly #onEvent = (event: WatchedEvent): void => {
+    const { type } = event;
+    if (type === EventType.None || type === EventType.PersistentWatchRemoved) return this.#onOutage();
+    if (type !== EventType.NodeCreated && type !== EventType.NodeDeleted) return;
+    this.#overtaking?.push(event);
+    this.#apply(event);
+    this.#notify();
+  };
+
+  #apply({ type, path }: WatchedEvent): void {
+    if (path === '/') return;
+    const folder = parentOf(path);
+    const name = path.slice(path.lastIndexOf('/') + 1);
+    const isCreated = type === EventType.NodeCreated;
+    if (folder === this.#queue.lockPath) return this.items.setLocked(name, isCreated);
+    if (folder !== this.#queue.path) return;
+    if (!isCreated) return this.items.remove(name);
+    const item = readItemName(name, this.#queue.order);
+    if (item !== undefined) this.items.add(item);
+    else if (!name.startsWith(MARK_PREFIX)) this.#reportStrangers([name]);
+  }
+
+  #reportStrangers(names: readonly string[]): void {
+    for (const { onStrangers } of this.#users) onStrangers?.(names);
+  }
+
+  #notify(): void {
+    for (const { onChange } of this.#users) onChange?.();
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Ids that may be in a queue once. Whoever puts looks for them among the items, and stores in a transaction that is refused if anybody else has
+ * stored since it looked. What that is seen by:
+ *
+ *     <path>-ids      persistent, empty: its version rises with each transaction that stores
+ *
+ * So nothing has to be deleted with an item, whoever consumes it, and a crash leaves nothing behind.
+ */
+import { type CuratorFramework, hasCode, shareClasses, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
+import { Backoff } from '../../conflict-backoff.ts';
+import { refusedAt } from '../item/exactly-once.ts';
+import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
+import { QueueView, type ViewUser } from '../item/view.ts';
+
+/** An item with that id is in the queue: it waits, or a consumer has it in hand. Nothing was stored. */
+export class DuplicateIdError extends ZooKeeperError {
+  override readonly name = 'DuplicateIdError';
+  override readonly code = 'DUPLICATE_ID';
+}
+
+shareClasses({ DuplicateIdError });
+
+/** What is in the queue. */
+export interface KnownIds {
+  /** Whether an item has this name, without its number. */
+  readonly has: (name: string) => boolean;
+  /** To be the first operation of the transaction that stores others. */
+  readonly unchanged: TransactionOp;
+}
+
+export class UniqueIds {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #versionPath: string;
+  readonly #user: ViewUser = { needsEveryChange: true };
+  readonly #backoff: Backoff;
+  #view: QueueView | undefined;
+  #lookedAt = 0;
+
+  constructor(client: CuratorFramework, path: string) {
+    this.#client = client;
+    this.#path = path;
+    this.#versionPath = `${path}-ids`;
+    this.#backoff = new Backoff(client);
+  }
+
+  async look(): Promise<KnownIds> {
+    const client = this.#client;
+    const pauseMs = this.#backoff.remainingMs();
+    if (pauseMs > 0) await new Promise<void>((resolve) => client.clock.after(pauseMs, resolve));
+    this.#lookedAt = client.clock.now();
+    this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
+    const view = this.#view;
+    // Or an item that was acknowledged through another server would still be there.
+    await client.sync(this.#path);
+    const version = await this.#version();
+    // Behind the version: it has all that was stored before.
+    await view.catchUp();
+    return {
+      has: (name) => view.items.withLabel(name.slice(ITEM_PREFIX.length)).length > 0,
+      unchanged: client.op.setData(this.#versionPath, '', { version, compressed: false }),
+    };
+  }
+
+  /** Whether a transaction of `ExactlyOnce` was refused because somebody else has stored something. */
+  isOutdated(error: unknown): boolean {
+    return hasCode(error, 'BAD_VERSION', 'NO_NODE') && refusedAt(error) === 1;
+  }
+
+  /** The transaction after the last look was applied. */
+  onStored(): void {
+    this.#backoff.onSuccess(this.#lookedAt);
+  }
+
+  /** Another producer was faster. */
+  onOutdated(): void {
+    this.#backoff.onCollision(this.#lookedAt);
+  }
+
+  /** Removes the watches. Never rejects. */
+  async close(report: (error: unknown) => void): Promise<void> {
+    const view = this.#view;
+    this.#view = undefined;
+    await view?.exit(this.#user, report);
+  }
+
+  async #version(): Promise<number> {
+    for (;;) {
+      const stat = await this.#client.checkExists(this.#versionPath);
+      if (stat !== undefined) return stat.version;
+      try {
+        await this.#client.create(this.#versionPath, { data: '', compressed: false, containers: true });
+      } catch (error) {
+        if (!hasCode(error, 'NODE_EXISTS')) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,298 @@
+/**
+ * The queue of ZooKeeper's own recipes: raw bytes, in the order in which the servers got them, taken one at a time (Curator's
+ * `SimpleDistributedQueue`, compatible with it on the same path):
+ *
+ *     <path>/qn-<sequence>       persistent: the items
+ *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
+ *
+ * What must always hold: an item is handed to one taker, who has deleted it. If nobody can say who has, the take rejects, and the item may
+ * be lost: whoever needs more takes a {@link DistributedQueue}. Waiting for an item survives that the server deletes the empty container
+ * (CURATOR-308).
+ */
+import {
+  ConnectionLossError,
+  type CuratorFramework,
+  checkSignalOption,
+  hasCode,
+  isRetryable,
+  joinPath,
+  onAbort,
+  shareClasses,
+  type Timer,
+} from 'zookeeper-client-ts';
+import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import { doneUnlessOffline } from '../closing.ts';
+import { checkRecipe } from '../recipe-arguments.ts';
+import { RecipeStateError } from '../recipe-state.ts';
+import { WakeUp } from '../wake-up.ts';
+import { BacklogGauge } from './backlog.ts';
+import { ExactlyOnce } from './item/exactly-once.ts';
+import { bySequence, type ItemName } from './item/item-names.ts';
+import { QueueView, type ViewUser } from './item/view.ts';
+import { type PutOptions, QueueProducer } from './producer/producer.ts';
+
+const ITEM_PREFIX = 'qn-';
+const ORDER = { ...bySequence, prefix: ITEM_PREFIX };
+/** How long a call that has given up still waits for a request that is under way. */
+const GRACE_MS = 500;
+
+/** A call of `take` or `poll`. */
+interface Taker {
+  /** False if it resolves to undefined when the queue is empty. */
+  readonly waits: boolean;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (data: Buffer | undefined) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Java's `element` and `remove` are {@link peek} and {@link poll} that throw: here undefined says that there is nothing. */
+export class SimpleDistributedQueue implements AsyncDisposable {
+  readonly path: string;
+  readonly #client: CuratorFramework;
+  readonly #producer: QueueProducer;
+  readonly #once: ExactlyOnce;
+  readonly #gauge: BacklogGauge;
+  readonly #wakeUp: WakeUp;
+  readonly #user: ViewUser;
+  /** Kept from the first read until `close`. */
+  #view: QueueView | undefined;
+  /** Oldest first. They are served one at a time, as {@link ExactlyOnce} needs it. */
+  readonly #takers = new Set<Taker>();
+  /** Present while takers are served. Never rejects. */
+  #running: Promise<void> | undefined;
+  /** Whether a taker that does not wait has come since the last list. */
+  #hasNewPoll = false;
+  /** The path of the item whose deletion is under way. */
+  #deleting: string | undefined;
+  #isClosed = false;
+
+  constructor(client: CuratorFramework, path: string) {
+    checkRecipe(client, path);
+    this.path = path;
+    this.#client = client;
+    const report = this.#report;
+    this.#wakeUp = new WakeUp(client.clock);
+    this.#user = { needsEveryChange: false, onChange: this.#wakeUp.call };
+    const hasConsumers = () => this.#takers.size > 0;
+    this.#gauge = new BacklogGauge(client, {
+      recipe: 'SimpleDistributedQueue',
+      path,
+      prefix: ITEM_PREFIX,
+      hasConsumers,
+    });
+    this.#producer = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report });
+    this.#once = new ExactlyOnce(client, path, report);
+  }
+
+  /** Stores an item: as `DistributedQueue.put`. */
+  async offer(data: Uint8Array, options: PutOptions = {}): Promise<void> {
+    checkSignalOption('offer(data, options)', options);
+    this.#gauge.onUse();
+    return this.#producer.put(ITEM_PREFIX, data, options);
+  }
+
+  /** The first item, which stays where it is. Undefined if there is none. */
+  async peek(): Promise<Buffer | undefined> {
+    if (!this.#isClosed) this.#view ??= this.#enter(this.#user);
+    // The call is a user of its own, because it may outlast the queue.
+    const user = { needsEveryChange: true };
+    const view = this.#enter(user);
+    try {
+      for (;;) {
+        // The events of all earlier changes arrive before this reply.
+        await this.#client.checkExists(this.path);
+        await view.catchUp();
+        const [item] = view.items.free();
+        if (item === undefined) return undefined;
+        try {
+          return (await this.#client.getData(joinPath(this.path, item.name))).data;
+        } catch (error) {
+          // Somebody has taken it.
+          if (!hasCode(error, 'NO_NODE')) throw error;
+          if (view.items.has(item.name)) view.outdate();
+        }
+      }
+    } finally {
+      await view.exit(user, this.#report);
+    }
+  }
+
+  /** Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as {@link take} does. */
+  async poll(options: AcquireOptions = {}): Promise<Buffer | undefined> {
+    checkAcquireOptions('poll', options);
+    const { timeoutMs = 0, signal } = options;
+    signal?.throwIfAborted();
+    if (timeoutMs === 0) return this.#enqueue({ waits: false, signal });
+    try {
+      return await this.take({ timeoutMs, signal });
+    } catch (error) {
+      if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT')) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Takes the first item, as soon as there is one.
+   * @throws AcquireTimeoutError when the time is up; ConnectionLossError if nobody can say who has taken an item, or there was no connection
+   *   within the client's retry policy; ClientClosedError; RecipeStateError if the queue is closed
+   */
+  async take(options: AcquireOptions = {}): Promise<Buffer> {
+    checkAcquireOptions('take', options);
+    const { timeoutMs, signal } = options;
+    const wait = (signal: AbortSignal) => this.#enqueue({ waits: true, signal });
+    // A taker that waits gets an item, or is rejected.
+    return (await withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, wait)) as Buffer;
+  }
+
+  /** Refuses what waits. Resolves when what is under way has settled; without a connection at once. May be called again. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#gauge.close();
+    this.#wakeUp.call();
+    const release = async () => {
+      await this.#running;
+      await Promise.all([this.#view?.exit(this.#user, this.#report), this.#once.close()]);
+    };
+    await Promise.all([this.#producer.close(), doneUnlessOffline(this.#client, release())]);
+    this.#rejectAll(this.#closedError());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #enter(user: ViewUser): QueueView {
+    return QueueView.enter(this.#client, { path: this.path, order: ORDER }, user);
+  }
+
+  #enqueue(call: Pick<Taker, 'waits' | 'signal'>): Promise<Buffer | undefined> {
+    const { signal } = call;
+    if (this.#isClosed) throw this.#closedError();
+    this.#gauge.onUse();
+    return new Promise((resolve, reject) => {
+      let grace: Timer | undefined;
+      const leaving =
+        <T>(settle: (result: T) => void) =>
+        (result: T) => {
+          this.#takers.delete(taker);
+          grace?.cancel();
+          stopListening?.();
+          settle(result);
+        };
+      const taker: Taker = { ...call, resolve: leaving(resolve), reject: leaving(reject) };
+      const stopListening =
+        signal &&
+        onAbort(signal, () => {
+          const giveUp = () => taker.reject(this.#reasonToGiveUp(signal));
+          const [first] = this.#takers;
+          // A short time limit still gets an item that is there.
+          if (taker === first || isTimeUp(signal)) grace = this.#client.clock.after(GRACE_MS, giveUp);
+          else giveUp();
+          this.#wakeUp.call();
+        });
+      this.#takers.add(taker);
+      this.#hasNewPoll ||= !call.waits;
+      this.#wakeUp.call();
+      this.#running ??= this.#run();
+    });
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    this.#view ??= this.#enter(this.#user);
+    while (this.#takers.size > 0) await this.#step(this.#view).catch((error: unknown) => this.#rejectAll(error));
+    this.#running = undefined;
+  }
+
+  /** Lists the queue, takes an item, or sleeps. */
+  async #step(view: QueueView): Promise<void> {
+    if (this.#isClosed) throw this.#closedError();
+    this.#wakeUp.clear();
+    const [first] = this.#takers;
+    if (first?.signal?.aborted && !isTimeUp(first.signal)) return first.reject(first.signal.reason);
+    const [item] = view.items.free();
+    if (view.needsRefresh || (item === undefined && view.isOutdated)) return view.refresh();
+    const waitMs = view.waitMsFor(item);
+    if (item !== undefined) {
+      return waitMs === 0 || first?.signal?.aborted
+        ? this.#take(view, item)
+        : this.#wakeUp.sleep({ timeoutMs: waitMs });
+    }
+    if (this.#hasNewPoll) {
+      this.#hasNewPoll = false;
+      // An event may be on its way: only the server can say that the queue is empty.
+      return view.outdate();
+    }
+    for (const { waits, signal, resolve, reject } of this.#takers) {
+      if (signal?.aborted) reject(signal.reason);
+      else if (!waits) resolve(undefined);
+    }
+    if (this.#takers.size > 0) await this.#wakeUp.sleep();
+  }
+
+  /** Deletes the item for the first taker. Never rejects. */
+  async #take(view: QueueView, item: ItemName): Promise<void> {
+    const client = this.#client;
+    const path = joinPath(this.path, item.name);
+    const startedAt = client.clock.now();
+    let isGone = false;
+    view.items.claim(item, this);
+    try {
+      const { data, stat } = await client.getData(path);
+      if (this.#takers.size === 0) return;
+      this.#deleting = path;
+      await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
+      isGone = true;
+      view.onSuccess(startedAt);
+      const [taker] = this.#takers;
+      if (taker !== undefined) taker.resolve(data);
+      // The reply came after the last taker had given up. The item gets a new name: the sequence may have restarted.
+      else await this.#putBack(data).catch(this.#report);
+    } catch (error) {
+      if (hasCode(error, 'BAD_VERSION')) return;
+      // An item that the servers refuse is skipped until the next list.
+      isGone = !isRetryable(error);
+      const [taker] = this.#takers;
+      if (hasCode(error, 'NO_NODE')) view.onCollision(startedAt);
+      else (taker?.reject ?? this.#report)(error);
+    } finally {
+      this.#deleting = undefined;
+      view.release(item, this, { isGone });
+    }
+  }
+
+  async #putBack(data: Buffer): Promise<void> {
+    // The queue's own producer may be closed.
+    const producer = new QueueProducer(this.#client, this.path, {
+      maxItems: Number.POSITIVE_INFINITY,
+      report: this.#report,
+    });
+    await producer.put(ITEM_PREFIX, data).finally(() => producer.close());
+  }
+
+  /** A time-out says that nothing was taken. That is uncertain when the last taker leaves during a deletion. */
+  #reasonToGiveUp(signal: AbortSignal): unknown {
+    const path = this.#deleting;
+    if (path === undefined || this.#takers.size > 1 || !isTimeUp(signal)) return signal.reason;
+    return new ConnectionLossError(`the server has not confirmed in time that ${path} was taken`, {
+      path,
+      cause: signal.reason,
+    });
+  }
+
+  #rejectAll(error: unknown): void {
+    for (const { reject } of this.#takers) reject(error);
+  }
+
+  #closedError(): RecipeStateError {
+    return new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
+  }
+
+  readonly #report = (error: unknown): void => {
+    if (!hasCode(error, 'CLIENT_CLOSED')) this.#client.reportError(error);
+  };
+}
+
+const isTimeUp = ({ reason }: AbortSignal): boolean => hasCode<AcquireTimeoutError>(reason, 'ACQUIRE_TIMEOUT');
+
+shareClasses({ SimpleDistributedQueue });

@@ -1,0 +1,32 @@
+/** A value that is changed by one at a time, without a lock (Curator's `DistributedAtomicValue`, compatible with it on the same path). */
+import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
+import { type AtomicOptions, AtomicZnode } from './atomic-znode.ts';
+
+export interface AtomicValueOptions<T = Uint8Array> extends AtomicOptions {
+  /** What the data of the znode mean. The bytes themselves by default. */
+  readonly serializer?: Serializer<T> | undefined;
+}
+
+const OPTIONS = optionNames<keyof AtomicValueOptions<unknown>>({ serializer: true, retry: true, promotedToLock: true });
+
+/**
+ * Where there is no znode, the value is undefined.
+ *
+ * ```ts
+ * const leader = new DistributedAtomicValue(client, '/epoch', { serializer: json<Epoch>() });
+ * const result = await leader.compareAndSet(known, next);
+ * if (!result.succeeded) return result.preValue;
+ * ```
+ */
+export class DistributedAtomicValue<T = Uint8Array> extends AtomicZnode<T, undefined> {
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, AtomicValueOptions<T>>) {
+    checkOptions('new DistributedAtomicValue(client, path, options)', options, OPTIONS);
+    const { serializer, ...atomicOptions } = options;
+    // Without a serializer T is what it is by default.
+    const given = serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
+    super(client, path, { serializer: given, missing: undefined, options: atomicOptions });
+  }
+}
+
+shareClasses({ DistributedAtomicValue });

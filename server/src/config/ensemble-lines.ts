@@ -1,0 +1,155 @@
+import { type ServerId, toServerId } from 'zookeeper-protocol-ts';
+import { Ensemble, type Member, type MemberAddress, type MemberAddresses } from '../ensemble.ts';
+import { hostOf } from './values.ts';
+
+/** A line about an ensemble that can't be followed. The message names no place. */
+export class EnsembleLineError extends Error {
+  override readonly name = 'EnsembleLineError';
+}
+
+/**
+ * The lines of zoo.cfg, or of a dynamic configuration, that make an ensemble (`QuorumPeerConfig.parseDynamicConfig`,
+ * `QuorumPeer.QuorumServer`):
+ *
+ *     server.N=host:quorum port:election port[:participant|observer][;[client address:]client port]
+ *     group.G=N:N:…        weight.N=W        version=HEX
+ *
+ * A server with several addresses has them all in front of the semicolon, with `|` between them.
+ */
+export class EnsembleLines {
+  readonly #members = new Map<ServerId, Member>();
+  readonly #groups = new Map<number, readonly ServerId[]>();
+  readonly #weights = new Map<ServerId, number>();
+  #version = 0n;
+
+  /**
+   * Takes a line about an ensemble. Of two about the same server the later one counts.
+   * @returns false for a line about something else
+   * @throws EnsembleLineError
+   */
+  take(key: string, value: string): boolean {
+    if (key === 'version' && /^[0-9a-f]{1,16}$/i.test(value)) {
+      this.#version = BigInt(`0x${value}`);
+      return true;
+    }
+    const [, kind, number = ''] = /^(server|group|weight)\.(.*)$/.exec(key) ?? [];
+    if (kind === undefined) return false;
+    const id = serverIdOf(number);
+    switch (kind) {
+      case 'server':
+        this.#members.set(id, memberOf(id, value));
+        break;
+      case 'group':
+        this.#groups.set(id, this.#groupOf(value));
+        break;
+      default:
+        if (!/^\d{1,9}$/.test(value)) throw new EnsembleLineError(`"${value}" is not a weight`);
+        this.#weights.set(id, Number(value));
+    }
+    return true;
+  }
+
+  /** The one member of a list that has no other. */
+  get only(): Member | undefined {
+    const [only] = this.#members.values();
+    return this.#members.size === 1 ? only : undefined;
+  }
+
+  /**
+   * Undefined if no line was taken, or if it is one voter who needs no other: the original runs that one alone, too.
+   * @throws EnsembleLineError for lines that don't fit each other
+   */
+  complete({ standaloneEnabled }: { readonly standaloneEnabled: boolean }): Ensemble | undefined {
+    if (this.#members.size === 0) {
+      if (this.#groups.size + this.#weights.size > 0)
+        throw new EnsembleLineError('groups and weights, and no server lines');
+      return undefined;
+    }
+    const voters = [...this.#members.values()].filter(({ type }) => type === 'participant');
+    if (voters.length === 0) throw new EnsembleLineError('nobody votes: an ensemble of observers');
+    if (this.only !== undefined && standaloneEnabled) return undefined;
+    this.#requireGroups(voters);
+    return new Ensemble({
+      members: [...this.#members.values()],
+      groups: this.#groups,
+      weights: this.#weights,
+      version: this.#version,
+    });
+  }
+
+  #groupOf(value: string): ServerId[] {
+    const ids = withoutEnd(value).split(':').map(serverIdOf);
+    for (const id of ids) {
+      const isTwice = [...this.#groups.values()].some((group) => group.includes(id));
+      if (isTwice) throw new EnsembleLineError(`server ${id} is in another group already`);
+    }
+    return ids;
+  }
+
+  #requireGroups(voters: readonly Member[]): void {
+    if (this.#groups.size === 0) return;
+    const grouped = new Set([...this.#groups.values()].flat());
+    for (const { id } of voters) {
+      if (!grouped.has(id)) throw new EnsembleLineError(`server ${id} votes and is in no group`);
+    }
+  }
+}
+
+/** Colons at the end mean nothing, as in the original. */
+const withoutEnd = (text: string): string => text.replace(/:+$/, '');
+
+/** The number of a server, also one that is negative or above 255; -1 stands for none. @throws EnsembleLineError */
+export function serverIdOf(text: string): ServerId {
+  const id = Number(text);
+  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(id) || id === -1) {
+    throw new EnsembleLineError(`"${text}" is not the number of a server`);
+  }
+  return toServerId(id === 0 ? 0 : id);
+}
+
+function memberOf(id: ServerId, value: string): Member {
+  const [servers = '', client = '', ...more] = value.replace(/;+$/, '').split(';');
+  if (more.length > 0) throw new EnsembleLineError(`"${value}" has more than one client address`);
+  const [first, ...others] = servers.split('|').map((address) => addressesOf(address, value));
+  if (first === undefined) throw new EnsembleLineError(`"${value}" has no address`);
+  if (others.some(({ type }) => type !== first.type)) {
+    throw new EnsembleLineError(`"${value}" has addresses of different roles`);
+  }
+  return {
+    ...first,
+    id,
+    otherAddresses: others.map(({ quorumAddress, electionAddress }) => ({ quorumAddress, electionAddress })),
+    clientAddress: client.trim() === '' ? undefined : clientAddressOf(client.trim()),
+  };
+}
+
+function addressesOf(text: string, line: string): MemberAddresses & Pick<Member, 'type'> {
+  const [, bracketed, plain, quorum, election, role = 'participant'] = MEMBER.exec(withoutEnd(text.trim())) ?? [];
+  const host = bracketed ?? plain;
+  if (host === undefined || quorum === undefined || election === undefined) {
+    throw new EnsembleLineError(`"${line}" is not host:port:port, with :participant or :observer and ;port or not`);
+  }
+  if (Number(quorum) === Number(election)) {
+    throw new EnsembleLineError(`"${line}" has one port for the quorum and for elections: they must differ`);
+  }
+  return {
+    type: role.toLowerCase() === 'observer' ? 'observer' : 'participant',
+    quorumAddress: { host: hostOf(host), port: portOf(quorum) },
+    electionAddress: { host: hostOf(host), port: portOf(election) },
+  };
+}
+
+const MEMBER = /^(?:\[([^\]]+)\]|([^:[\]]*)):(\d+):(\d+)(?::\s*(participant|observer))?$/i;
+
+function clientAddressOf(text: string): MemberAddress {
+  const [, bracketed, plain, port] = /^(?:(?:\[([^\]]+)\]|([^:[\]]*)):)?(\d+)$/.exec(text) ?? [];
+  if (port === undefined) throw new EnsembleLineError(`"${text}" is not a client port`);
+  const host = bracketed ?? plain;
+  return { host: host === undefined ? '0.0.0.0' : hostOf(host), port: portOf(port) };
+}
+
+function portOf(text: string): number {
+  const port = Number(text);
+  if (port < 1 || port > 65_535) throw new EnsembleLineError(`${text} is not a port`);
+  return port;
+}

@@ -1,0 +1,200 @@
+import type { SnapshotCompression } from '../storage/snapshot-format.ts';
+import { OWN_LIMITS, type ServerConfig } from './config.ts';
+import { type ConfigDraft, setAdmin, setThrottle } from './draft.ts';
+import { anyText, hostOf, lenientFlag, lenientNumber, type Reader, SettingError, strictNumber } from './values.ts';
+
+/** What stands in front of a key of zoo.cfg in the name of the Java property that it sets. */
+export const PROPERTY_PREFIX = 'zookeeper.';
+
+type KeyOf<Value> = { [Key in keyof ServerConfig]: ServerConfig[Key] extends Value ? Key : never }[keyof ServerConfig];
+
+const flag = (key: KeyOf<boolean>): Reader<ConfigDraft> =>
+  lenientFlag((draft, value) => {
+    draft[key] = value;
+  });
+
+/** A number that is raised to a least one. */
+const number = (key: KeyOf<number>, least: number): Reader<ConfigDraft> =>
+  lenientNumber((draft, value) => {
+    draft[key] = Math.max(value, least);
+  });
+
+/** KiB; what is not above 0 is no limit. */
+const kibOrOff = (key: 'logFileBytesMax' | 'snapshotLogBytes'): Reader<ConfigDraft> =>
+  lenientNumber((draft, value) => {
+    draft[key] = value > 0 ? value * 1024 : undefined;
+  }, Number.MAX_SAFE_INTEGER / 1024);
+
+const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
+  ['4lw.commands.whitelist', anyText((draft, value) => (draft.fourLetterWords = words(value)))],
+  ['clientTcpKeepAlive', flag('clientTcpKeepAlive')],
+  ['datadir.autocreate', flag('createsFolders')],
+  ['admin.enableServer', adminEnabled],
+  ['admin.serverAddress', anyText((draft, value) => setAdmin(draft, { host: hostOf(value) }))],
+  ['admin.serverPort', lenientNumber((draft, value) => setAdmin(draft, { port: value }))],
+  ['admin.commandURL', anyText((draft, value) => setAdmin(draft, { commandUrl: value.replace(/\/+$/, '') }))],
+  ['admin.idleTimeout', lenientNumber((draft, value) => setAdmin(draft, { idleTimeoutMs: Math.max(value, 0) }))],
+  ['preAllocSize', lenientNumber((draft, value) => (draft.preallocateBytes = Math.max(value, 0) * 1024))],
+  ['txnLogSizeLimitInKb', kibOrOff('logFileBytesMax')],
+  // Anything but no is yes.
+  ['forceSync', anyText((draft, value) => (draft.forceSync = value !== 'no'))],
+  ['fsync.warningthresholdms', number('syncWarningMs', 0)],
+  ['snapCount', number('snapCount', 2)],
+  ['commitLogCount', number('commitLogCount', 1)],
+  ['snapshotSizeFactor', snapshotSizeFactor],
+  ['snapSizeLimitInKb', kibOrOff('snapshotLogBytes')],
+  ['snapshot.compression.method', compression],
+  ['snapshot.trust.empty', flag('trustEmptySnapshot')],
+  ['digest.enabled', flag('digestEnabled')],
+  ['serializeLastProcessedZxid.enabled', flag('serializeLastZxid')],
+  ['nio.sessionlessCnxnTimeout', number('sessionlessTimeoutMs', 1)],
+  ['maxCnxns', number('maxCnxns', 0)],
+  ['globalOutstandingLimit', number('globalOutstandingLimit', 1)],
+  ['request_throttle_max_requests', number('requestThrottleMaxRequests', 0)],
+  ['request_throttle_drop_stale', flag('requestThrottleDropStale')],
+  ['request_throttle', lenientFlag((draft, value) => (draft.requestThrottleEnabled = value))],
+  ['request_stale_connection_check', flag('staleConnectionCheck')],
+  ['request_stale_latency_check', flag('staleLatencyCheck')],
+  ['connection_throttle_tokens', throttle('tokens', 0)],
+  ['connection_throttle_fill_time', throttle('fillTimeMs', 1)],
+  ['connection_throttle_fill_count', throttle('fillCount', 1)],
+  ['connection_throttle_freeze_time', throttle('freezeTimeMs', -1)],
+  ['connection_throttle_drop_increase', share('dropIncrease')],
+  ['connection_throttle_drop_decrease', share('dropDecrease')],
+  ['connection_throttle_decrease_ratio', share('decreaseRatio')],
+  ['connection_throttle_weight_enabled', lenientFlag((draft, value) => (draft.weightsEnabled = value))],
+  ['connection_throttle_global_session_weight', weight('created')],
+  ['connection_throttle_renew_session_weight', weight('renewed')],
+  ['throttled_op_wait_time', number('throttledOpWaitMs', 0)],
+  // What is not above 0 is no threshold.
+  ['largeRequestThreshold', lenientNumber((draft, value) => (draft.largeRequestThreshold = value > 0 ? value : -1))],
+  ['largeRequestMaxBytes', largeRequestMaxBytes],
+  ['extendedTypesEnabled', flag('extendedTypesEnabled')],
+  ['enforceQuota', flag('enforceQuota')],
+  // Anything but yes is no.
+  ['skipACL', anyText((draft, value) => (draft.skipAcl = value === 'yes'))],
+  ['DigestAuthenticationProvider.superDigest', superDigest],
+  ['electionPortBindRetry', electionPortBindRetry],
+  ['cnxTimeout', cnxTimeout],
+  ['multiAddress.enabled', flag('multiAddressEnabled')],
+  ...OWN_LIMITS.map((key): [string, Reader<ConfigDraft>] => [
+    key,
+    strictNumber((draft, value) => (draft[key] = value), { min: 1, max: Number.MAX_SAFE_INTEGER }),
+  ]),
+];
+
+const OF_CONTAINERS: readonly [string, Reader<ConfigDraft>][] = [
+  ['znode.container.checkIntervalMs', number('containerCheckIntervalMs', 1)],
+  ['znode.container.maxPerMinute', number('containersPerMinuteMax', 1)],
+  ['znode.container.maxNeverUsedIntervalMs', number('containerNeverUsedMsMax', 0)],
+];
+
+/**
+ * The Java properties (`-Dname=value`) that this server follows, by their whole names. A key of zoo.cfg that is not one of its own
+ * sets the property with `zookeeper.` in front of that key. So the file can't set those without that prefix.
+ */
+export const JAVA_PROPERTIES: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<string, Reader<ConfigDraft>>([
+  ['jute.maxbuffer', frameBytesMax],
+  ['fsync.warningthresholdms', number('syncWarningMs', 0)],
+  ...OF_CONTAINERS,
+  // The original doesn't read them from zoo.cfg. This server always has.
+  ...[...OF_ZOOKEEPER, ...OF_CONTAINERS].map(([key, read]): [string, Reader<ConfigDraft>] => [
+    PROPERTY_PREFIX + key,
+    read,
+  ]),
+]);
+
+/** The properties in a line of JVM flags: each `-Dname=value`, of which the value may be quoted. */
+export function propertiesOfJvmFlags(flags: string): ReadonlyMap<string, string> {
+  const properties = new Map<string, string>();
+  for (const word of flags.match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? []) {
+    const [, name, value] = /^-D([^=]+)=?(.*)$/s.exec(word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2')) ?? [];
+    if (name !== undefined) properties.set(name, value ?? '');
+  }
+  return properties;
+}
+
+function frameBytesMax(text: string, draft: ConfigDraft): string | undefined {
+  return lenientNumber<ConfigDraft>((_, value) => {
+    if (value > 0) draft.frameBytesMax = value;
+  })(text, draft);
+}
+
+/** Only `false` turns it off. Here in any case: who wrote `False` meant it. */
+function adminEnabled(text: string, draft: ConfigDraft): string | undefined {
+  const value = text.toLowerCase();
+  draft.adminEnabled = value !== 'false';
+  return value === 'true' || value === 'false' ? undefined : `"${text}" counts as true: only false turns it off`;
+}
+
+function throttle(key: 'tokens' | 'fillTimeMs' | 'fillCount' | 'freezeTimeMs', least: number): Reader<ConfigDraft> {
+  return lenientNumber((draft, value) => setThrottle(draft, { [key]: Math.max(value, least) }));
+}
+
+function weight(session: 'created' | 'renewed'): Reader<ConfigDraft> {
+  return lenientNumber((draft, value) => {
+    draft.weights = { ...draft.weights, [session]: Math.max(value, 1) };
+  });
+}
+
+/** From 0 to 1. */
+function share(key: 'dropIncrease' | 'dropDecrease' | 'decreaseRatio'): Reader<ConfigDraft> {
+  return (text, draft) => {
+    const value = Number(text);
+    if (text === '' || !(value >= 0 && value <= 1)) {
+      throw new SettingError(`"${text}" is not a number from 0 to 1`);
+    }
+    setThrottle(draft, { [key]: value });
+    return undefined;
+  };
+}
+
+function snapshotSizeFactor(text: string, draft: ConfigDraft): string | undefined {
+  const value = Number(text);
+  if (text === '' || !Number.isFinite(value)) return `"${text}" is not a number: the default counts`;
+  draft.snapshotSizeFactor = value;
+  return undefined;
+}
+
+function compression(text: string, draft: ConfigDraft): string | undefined {
+  const method = METHODS.get(text.toLowerCase());
+  draft.snapshotCompression = method ?? 'none';
+  return method === undefined ? `"${text}" is neither gz nor snappy: snapshots are not compressed` : undefined;
+}
+
+const METHODS: ReadonlyMap<string, SnapshotCompression> = new Map([
+  ['', 'none'],
+  ['gz', 'gz'],
+  ['snappy', 'snappy'],
+]);
+
+function largeRequestMaxBytes(text: string, draft: ConfigDraft): string | undefined {
+  return lenientNumber<ConfigDraft>((_, value) => {
+    if (value > 0) draft.largeRequestBytesMax = value;
+  })(text, draft);
+}
+
+function superDigest(text: string, draft: ConfigDraft): undefined {
+  draft.superDigest = text === '' ? undefined : text;
+}
+
+function cnxTimeout(text: string, draft: ConfigDraft): string | undefined {
+  return lenientNumber<ConfigDraft>((_, value) => {
+    if (value > 0) draft.cnxTimeoutMs = value;
+  })(text, draft);
+}
+
+/** 0 is for ever; what is less counts as not set. */
+function electionPortBindRetry(text: string, draft: ConfigDraft): string | undefined {
+  return lenientNumber<ConfigDraft>((_, value) => {
+    if (value >= 0) draft.electionPortBindRetry = value;
+  })(text, draft);
+}
+
+const words = (text: string): ReadonlySet<string> =>
+  new Set(
+    text
+      .split(',')
+      .map((word) => word.trim())
+      .filter((word) => word !== ''),
+  );

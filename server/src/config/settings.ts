@@ -1,0 +1,129 @@
+import { ConfigError } from './config.ts';
+import type { ConfigDraft } from './draft.ts';
+import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';
+import { ZOO_CFG_KEYS } from './keys.ts';
+import { PropertySyntaxError, readProperties } from './properties-file.ts';
+import { maskedValue } from './secrets.ts';
+import { type ReadFrom, verdictOn } from './unsupported.ts';
+import { SettingError } from './values.ts';
+
+/** One setting, and where it stands. */
+export interface Setting {
+  readonly key: string;
+  readonly value: string;
+  /** `zoo.cfg:12`, or `-Dzookeeper.snapCount`. */
+  readonly place: string;
+  /** Where the original reads it. */
+  readonly from: ReadFrom;
+  readonly isInFile: boolean;
+}
+
+/** What is to be said about a setting. */
+export interface Remark {
+  readonly setting: Pick<Setting, 'key' | 'place'>;
+  readonly what: string;
+  /** What is said instead to a server that is alone. */
+  readonly ifAlone?: string;
+}
+
+/**
+ * The settings of a zoo.cfg, in its order. Of a repeated key the last one counts.
+ * @throws ConfigError
+ */
+export function settingsOfFile(text: string, file: string): Setting[] {
+  const last = new Map<string, Setting>();
+  for (const { key, value, line } of read(text, file)) {
+    last.delete(key);
+    const from = ZOO_CFG_KEYS.has(key) || verdictOn(key, value, 'zoo.cfg') !== undefined ? 'zoo.cfg' : 'property';
+    // A space outside of ASCII was pasted from a web page.
+    last.set(key, { key, value: value.trim(), place: `${file}:${line}`, from, isInFile: true });
+  }
+  return [...last.values()];
+}
+
+function read(text: string, file: string): ReturnType<typeof readProperties> {
+  try {
+    return readProperties(text);
+  } catch (error) {
+    if (!(error instanceof PropertySyntaxError)) throw error;
+    throw new ConfigError(`${file}:${error.line}: ${error.message}`, { cause: error });
+  }
+}
+
+/** The settings among Java properties (`-Dname=value`): those of others are left out. */
+export function settingsOfProperties(properties: ReadonlyMap<string, string>): Setting[] {
+  return [...properties].flatMap(([name, text]): Setting[] => {
+    const setting = { value: text.trim(), place: `-D${name}`, isInFile: false };
+    if (name.startsWith(PROPERTY_PREFIX)) {
+      return [{ ...setting, key: name.slice(PROPERTY_PREFIX.length), from: 'property' }];
+    }
+    return isPlainProperty(name, setting.value) ? [{ ...setting, key: name, from: 'plain property' }] : [];
+  });
+}
+
+/** One that the original reads without the prefix, so that zoo.cfg can't set it. */
+const isPlainProperty = (name: string, value: string): boolean =>
+  JAVA_PROPERTIES.has(name) || verdictOn(name, value, 'plain property') !== undefined;
+
+/** The Java properties that the original would have, by their whole names. */
+export const propertiesOf = (settings: readonly Setting[]): ReadonlyMap<string, string> =>
+  new Map(settings.filter(({ from }) => from !== 'zoo.cfg').map((setting) => [nameOf(setting), setting.value]));
+
+const nameOf = ({ key, from }: Setting): string => (from === 'property' ? PROPERTY_PREFIX + key : key);
+
+/**
+ * Takes a setting over into the draft.
+ * @returns what is to be said about it
+ * @throws ConfigError
+ */
+export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
+  const { key, value, from } = setting;
+  const verdict = verdictOn(key, value, from);
+  if (verdict?.kind === 'refused') throw badSetting(setting, verdict.why);
+  const reader = from === 'zoo.cfg' ? ZOO_CFG_KEYS.get(key) : JAVA_PROPERTIES.get(nameOf(setting));
+  if (reader === undefined) {
+    if (verdict?.kind === 'inOrder') return [];
+    if (setting.isInFile && key === 'jute.maxbuffer') return [followIfAlone(setting, draft)];
+    if (verdict === undefined) return [{ setting, what: whyUnread(setting) }];
+    return [{ setting, what: verdict.why, ...(verdict.isOfEnsemble ? { ifAlone: ALONE } : {}) }];
+  }
+  try {
+    const what = reader(value, draft);
+    return what === undefined ? [] : [{ setting, what }];
+  } catch (error) {
+    if (!(error instanceof SettingError)) throw error;
+    throw badSetting(setting, error.message);
+  }
+}
+
+const ALONE = 'has no effect: it is about an ensemble, and this server is alone';
+
+/** The original reads `jute.maxbuffer` as a Java property only. A server alone follows it all the same, as it always did here. */
+function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
+  const { key, value } = setting;
+  const what = atCommandLine(key, value);
+  const read: ConfigDraft = {};
+  const ifAlone = JAVA_PROPERTIES.get(key)?.(value, read);
+  if (read.frameBytesMax !== undefined) draft.frameBytesMaxIfAlone = read.frameBytesMax;
+  return { setting, what, ifAlone: ifAlone ?? `is followed here, but not by the original: it belongs into JVMFLAGS` };
+}
+
+export const badSetting = ({ place, key }: Pick<Setting, 'place' | 'key'>, problem: string): ConfigError =>
+  new ConfigError(`${place}: ${key}: ${problem}`);
+
+/** Why neither this server nor the original reads it where it stands. */
+function whyUnread({ key, value, isInFile }: Setting): string {
+  if (!isInFile) {
+    return ZOO_CFG_KEYS.has(key)
+      ? 'has no effect: it is read from zoo.cfg only'
+      : 'has no effect: this version does not know this setting';
+  }
+  const short = key.startsWith(PROPERTY_PREFIX) ? key.slice(PROPERTY_PREFIX.length) : undefined;
+  if (short !== undefined && isPlainProperty(short, value)) return atCommandLine(short, value);
+  if (short !== undefined) return `has no effect, as in the original: in zoo.cfg it is called ${short}`;
+  if (isPlainProperty(key, value)) return atCommandLine(key, value);
+  return 'has no effect: this version does not know this setting';
+}
+
+const atCommandLine = (name: string, value: string): string =>
+  `has no effect in zoo.cfg, as in the original: set it in JVMFLAGS, as -D${name}=${maskedValue(name, value)}`;

@@ -1,0 +1,250 @@
+import type { Ensemble, Member } from '../ensemble.ts';
+import { CONNECTION_THROTTLE_DEFAULTS, SESSION_WEIGHT_DEFAULTS } from '../session/connection-throttle.ts';
+import {
+  ADMIN_SERVER_DEFAULTS,
+  type AdminServerConfig,
+  ALL_ADDRESSES,
+  ConfigError,
+  completeConfig,
+  isAnyAddress,
+  NO_CLIENT_PORT,
+  PROMETHEUS_DEFAULTS,
+  type ServerConfig,
+} from './config.ts';
+import type { ConfigDraft } from './draft.ts';
+import { EnsembleLineError, EnsembleLines, serverIdOf } from './ensemble-lines.ts';
+import {
+  apply,
+  badSetting,
+  propertiesOf,
+  type Remark,
+  type Setting,
+  settingsOfFile,
+  settingsOfProperties,
+} from './settings.ts';
+
+/**
+ * How a configuration is read from Apache ZooKeeper's zoo.cfg and Java properties (`QuorumPeerConfig`). Each setting counts where the
+ * original reads it, and what the original accepts is accepted. A line without effect gives a warning.
+ */
+
+export interface ZooCfgOptions {
+  /** What the file is called in messages. */
+  readonly file: string;
+  /** Java properties by name (`-Dname=value`), as in `propertiesOfJvmFlags`. zoo.cfg goes before them. */
+  readonly properties?: ReadonlyMap<string, string>;
+  /** What stands in the file `myid` of the data folder: asked for only when there is an ensemble. */
+  readonly readMyid?: (dataDir: string) => string;
+  /** What stands in the file that `dynamicConfigFile` names. Without this function such a file is refused. */
+  readonly readDynamicConfig?: (file: string) => string;
+  /** Which folder is meant by the value of `dataDir` or `dataLogDir`. Default: the one of that name. */
+  readonly chooseFolder?: (key: FolderKey, name: string) => { readonly folder: string; readonly warning?: string };
+}
+
+export type FolderKey = 'dataDir' | 'dataLogDir';
+
+export interface ParsedZooCfg {
+  readonly config: ServerConfig;
+  /** One line for each setting that has no effect, or does not count as it is written, with its place. */
+  readonly warnings: readonly string[];
+  /** Where each key stands, as `zoo.cfg:12`: for what turns out only when the server starts, such as a port in use. */
+  readonly places: ReadonlyMap<string, string>;
+}
+
+/**
+ * Reads a zoo.cfg and the Java properties beside it.
+ * @throws ConfigError for what is malformed or missing, and for settings that would be dangerous to ignore
+ */
+export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg {
+  const { file, properties = new Map() } = options;
+  const settings = [...settingsOfProperties(properties), ...settingsOfFile(text, file)];
+  const places = new Map(settings.map(({ key, place }) => [key, place]));
+  const at = (key: string): Place => ({ key, place: places.get(key) ?? file });
+
+  const { lines, others } = splitOffEnsemble(settings, options);
+  const draft: ConfigDraft = {};
+  const remarks = others.flatMap((setting) => apply(setting, draft));
+  const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
+
+  const { standaloneEnabled = true } = draft;
+  const ensemble = inPlace(file, () => lines.complete({ standaloneEnabled }));
+  const isAlone = ensemble === undefined;
+  if (isAlone && !standaloneEnabled) throw badSetting(at('standaloneEnabled'), 'there are no server lines');
+  const self = isAlone ? lines.only : selfIn(ensemble, { ...options, dataDir });
+  if (!isAlone) requireOfMember(draft, self, at);
+  const type = self?.type ?? 'participant';
+  if ((draft.peerType ?? type) !== type) {
+    remarks.push({ setting: at('peerType'), what: `has no effect: the list of servers says ${type}` });
+  }
+  const clientAddress = clientAddressOf(draft, self);
+  if (clientAddress.clientPort === NO_CLIENT_PORT) {
+    // The original starts, and serves nobody.
+    if (isAlone) throw new ConfigError(`${file}: clientPort is not set`);
+    remarks.push({ setting: at('clientPort'), what: 'is not set: no client can connect' });
+  }
+  try {
+    const config = completeConfig({
+      ...settled(draft, { isAlone }),
+      ...clientAddress,
+      ...(isAlone || self === undefined ? {} : { ensemble, serverId: self.id }),
+      dataDir,
+      dataLogDir,
+      admin: adminOf(draft, { isAlone, at, remarks }),
+      initialConfiguration: text,
+      systemProperties: propertiesOf(settings),
+    });
+    const warnings = remarks.map(({ setting: { key, place }, what, ifAlone = what }) => {
+      return `${place}: ${key}: ${isAlone ? ifAlone : what}`;
+    });
+    return { config, warnings, places };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    throw new ConfigError(`${file}: ${error.message}`, { cause: error });
+  }
+}
+
+/** A key, and where it stands: where its file begins if it is missing. */
+type Place = Pick<Setting, 'key' | 'place'>;
+
+// --- the list of servers --------------------------------------------------------------------------------------------
+
+/** The lines about an ensemble, from the file itself or from the one that it names, and all other settings. */
+function splitOffEnsemble(
+  settings: readonly Setting[],
+  options: ZooCfgOptions,
+): { readonly lines: EnsembleLines; readonly others: readonly Setting[] } {
+  const lines = new EnsembleLines();
+  const others = settings.filter((setting) => !setting.isInFile || !takeLine(lines, setting));
+  const dynamic = others.find(({ key, from }) => key === 'dynamicConfigFile' && from === 'zoo.cfg');
+  if (dynamic === undefined) return { lines, others };
+  const misplaced = settings.find((setting) => !others.includes(setting));
+  if (misplaced !== undefined) {
+    throw badSetting(misplaced, `belongs into ${dynamic.value}, the file that dynamicConfigFile names`);
+  }
+  return { lines: linesOfDynamicConfig(dynamic, options), others };
+}
+
+function takeLine(lines: EnsembleLines, { key, value, place }: Setting): boolean {
+  return inPlace(place, () => lines.take(key, value));
+}
+
+/** A list of servers in a file of its own, whose name may end in its version: `zoo.cfg.dynamic.100000000`. */
+function linesOfDynamicConfig(setting: Setting, { readDynamicConfig }: ZooCfgOptions): EnsembleLines {
+  const { value: file } = setting;
+  if (readDynamicConfig === undefined) throw badSetting(setting, 'there is nothing to read it with');
+  const lines = new EnsembleLines();
+  for (const line of settingsOfFile(readDynamicConfig(file), file)) {
+    if (line.key === 'version') throw badSetting(line, 'belongs into the name of the file, at its end');
+    if (!takeLine(lines, line)) throw badSetting(line, 'does not belong into a list of servers');
+  }
+  lines.take('version', /\.([^.]*)$/.exec(file)?.[1] ?? '');
+  return lines;
+}
+
+/** Which of the members this server is. */
+function selfIn(ensemble: Ensemble, { file, readMyid, dataDir }: ZooCfgOptions & { readonly dataDir: string }): Member {
+  // Only the first line counts.
+  const text = /^[^\r\n]*/.exec(readMyid?.(dataDir) ?? '')?.[0].trim() ?? '';
+  const id = inPlace(`${dataDir}/myid`, () => serverIdOf(text));
+  const member = ensemble.member(id);
+  if (member === undefined) throw new ConfigError(`${dataDir}/myid: ${file} has no server.${id}`);
+  return member;
+}
+
+/** What is thrown about a line of an ensemble is told with its place. */
+function inPlace<T>(place: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    if (!(error instanceof EnsembleLineError)) throw error;
+    throw new ConfigError(`${place}: ${error.message}`, { cause: error });
+  }
+}
+
+// --- what depends on other settings -----------------------------------------------------------------------------------
+
+interface Surroundings {
+  readonly at: (key: string) => Place;
+  /** Takes what is to be said. */
+  readonly remarks: Remark[];
+}
+
+function foldersOf(
+  draft: ConfigDraft,
+  { file, chooseFolder = (_, name) => ({ folder: name }) }: ZooCfgOptions,
+  { at, remarks }: Surroundings,
+): { readonly dataDir: string; readonly dataLogDir: string } {
+  const choose = (key: FolderKey, name: string): string => {
+    const { folder, warning } = chooseFolder(key, name);
+    if (warning !== undefined) remarks.push({ setting: at(key), what: warning });
+    return folder;
+  };
+  if (draft.dataDir === undefined) throw new ConfigError(`${file}: dataDir is not set`);
+  const dataDir = choose('dataDir', draft.dataDir);
+  return { dataDir, dataLogDir: draft.dataLogDir === undefined ? dataDir : choose('dataLogDir', draft.dataLogDir) };
+}
+
+function requireOfMember(draft: ConfigDraft, self: Member | undefined, at: Surroundings['at']): void {
+  for (const key of ['initLimit', 'syncLimit'] as const) {
+    if ((draft[key] ?? 1) < 1) throw badSetting(at(key), `${draft[key]} is not above 0`);
+  }
+  if (draft.extendedTypesEnabled === true && self !== undefined && self.id > EXTENDED_ID_MAX) {
+    throw badSetting(
+      at('extendedTypesEnabled'),
+      `server ${self.id} can't have them, only servers up to ${EXTENDED_ID_MAX}`,
+    );
+  }
+}
+
+/** Session ids begin with the server's number, and 255 marks TTL znodes (`EphemeralType.MAX_EXTENDED_SERVER_ID`). */
+const EXTENDED_ID_MAX = 254;
+
+/** Where clients connect: what zoo.cfg says for itself, and what the server's line says in the list. */
+function clientAddressOf(
+  { clientPort, clientPortAddress = ALL_ADDRESSES }: ConfigDraft,
+  self: Member | undefined,
+): { readonly clientPort: number; readonly clientPortAddress: string } {
+  const ofLine = self?.clientAddress;
+  return {
+    clientPort: clientPort ?? ofLine?.port ?? NO_CLIENT_PORT,
+    clientPortAddress: isAnyAddress(clientPortAddress) ? (ofLine?.host ?? clientPortAddress) : clientPortAddress,
+  };
+}
+
+/** A member of an ensemble goes on without its AdminServer, as in the original. */
+function adminOf(
+  { adminEnabled, adminServer }: ConfigDraft,
+  { isAlone, at, remarks }: Surroundings & { readonly isAlone: boolean },
+): AdminServerConfig | undefined {
+  if (adminEnabled === false) return undefined;
+  const admin = { ...ADMIN_SERVER_DEFAULTS, ...adminServer };
+  const problem =
+    admin.port < 0 || admin.port > 65_535
+      ? { setting: at('admin.serverPort'), what: `${admin.port} is not a port` }
+      : /^(\/|$)/.test(admin.commandUrl)
+        ? undefined
+        : { setting: at('admin.commandURL'), what: `"${admin.commandUrl}" does not begin with a slash` };
+  if (problem === undefined) return admin;
+  if (isAlone) throw badSetting(problem.setting, problem.what);
+  remarks.push({ ...problem, what: `${problem.what}: the AdminServer is not started` });
+  return undefined;
+}
+
+/** The draft without what only this file knows. */
+function settled(draft: ConfigDraft, { isAlone }: { readonly isAlone: boolean }): Partial<ServerConfig> {
+  const { adminEnabled, adminServer, dynamicConfigFile, standaloneEnabled, peerType, ...others } = draft;
+  const { usesPrometheus, prometheusServer, ...ofServer } = others;
+  const { frameBytesMaxIfAlone, requestThrottleEnabled, throttle, weights, weightsEnabled, ...config } = ofServer;
+  const { initLimit, syncLimit, ...ofServerAlone } = config;
+  return {
+    ...(isAlone ? ofServerAlone : config),
+    ...(isAlone && frameBytesMaxIfAlone !== undefined ? { frameBytesMax: frameBytesMaxIfAlone } : {}),
+    ...(requestThrottleEnabled === false ? { requestThrottleMaxRequests: 0 } : {}),
+    connectionThrottle: {
+      ...CONNECTION_THROTTLE_DEFAULTS,
+      ...throttle,
+      weights: weightsEnabled === true ? { ...SESSION_WEIGHT_DEFAULTS, ...weights } : undefined,
+    },
+    prometheus: usesPrometheus === true ? { ...PROMETHEUS_DEFAULTS, ...prometheusServer } : undefined,
+  };
+}

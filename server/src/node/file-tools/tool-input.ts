@@ -1,0 +1,97 @@
+import { readdirSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { createGunzip } from 'node:zlib';
+import { toError } from 'zookeeper-protocol-ts';
+import { decompressSnappy, SNAPPY_HEADER, SnappyError } from '../../storage/snappy.ts';
+import type { ReadableFile } from '../../storage/txn-log-reader.ts';
+import { OpenedFile } from './readable-file.ts';
+import { ToolError } from './tool-output.ts';
+
+/**
+ * Files as people hand them to the file tools: in a folder, out of a backup, through a pipe (`<(zcat log.1.gz)`), or as `-` for standard
+ * input; compressed with gzip or snappy, whatever their name is.
+ */
+
+export interface ToolInput extends Disposable {
+  /** For messages. */
+  readonly name: string;
+  readonly file: ReadableFile;
+  /** Why there may be less of it than there was, if so: what could be decompressed is there. */
+  readonly problem: string | undefined;
+}
+
+/** @throws Error with a system code; ToolError for one that is empty, as a backup that has failed */
+export async function openInput(path: string): Promise<ToolInput> {
+  if (path === '-') return fromBytes('standard input', await buffer(process.stdin));
+  // A pipe has no size, and can be read once only.
+  if (!statSync(path).isFile()) return fromBytes(path, await readFile(path));
+  const opened = new OpenedFile(path);
+  if (opened.size > 0 && compressionOf(opened.readAt(0, MAGIC_BYTES)) === undefined) {
+    return { name: path, file: opened, problem: undefined, [Symbol.dispose]: () => opened[Symbol.dispose]() };
+  }
+  using compressed = opened;
+  return fromBytes(path, compressed.readAt(0, compressed.size));
+}
+
+/** The files in a folder, whose `version-2` will do as well; undefined if it isn't a folder. */
+export function filesIn(path: string): { readonly folder: string; readonly names: readonly string[] } | undefined {
+  if (path === '-' || !statSync(path).isDirectory()) return undefined;
+  const names = readdirSync(path);
+  if (!names.includes('version-2')) return { folder: path, names };
+  const folder = join(path, 'version-2');
+  return { folder, names: readdirSync(folder) };
+}
+
+async function fromBytes(name: string, bytes: Uint8Array): Promise<ToolInput> {
+  if (bytes.length === 0) throw new ToolError(`${name}: it is empty`);
+  const { content, problem } = await decompress(name, bytes);
+  const file = {
+    size: content.length,
+    readAt: (offset: number, length: number) => content.subarray(offset, offset + length),
+  };
+  return { name, file, problem, [Symbol.dispose]: () => undefined };
+}
+
+const MAGIC_BYTES = 8;
+const GZIP_MAGIC = Buffer.from('1f8b', 'hex');
+
+function compressionOf(start: Uint8Array): 'gzip' | 'snappy' | undefined {
+  if (GZIP_MAGIC.equals(start.subarray(0, GZIP_MAGIC.length))) return 'gzip';
+  return Buffer.from(start.subarray(0, MAGIC_BYTES)).equals(SNAPPY_HEADER.subarray(0, MAGIC_BYTES))
+    ? 'snappy'
+    : undefined;
+}
+
+async function decompress(
+  name: string,
+  bytes: Uint8Array,
+): Promise<{ readonly content: Uint8Array; readonly problem: string | undefined }> {
+  switch (compressionOf(bytes)) {
+    case 'gzip':
+      return gunzip(name, bytes);
+    case 'snappy':
+      try {
+        return { content: decompressSnappy(bytes), problem: undefined };
+      } catch (error) {
+        if (error instanceof SnappyError) throw new ToolError(`${name}: it can't be decompressed: ${error.message}`);
+        throw error;
+      }
+    default:
+      return { content: bytes, problem: undefined };
+  }
+}
+
+/** Keeps what comes before damage: a backup that was cut short still has most of its transactions. */
+async function gunzip(name: string, bytes: Uint8Array): ReturnType<typeof decompress> {
+  const chunks: Buffer[] = [];
+  try {
+    for await (const chunk of Readable.from([bytes]).pipe(createGunzip())) chunks.push(chunk);
+    return { content: Buffer.concat(chunks), problem: undefined };
+  } catch (error) {
+    const reason = toError(error).message;
+    return { content: Buffer.concat(chunks), problem: `${name}: it can't be decompressed to its end: ${reason}` };
+  }
+}

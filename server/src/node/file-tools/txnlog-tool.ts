@@ -1,0 +1,246 @@
+import { readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { JuteReader, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { VERSION } from '../../admin/version.ts';
+import { logsInOrder } from '../../storage/log-replay.ts';
+import { zxidOfRecord } from '../../storage/txn-log-format.ts';
+import type { TxnLogEnd } from '../../storage/txn-log-reader.ts';
+import { type LogPart, readDamagedLog } from './damaged-log.ts';
+import { chopLog, gapBetween, LOG_TITLE, recoverLog } from './log-copy.ts';
+import { OpenedFile } from './readable-file.ts';
+import { parseTool } from './tool-arguments.ts';
+import { filesIn, openInput, type ToolInput } from './tool-input.ts';
+import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './tool-output.ts';
+import { txnLine } from './txn-line.ts';
+
+/**
+ * The command `zktxnlog`: shows what is in transaction logs, of this server or of the original, in the lines of the original's
+ * `TxnLogToolkit`, and takes its flags. It changes no log: what it cuts or mends is a copy.
+ */
+
+const USAGE = `usage: zktxnlog [--verify | --follow] FILE...
+       zktxnlog --recover [--yes] [--verbose] FILE
+       zktxnlog --chop --zxid ZXID FILE
+  Prints the transactions of logs (version-2/log.*), one a line. FILE may be compressed, a folder, or - for standard input.
+  --verify       prints one line a file: how many transactions there are, and whether the file is sound
+  --follow       goes on as the server writes, into the files behind this one, until it is interrupted
+  -r, --recover  writes FILE.fixed, with the right checksums for the transactions that you say; -y for all of them
+  -v, --verbose  prints all transactions then, and not only those
+  -c, --chop     writes FILE.choppedZXID, with the transactions up to -z ZXID
+  -d, --dump     what is done without an option
+  -h, --help, --version`;
+
+const FLAGS = {
+  verify: { type: 'boolean' },
+  follow: { type: 'boolean' },
+  recover: { type: 'boolean', short: 'r' },
+  yes: { type: 'boolean', short: 'y' },
+  verbose: { type: 'boolean', short: 'v' },
+  chop: { type: 'boolean', short: 'c' },
+  zxid: { type: 'string', short: 'z' },
+  dump: { type: 'boolean', short: 'd' },
+  help: { type: 'boolean', short: 'h' },
+  version: { type: 'boolean' },
+} as const;
+
+/** How often a file is looked at that is followed. */
+const FOLLOW_EVERY_MS = 200;
+
+/** Runs the command. @returns the exit code */
+export async function txnlogTool(words: readonly string[], output: ToolOutput): Promise<number> {
+  let parsed: ReturnType<typeof parseTool<typeof FLAGS>>;
+  try {
+    parsed = parseTool(words, FLAGS);
+  } catch (error) {
+    return refuse(output, toComplaint(error));
+  }
+  const { values: flags, positionals: paths } = parsed;
+  const [path, ...others] = paths;
+  if (flags.help || flags.version) {
+    output.print(flags.help ? USAGE : `zktxnlog ${VERSION}`);
+    return ToolExit.OK;
+  }
+  const modes = [flags.verify, flags.follow, flags.recover, flags.chop].filter((isGiven) => isGiven === true);
+  if (path === undefined || modes.length > 1) return refuse(output);
+  if (others.length > 0 && (flags.follow || flags.recover || flags.chop)) return refuse(output, 'one file at a time');
+  if (path === '-' && modes.length > 0 && !flags.verify) return refuse(output, 'standard input can only be read');
+  const { yes: isForced = false, verbose: isVerbose = false, zxid } = flags;
+  if (flags.recover) return attempt(output, () => recoverLog(path, { isForced, isVerbose }, output));
+  if (flags.chop) {
+    if (zxid === undefined || !/^(\d+|0x[0-9a-f]+)$/i.test(zxid))
+      return refuse(output, '--chop needs --zxid, in decimal or as 0x…');
+    return attempt(output, () => chopLog(path, BigInt(zxid), output));
+  }
+  if (flags.follow) return attempt(output, () => follow(path, output));
+  return readAll(paths, flags.verify === true ? verify : dump, output);
+}
+
+function refuse({ complain }: ToolOutput, problem?: string): number {
+  complain(problem === undefined ? USAGE : `${problem}\n${USAGE}`);
+  return ToolExit.BAD_INVOCATION;
+}
+
+async function attempt(output: ToolOutput, work: () => Promise<number>): Promise<number> {
+  try {
+    return await work();
+  } catch (error) {
+    output.complain(toComplaint(error));
+    return ToolExit.FAILED;
+  }
+}
+
+type Reading = (input: ToolInput, output: ToolOutput) => Promise<number>;
+
+/** One file after the other: what is wrong with one is no reason to hide the next. */
+async function readAll(paths: readonly string[], reading: Reading, output: ToolOutput): Promise<number> {
+  let exitCode: number = ToolExit.OK;
+  for (const path of paths) {
+    const failed = await attempt(output, async () => {
+      for (const file of logsAt(path)) {
+        const outcome = await attempt(output, async () => {
+          using input = await openInput(file);
+          const code = await reading(input, output);
+          if (input.problem === undefined) return code;
+          throw new ToolError(input.problem);
+        });
+        exitCode ||= outcome;
+      }
+      return ToolExit.OK;
+    });
+    exitCode ||= failed;
+  }
+  return exitCode;
+}
+
+/** The logs of a folder, oldest first, or the file itself. A server may just be beginning the last one. */
+function logsAt(path: string): string[] {
+  const found = filesIn(path);
+  if (found === undefined) return [path];
+  const logs = logsInOrder(found.names).map((name) => join(found.folder, name));
+  const last = logs.at(-1);
+  if (last !== undefined && statSync(last).size === 0) logs.pop();
+  if (logs.length === 0) throw new ToolError(`${path}: there are no transaction logs in it`);
+  return logs;
+}
+
+async function dump({ file, name }: ToolInput, output: ToolOutput): Promise<number> {
+  output.print(LOG_TITLE);
+  const { end, count, isSound } = await printParts(readDamagedLog(file, name), output);
+  if (end.kind === 'torn') output.print(`the remains of an unfinished write at byte ${end.offset}: ${end.problem}`);
+  output.print(`EOF reached after ${count} txns.`);
+  return isSound ? ToolExit.OK : ToolExit.FAILED;
+}
+
+interface Printed {
+  readonly end: TxnLogEnd;
+  /** Of transactions, damaged ones included. */
+  readonly count: number;
+  readonly isSound: boolean;
+}
+
+async function printParts(parts: Generator<LogPart, TxnLogEnd>, output: ToolOutput): Promise<Printed> {
+  let count = 0;
+  let isSound = true;
+  for (let next = parts.next(); ; next = parts.next()) {
+    if (next.done === true) return { end: next.value, count, isSound };
+    const { lines, problem } = toLines(next.value);
+    if (problem !== undefined) {
+      isSound = false;
+      output.complain(problem);
+    }
+    if (next.value.kind === undefined || next.value.record !== undefined) count++;
+    await printAll(lines, output);
+  }
+}
+
+interface Lines {
+  readonly lines: readonly string[];
+  readonly problem?: string;
+}
+
+/** As the original prints a transaction with a wrong checksum: marked, and once more. */
+function toLines(part: LogPart): Lines {
+  if (part.kind === undefined) return decoded(part.bytes, part.zxid);
+  const { record, offset, endOffset, problem } = part;
+  if (record === undefined)
+    return { lines: [`CRC ERROR - bytes ${offset} to ${endOffset - 1} can't be read`], problem };
+  const { lines } = decoded(record, zxidOfRecord(record));
+  return { lines: lines.flatMap((line) => [`CRC ERROR - ${line}`, line]), problem };
+}
+
+/** A transaction that can't be decoded is shown as such: others follow. */
+function decoded(record: Uint8Array, zxid: Zxid): Lines {
+  try {
+    return { lines: [txnLine(txn.read(new JuteReader(record)))] };
+  } catch (error) {
+    const problem = `transaction ${toHex(zxid)} can't be decoded: ${toComplaint(error)}`;
+    return { lines: [problem], problem };
+  }
+}
+
+async function verify({ file, name }: ToolInput, { print, complain }: ToolOutput): Promise<number> {
+  const parts = readDamagedLog(file, name);
+  const problems: string[] = [];
+  let first: Zxid | undefined;
+  let last: Zxid | undefined;
+  let count = 0;
+  let isAfterDamage = false;
+  let next = parts.next();
+  for (; next.done !== true; next = parts.next()) {
+    const part = next.value;
+    const { problem } = toLines(part);
+    if (problem !== undefined) problems.push(problem);
+    if (part.kind === undefined) {
+      const isMissing =
+        last !== undefined && !isAfterDamage && part.zxid > last && gapBetween(last, part.zxid) === 'intra-epoch';
+      if (isMissing)
+        problems.push(`${name} at byte ${part.offset}: transactions are missing before ${toHex(part.zxid)}`);
+      first ??= part.zxid;
+      last = part.zxid;
+      count++;
+    }
+    isAfterDamage = part.kind !== undefined;
+  }
+  for (const problem of problems) complain(problem);
+  const { value: end } = next;
+  const range = first === undefined || last === undefined ? '' : `, ${toHex(first)} to ${toHex(last)}`;
+  const tail = end.kind === 'clean' ? 'sound' : `sound up to the remains of an unfinished write at byte ${end.offset}`;
+  const places = `damaged in ${problems.length} ${problems.length === 1 ? 'place' : 'places'}`;
+  print(
+    `${name.startsWith('/dev/') ? name : basename(name)}: ${count} transactions${range}: ${problems.length === 0 ? tail : places}`,
+  );
+  return problems.length === 0 ? ToolExit.OK : ToolExit.FAILED;
+}
+
+/** The end of a file that is being written may look torn: it is looked at again, from there. */
+async function follow(path: string, output: ToolOutput): Promise<number> {
+  let file = logsAt(path).at(-1) ?? path;
+  let from = 0;
+  while (output.signal?.aborted !== true) {
+    const next = nextLog(file);
+    // The next file was there already, so this one is complete.
+    from = await followTo(file, from, output);
+    if (next === undefined) {
+      await sleep(FOLLOW_EVERY_MS);
+    } else {
+      file = next;
+      from = 0;
+    }
+  }
+  return ToolExit.OK;
+}
+
+/** @returns where the transactions end now */
+async function followTo(path: string, from: number, output: ToolOutput): Promise<number> {
+  using file = new OpenedFile(path);
+  const { end } = await printParts(readDamagedLog(file, path, from), output);
+  return end.offset;
+}
+
+function nextLog(path: string): string | undefined {
+  const logs = logsInOrder(readdirSync(dirname(path)));
+  const at = logs.indexOf(basename(path));
+  const next = at === -1 ? undefined : logs[at + 1];
+  return next === undefined ? undefined : join(dirname(path), next);
+}

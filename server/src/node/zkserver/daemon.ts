@@ -1,0 +1,172 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { toError } from 'zookeeper-protocol-ts';
+import type { ServerConfig } from '../../config/config.ts';
+import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../pid-file.ts';
+import { ExitCode } from './exit-code.ts';
+import { findServer, isTrueWithin, type RunningServer } from './running-server.ts';
+import { modeOf } from './status.ts';
+import { outputFile, pidFileIn, readDataDir, readZooCfg } from './zoo-cfg-file.ts';
+
+/**
+ * A server in the background: `zkserver start` and `stop`, with the messages of `zkServer.sh`. The run log goes to `zookeeper.out`.
+ * The data folder says which process serves it (`running-server.ts`); the pid file is for operators and their scripts.
+ */
+
+/** What a server in the background tells its starter: clients can connect, or why it does not start. */
+export type StartReport = { readonly kind: 'serving' } | { readonly kind: 'failed'; readonly reason: string };
+
+/** Where this command is: what a server in the background is started with. */
+const program = (): string => process.argv[1] ?? '';
+
+/** The program and its arguments for a server in the foreground. */
+const foreground = (file: string): string[] => [...process.execArgv, program(), FOREGROUND, file];
+
+/** How long the server before may take to leave the data folder. */
+const LEAVE_MS = 5000;
+
+/** Starts a server and waits until it serves. @returns the exit code */
+export async function start(file: string): Promise<number> {
+  const { config } = await readZooCfg(file);
+  const { dataDir, createsFolders } = config;
+  if (!createsFolders && !existsSync(dataDir)) {
+    console.error(`ZooKeeper data directory is missing at ${dataDir}: fix the path, or allow datadir.autocreate`);
+    return ExitCode.DATA_FOLDER;
+  }
+  process.stdout.write('Starting zookeeper ... ');
+  const pidFile = pidFileIn(dataDir);
+  const running = await findServer(file, { dataDir, pidFile });
+  if (running !== undefined && !(await isLeaving(running, config))) {
+    console.log(`already running as ${running.description}.`);
+    return ExitCode.FAILED;
+  }
+  const output = outputFile();
+  mkdirSync(dirname(output), { recursive: true });
+  const outputStart = existsSync(output) ? statSync(output).size : 0;
+  const descriptor = openSync(output, 'a');
+  const child = spawn(process.execPath, foreground(file), {
+    detached: true,
+    stdio: ['ignore', descriptor, descriptor, 'ipc'],
+    windowsHide: true,
+  });
+  closeSync(descriptor);
+  const report = await reportOf(child);
+  if (report.kind === 'failed') {
+    await end(child);
+    console.log('FAILED TO START');
+    console.error(whyFailed(report.reason, output, outputStart));
+    return child.exitCode ?? ExitCode.FAILED;
+  }
+  // From here on it is on its own.
+  if (child.connected) child.disconnect();
+  child.unref();
+  console.log('STARTED');
+  writePid(pidFile, child.pid ?? 0);
+  return ExitCode.OK;
+}
+
+/** Whether it makes room for the next one. A server that answers its clients does not. */
+async function isLeaving({ peer }: RunningServer, config: ServerConfig): Promise<boolean> {
+  if (peer === undefined) return false;
+  const stays = new Promise<false>((resolve) => {
+    void modeOf(config, LEAVE_MS).then((mode) => mode !== undefined && resolve(false));
+  });
+  const isGone = await Promise.race([stays, peer.hasEndedWithin(LEAVE_MS)]);
+  peer.close();
+  return isGone;
+}
+
+async function reportOf(child: ChildProcess): Promise<StartReport> {
+  const report = once(child, 'message').then(([message]) => message as StartReport);
+  const exit = new Promise<StartReport>((resolve) => child.once('exit', () => resolve({ kind: 'failed', reason: '' })));
+  try {
+    return await Promise.race([report, exit]);
+  } catch (error) {
+    // There is no process: `once` rejects with the error that says why.
+    return { kind: 'failed', reason: toError(error).message };
+  }
+}
+
+/** How long a server that does not start may take to end. */
+const END_MS = 10_000;
+
+/** Nothing goes on running that is reported as failed. */
+async function end(child: ChildProcess): Promise<void> {
+  const hasEnded = (): boolean => child.pid === undefined || child.exitCode !== null || child.signalCode !== null;
+  if (await isTrueWithin(END_MS, hasEnded)) return;
+  child.kill('SIGKILL');
+  await isTrueWithin(END_MS, hasEnded);
+}
+
+/** What the server has said in the run log, and the reason if a full disk has kept it out of there. */
+function whyFailed(reason: string, output: string, outputStart: number): string {
+  // Reading a device, such as a link to /dev/stdout, may never end.
+  const said = isRegularFile(output) ? readFrom(output, outputStart).trimEnd() : '';
+  return said.includes(reason) ? said : `${said}\n${reason}`.trimStart();
+}
+
+/** The run log of years is not read for its last lines. */
+const READ_BYTES_MAX = 64 * 1024;
+
+function readFrom(file: string, start: number): string {
+  const descriptor = openSync(file, 'r');
+  try {
+    const bytes = Buffer.alloc(READ_BYTES_MAX);
+    return bytes.toString('utf8', 0, readSync(descriptor, bytes, 0, READ_BYTES_MAX, start));
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** The server runs and can be stopped, whether its number can be written or not. */
+function writePid(pidFile: PidFile, pid: number): void {
+  try {
+    mkdirSync(dirname(pidFile.path), { recursive: true });
+    pidFile.write(pid);
+  } catch (error) {
+    console.error(`it runs as process ${pid}, but ${pidFile.path} can't be written: ${error}`);
+  }
+}
+
+/** How long a server may take to make everything durable. */
+const STOP_MS = 60_000;
+
+/** Asks the server to stop and waits until it has. @returns the exit code */
+export async function stop(file: string): Promise<number> {
+  const dataDir = await readDataDir(file);
+  const pidFile = pidFileIn(dataDir);
+  process.stdout.write('Stopping zookeeper ... ');
+  const server = await findServer(file, { dataDir, pidFile });
+  if (server === undefined) {
+    const state = existsSync(pidFile.path) ? `${pidFile.path} was left over` : `could not find file ${pidFile.path}`;
+    console.log(`no zookeeper to stop (${state})`);
+    pidFile.remove();
+    return ExitCode.OK;
+  }
+  const { pid, description } = server;
+  if (pid === undefined) {
+    console.log(`${dataDir} is in use by ${description}, which can't be stopped from here`);
+    return ExitCode.FAILED;
+  }
+  process.kill(pid, 'SIGTERM');
+  // A frozen process takes the signal when it goes on. Windows has neither.
+  if (process.platform !== 'win32') process.kill(pid, 'SIGCONT');
+  if (!(await isTrueWithin(STOP_MS, () => !isRunning(pid)))) {
+    console.log(`${description} is still running`);
+    return ExitCode.FAILED;
+  }
+  // Another one may have been started since.
+  if ((pidFile.read() ?? pid) === pid) pidFile.remove();
+  console.log('STOPPED');
+  return ExitCode.OK;
+}
+
+/** Prints what `start` runs. */
+export async function printCommand(file: string): Promise<number> {
+  await readZooCfg(file);
+  const words = [process.execPath, ...foreground(file)].map((word) => `"${word}"`).join(' ');
+  console.log(`${words} >> "${outputFile()}" 2>&1 < /dev/null`);
+  return ExitCode.OK;
+}

@@ -1,0 +1,68 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { toError } from 'zookeeper-protocol-ts';
+import { ConfigError } from '../../config/config.ts';
+import { type ConfigText, decodeConfig } from '../../config/encoding.ts';
+import { propertiesOfJvmFlags } from '../../config/java-properties.ts';
+import { readProperties } from '../../config/properties-file.ts';
+import { type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
+import { PidFile } from '../pid-file.ts';
+import { FolderChoice } from './config-folder.ts';
+
+/** Reads a zoo.cfg, and the Java properties in JVMFLAGS and SERVER_JVMFLAGS. @throws ConfigError */
+export async function readZooCfg(file: string): Promise<ParsedZooCfg> {
+  const { text, inLatin1 } = read(file);
+  const flags = `${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
+  const folders = new FolderChoice(file, inLatin1);
+  return parseZooCfg(text, {
+    file,
+    properties: propertiesOfJvmFlags(flags),
+    readMyid: (dataDir) => read(join(dataDir, 'myid')).text,
+    readDynamicConfig: (list) => readDynamicConfig(list, file),
+    chooseFolder: (key, name) => folders.choose(key, name),
+  });
+}
+
+function read(file: string): ConfigText {
+  try {
+    return decodeConfig(readFileSync(file));
+  } catch (cause) {
+    throw new ConfigError(`${file}: ${toError(cause).message}`, { cause });
+  }
+}
+
+/** The list of servers that `dynamicConfigFile` names. */
+function readDynamicConfig(list: string, zooCfg: string): string {
+  const next = `${zooCfg}.dynamic.next`;
+  if (existsSync(next)) {
+    throw new ConfigError(
+      `${next}: a change of the ensemble was under way when the original stopped: let that finish it`,
+    );
+  }
+  return read(list).text;
+}
+
+/**
+ * Only the data folder: a server has to be found, too, when its file has become wrong since it was started.
+ * @throws ConfigError if the file doesn't even say that
+ */
+export async function readDataDir(file: string): Promise<string> {
+  try {
+    return (await readZooCfg(file)).config.dataDir;
+  } catch (error) {
+    if (!(error instanceof ConfigError) || !existsSync(file)) throw error;
+    const { text, inLatin1 } = read(file);
+    const dataDir = readProperties(text)
+      .findLast(({ key }) => key === 'dataDir')
+      ?.value.trim();
+    if (dataDir === undefined) throw error;
+    return new FolderChoice(file, inLatin1).choose('dataDir', dataDir).folder;
+  }
+}
+
+/** In the data folder, or where ZOOPIDFILE says. */
+export const pidFileIn = (dataDir: string): PidFile =>
+  new PidFile(process.env.ZOOPIDFILE ?? join(dataDir, 'zookeeper_server.pid'));
+
+/** Where a server in the background writes its run log: in ZOO_LOG_DIR, or in the working folder. */
+export const outputFile = (): string => join(process.env.ZOO_LOG_DIR ?? '.', 'zookeeper.out');

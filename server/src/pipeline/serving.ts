@@ -1,0 +1,208 @@
+import { JuteReader, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import type { ServerMetrics } from '../admin/metrics.ts';
+import type { ServerStatistics } from '../admin/server-statistics.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { ClientConnection } from '../connection/client-connection.ts';
+import type { ConnectionMemory } from '../connection/connection-memory.ts';
+import type { Connections } from '../connection/connections.ts';
+import type { RateLimitedLog } from '../connection/rate-limited-log.ts';
+import type { Database } from '../database.ts';
+import { CLOCK_RATIO_MAX, type Clock, type Hash, type Millis, type Random, type RunLog } from '../ports.ts';
+import type { QuorumDriver } from '../quorum/quorum-driver.ts';
+import { SecretExchange } from '../quorum/secret-exchange.ts';
+import type { Role } from '../quorum-peer.ts';
+import type { SavedZnode } from '../request/prepare-tree.ts';
+import type { Ask } from '../request/request.ts';
+import { SessionTracker } from '../session/session-tracker.ts';
+import { TouchedSessions } from '../session/touched-sessions.ts';
+import type { SecretFile } from '../storage/secret-file.ts';
+import type { Snapshots } from '../storage/snapshots.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
+import type { LinkId } from '../zab/contract.ts';
+import { LEASE_TICKS } from '../zab/lease.ts';
+import type { ForwardedRequest, TouchedSession } from '../zab/messages.ts';
+import { proposalBytesMax } from '../zab/proposal.ts';
+import { Answers } from './answers.ts';
+import { ClientSessions } from './client-sessions.ts';
+import { ForwardedOrigin } from './forwarded-origin.ts';
+import { Forwarding } from './forwarding.ts';
+import { Maintenance } from './maintenance.ts';
+import { Pipeline, type PipelineRequest } from './pipeline.ts';
+import { Proposals } from './proposals.ts';
+import { WatchNotifier } from './watch-notifier.ts';
+
+export interface ServingOptions {
+  readonly role: Role;
+  readonly config: ServerConfig;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly hash: Hash;
+  readonly runLog: RunLog;
+  readonly metrics: ServerMetrics;
+  readonly statistics: ServerStatistics;
+  readonly database: Database;
+  readonly snapshots: Snapshots;
+  readonly agreement: QuorumDriver;
+  readonly connections: Connections;
+  readonly connectionMemory: ConnectionMemory;
+  readonly refusals: RateLimitedLog;
+  readonly watches: WatchTable<ClientConnection>;
+  readonly secretFile: SecretFile;
+  readonly askForTurn: () => void;
+  readonly onFailure: (error: Error) => void;
+}
+
+/**
+ * What a server does for clients while it has a role: one reign of a leader, seen from here. The parts are the same in every role;
+ * what differs is how writes get to agreement, and who knows when a session is over.
+ */
+export class Serving {
+  readonly role: Role;
+  readonly sessions: ClientSessions;
+  readonly pipeline: Pipeline;
+  readonly maintenance: Maintenance;
+  readonly secrets: SecretExchange;
+  readonly #agreement: QuorumDriver;
+  readonly #writes: Proposals<PipelineRequest> | Forwarding<PipelineRequest>;
+  readonly #sessionClock: SessionTracker | TouchedSessions;
+
+  constructor(options: ServingOptions) {
+    const { role, config, clock, random, hash, runLog, metrics, statistics, database, snapshots, agreement } = options;
+    const { connections, connectionMemory, refusals, watches, secretFile, askForTurn, onFailure } = options;
+    this.#agreement = agreement;
+    this.role = role;
+    const leads = role === 'leader' || role === 'standalone';
+    const ask: Ask = (type, sessionId, writeBody) => {
+      this.pipeline.ask(type, sessionId, writeBody);
+      askForTurn();
+    };
+    const { superDigest } = config;
+    const answers = new Answers({ clock, runLog, hash, superDigest, statistics, metrics, database, watches });
+    const leaseEnd = () => agreement.peer.leaseEnd;
+    this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
+    this.secrets.start();
+    this.#sessionClock = leads
+      ? trackerOf(options, this.secrets.isConfirmedByAll)
+      : new TouchedSessions(database.sessions);
+    this.sessions = new ClientSessions({
+      ...{ config, clock, random, runLog, metrics, database, connections, refusals, answers, ask, hash, leaseEnd },
+      passwords: this.secrets,
+      clockOfSessions: this.#sessionClock,
+      revalidate: leads
+        ? undefined
+        : (sessionId, timeoutMs) => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs }),
+    });
+    const { sessions } = this;
+    this.#writes = leads
+      ? new Proposals({
+          ...{ config, clock, runLog, database, agreement, sessions, refusals },
+          txnBytesMax: txnBytesMaxOf(role, config),
+        })
+      : new Forwarding(agreement, (sessionId) => database.sessions.has(sessionId));
+    this.maintenance = new Maintenance({
+      ...{ config, clock, random, metrics, database, snapshots },
+      rollLog: () => agreement.log.roll(),
+      ask: leads ? ask : undefined,
+    });
+    this.pipeline = new Pipeline({
+      ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
+      leaseEnd,
+      writes: this.#writes,
+      tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
+      queuedBytes: () => agreement.log.queuedBytes,
+      flushProposals: () => agreement.flush(),
+      watchNotifier: new WatchNotifier(watches, metrics),
+    });
+    if (leads) for (const sessionId of database.endingSessions) this.#goOnEnding(sessionId, ask);
+  }
+
+  /** Handles what has arrived since the last turn. */
+  turn(): void {
+    this.sessions.releaseHeld();
+    this.pipeline.turn();
+  }
+
+  /** Another leader has deleted some ephemerals of the session. */
+  #goOnEnding(sessionId: SessionId, ask: Ask): void {
+    this.sessions.setClosing(sessionId);
+    ask(OpCode.closeSession, sessionId);
+  }
+
+  /** For testing servers. @returns the zxid of the transaction; undefined if this server doesn't lead */
+  replaceTree(znodes: readonly SavedZnode[]): Zxid | undefined {
+    // All that arrived before comes first.
+    this.pipeline.turn();
+    return this.#writes instanceof Proposals ? this.#writes.replaceTree(znodes) : undefined;
+  }
+
+  /** @param id of the leader's own sync; a learner's are answered in their order */
+  onSyncCompleted(id: number): void {
+    this.pipeline.completeSync(this.#writes.onSyncCompleted(id));
+  }
+
+  /** Clients of a learner were heard. */
+  onTouched(sessions: readonly TouchedSession[], now: Millis): void {
+    for (const { sessionId } of sessions) this.sessions.touch(sessionId, now);
+  }
+
+  /** A client has come to a learner with a session. @returns whether it can have it */
+  isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis | undefined, now: Millis): boolean {
+    if (!this.sessions.isOpen(sessionId)) return false;
+    // The client relies on the timeout that the learner grants, which may differ from the one before.
+    if (timeoutMs === undefined) this.#sessionClock.touch(sessionId, now);
+    else this.#sessionClock.add(sessionId, timeoutMs, now);
+    this.#moveTo(link, sessionId, now);
+    return true;
+  }
+
+  #moveTo(link: LinkId, sessionId: SessionId, now: Millis): void {
+    this.sessions.setHome(sessionId, link);
+    const lease = this.#agreement.peer.reign?.learner(link)?.lease;
+    if (lease !== undefined && this.#sessionClock instanceof SessionTracker)
+      this.#sessionClock.addHost(sessionId, lease, now);
+  }
+
+  /** A learner's client asks for something that only a leader can order. */
+  onAsked(link: LinkId, { sessionId, cxid, type, body, identities }: ForwardedRequest, options: AskedOptions): void {
+    if (type === OpCode.createSession) this.#moveTo(link, sessionId, options.now);
+    // That a session begins or ends is its server's own business.
+    const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
+    const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options);
+    // The bytes are a view of what was received.
+    const reader = new JuteReader(Buffer.from(body));
+    this.pipeline.add({ origin, sessionId, xid: cxid, type, body: reader, arrivedAt: options.now });
+  }
+
+  /** The clients that a learner has heard since the last time. */
+  takeTouched(): TouchedSession[] {
+    return this.#sessionClock instanceof TouchedSessions ? this.#sessionClock.take() : [];
+  }
+}
+
+/** What a server alone logs nobody else has to take: there it is about memory. */
+function txnBytesMaxOf(role: Role, { frameBytesMax }: ServerConfig): number {
+  const bytesMax = proposalBytesMax(frameBytesMax);
+  return role === 'standalone' ? Math.max(bytesMax, 64 * 1024 * 1024) : bytesMax;
+}
+
+interface AskedOptions {
+  readonly now: Millis;
+  readonly skipAcl: boolean;
+}
+
+/**
+ * Every client gets its whole timeout to come back. In an ensemble, the former leader and its learners may still be answering.
+ * @param allObeyLeases whether they stop when their leases end; Apache's servers go on for `syncLimit` ticks
+ */
+function trackerOf({ role, config, clock, database }: ServingOptions, allObeyLeases: boolean): SessionTracker {
+  const now = clock.now();
+  const tracker = new SessionTracker({ tickMs: config.tickTimeMs, now });
+  const ticks = allObeyLeases ? LEASE_TICKS : Math.max(LEASE_TICKS, config.syncLimit);
+  const servesUntil = now + ticks * config.tickTimeMs * CLOCK_RATIO_MAX;
+  const formerReign = { reportedAt: Number.NEGATIVE_INFINITY, servesUntil, isFinal: true };
+  for (const [sessionId, timeoutMs] of database.sessions) {
+    tracker.add(sessionId, timeoutMs, now);
+    if (role === 'leader') tracker.addHost(sessionId, formerReign, now);
+  }
+  return tracker;
+}

@@ -1,0 +1,60 @@
+import { EventType, Permission, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import type { ServerMetrics } from '../admin/metrics.ts';
+import type { ClientConnection } from '../connection/client-connection.ts';
+import type { Change } from '../database.ts';
+import { isAllowed } from '../tree/permissions.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
+
+/**
+ * Tells watchers of what changed, and counts them. A watcher that may not read the znode is told nothing, but its one-shot
+ * watch is gone (CVE-2024-23944).
+ */
+export class WatchNotifier {
+  readonly #watches: WatchTable<ClientConnection>;
+  readonly #metrics: ServerMetrics;
+  /** The change whose watches are being told. */
+  #change: Change | undefined;
+  #zxid: Zxid = ZERO_ZXID;
+  /** Watchers that were told of it, of the znode and of its parent's children. 0 between changes. */
+  #told = 0;
+  #toldOfChildren = 0;
+
+  constructor(watches: WatchTable<ClientConnection>, metrics: ServerMetrics) {
+    this.#watches = watches;
+    this.#metrics = metrics;
+  }
+
+  /** @param zxid of the transaction that has made the change */
+  tell(change: Change, zxid: Zxid): void {
+    this.#change = change;
+    this.#zxid = zxid;
+    this.#watches.trigger(change, this.#tellWatcher);
+    if (this.#told + this.#toldOfChildren > 0) this.#count(change.type);
+  }
+
+  readonly #tellWatcher = (watcher: ClientConnection, type: EventType, path: string): void => {
+    if (type === EventType.NodeChildrenChanged) this.#toldOfChildren++;
+    else this.#told++;
+    if (this.#change !== undefined && maySee(this.#change, type, watcher)) watcher.notify(type, path, this.#zxid);
+  };
+
+  #count(type: Change['type']): void {
+    const { summaries } = this.#metrics;
+    if (this.#toldOfChildren > 0) summaries.node_children_watch_count.record(this.#toldOfChildren);
+    if (this.#told > 0) {
+      if (type === EventType.NodeCreated) summaries.node_created_watch_count.record(this.#told);
+      else if (type === EventType.NodeDeleted) summaries.node_deleted_watch_count.record(this.#told);
+      else summaries.node_changed_watch_count.record(this.#told);
+    }
+    this.#told = 0;
+    this.#toldOfChildren = 0;
+  }
+}
+
+function maySee(change: Change, type: EventType, watcher: ClientConnection): boolean {
+  const { READ } = Permission;
+  if (type === EventType.NodeChildrenChanged && 'parentAcl' in change)
+    return isAllowed(change.parentAcl, READ, watcher);
+  const { acl, quotaAcl } = change;
+  return isAllowed(acl, READ, watcher) && (quotaAcl === undefined || isAllowed(quotaAcl, READ, watcher));
+}

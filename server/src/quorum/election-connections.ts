@@ -1,0 +1,354 @@
+import { FrameReader, MarshallingError, type ServerId, toServerId } from 'zookeeper-protocol-ts';
+import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
+import { addressesOf, type Ensemble } from '../ensemble.ts';
+import {
+  type Address,
+  log,
+  type Millis,
+  type Network,
+  type RunLog,
+  type Stream,
+  type StreamHandler,
+} from '../ports.ts';
+import { dialServer } from './dial-server.ts';
+import { type ElectionGreeting, readGreeting, writeGreeting } from './election-greeting.ts';
+import { Reachability } from './reachability.ts';
+
+const MESSAGE_BYTES_MAX = 512 * 1024;
+/** A connection with so many unread bytes is closed. A notification has some hundred. */
+const UNREAD_BYTES_MAX = 1024 * 1024;
+/** Of servers that are not in the list. Beyond it the oldest is dropped; a real server connects again. */
+const NON_MEMBERS_MAX = 256;
+/** The id that observers without one send. */
+const ANONYMOUS = 2n ** 63n - 1n;
+
+export interface ElectionConnectionsOptions {
+  readonly self: ServerId;
+  readonly ensemble: Ensemble;
+  readonly network: Network;
+  readonly runLog: RunLog;
+  readonly now: () => Millis;
+  /** How long a server that has connected may take to introduce itself. */
+  readonly silenceMsMax: Millis;
+  /** Whether others are told all addresses of this server. Default: false. */
+  readonly multiAddressEnabled?: boolean;
+  /** {@link ElectionConnections.nextDeadline} may have changed. */
+  readonly onDeadline: () => void;
+  readonly onMessage: (from: ServerId, bytes: Uint8Array) => void;
+  /** The connection with this server has ended by itself, or can't be made. */
+  readonly onUnreachable: (server: ServerId) => void;
+}
+
+/** A server that has not called back within this time is reported as unable to. */
+const CALL_BACK_MS_MAX = 2000;
+
+/**
+ * The connections of the election port (`QuorumCnxManager`): at most one to each other server, made by the one with the larger
+ * id. The other one may dial too, but only to be called back.
+ *
+ * What must hold: a message is a server's latest word, so only the last one is kept for whom it can't be sent to now; whoever
+ * connects anew is sent it again. Members are dialled where the list says, others only where they came from.
+ */
+export class ElectionConnections {
+  readonly #options: ElectionConnectionsOptions;
+  readonly #peers = new Map<ServerId, Peer>();
+  readonly #handshakes: HandshakeDeadlines<IncomingStream>;
+  readonly #reachability: Reachability;
+  /** The next id for an observer without one. */
+  #nextAnonymous = Number.MIN_SAFE_INTEGER;
+  #isClosed = false;
+
+  constructor(options: ElectionConnectionsOptions) {
+    this.#options = options;
+    this.#handshakes = new HandshakeDeadlines(options.silenceMsMax);
+    this.#reachability = new Reachability(options.runLog);
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(this.#handshakes.nextDeadline(), this.#reachability.nextDeadline());
+  }
+
+  wake(now: Millis): void {
+    this.#reachability.wake(now);
+    for (const stream of this.#handshakes.takeOverdue(now)) {
+      this.#options.runLog.warn(`${stream.remote} has not said on the election port which server it is`);
+      stream.close();
+    }
+  }
+
+  /** Somebody has connected. */
+  onStream(stream: Stream): StreamHandler | undefined {
+    if (this.#isClosed) return undefined;
+    const incoming = new IncomingStream(stream, this);
+    this.#handshakes.add(incoming, this.#options.now());
+    this.#options.onDeadline();
+    return incoming;
+  }
+
+  /** Tells a server something, now or when it can be reached. */
+  send(to: ServerId, message: Uint8Array): void {
+    const peer = this.#peer(to);
+    peer.last = message;
+    if (peer.stream !== undefined) peer.stream.send(message);
+    else this.#dial(to, this.#listedAddresses(to));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { stream } of this.#peers.values()) stream?.close();
+    for (const stream of this.#handshakes.takeOverdue(Number.POSITIVE_INFINITY)) stream.close();
+  }
+
+  /** Somebody has introduced itself. @returns whether the stream is kept */
+  onIntroduced(stream: IncomingStream, { id, port }: ElectionGreeting): ServerId | undefined {
+    const { self, ensemble, runLog } = this.#options;
+    this.#handshakes.delete(stream);
+    if (id === ANONYMOUS) return this.#keep(toServerId(this.#nextAnonymous++), stream);
+    const from = toServerId(Number(id));
+    if (from === self) {
+      runLog.warn(`${stream.remote} calls itself server ${from}, as this one does`);
+      return undefined;
+    }
+    if (from > self) return this.#keep(from, stream);
+    // Of two connections only ours is kept.
+    this.#peer(from).stream?.close();
+    const isMember = ensemble.member(from) !== undefined;
+    const whereItCameFrom = port === undefined ? [] : [{ host: stream.remoteHost, port }];
+    this.#dial(from, isMember ? this.#listedAddresses(from) : whereItCameFrom);
+    return undefined;
+  }
+
+  onMessage(from: ServerId, bytes: Uint8Array): void {
+    if (!this.#isClosed) this.#options.onMessage(from, bytes);
+  }
+
+  onUnreadable({ remote, peer }: ElectionStream, error: MarshallingError): void {
+    const name = peer === undefined ? remote : `server ${peer} (${remote})`;
+    log(
+      this.#options.runLog,
+      'warn',
+      `connection with ${name} on the election port ended: unreadable: ${error.message}`,
+      { server: peer },
+    );
+  }
+
+  /** It has ended; whether it had introduced itself does not matter here. */
+  onStrangerGone(stream: IncomingStream): void {
+    this.#handshakes.delete(stream);
+  }
+
+  /** The other end has ended it, or the network. */
+  onLost(to: ServerId, stream: ElectionStream, error: Error | undefined): void {
+    const isKept = this.#peers.get(to)?.stream === stream;
+    this.onClosed(to, stream);
+    if (!isKept || this.#isClosed) return;
+    const { ensemble, now, onDeadline, onUnreachable } = this.#options;
+    const addresses = this.#listedAddresses(to);
+    const reason = `its connection has ended${error === undefined ? '' : `: ${error.message}`}`;
+    if (ensemble.member(to) !== undefined) this.#reachability.onLost(to, addresses, reason, now());
+    onDeadline();
+    onUnreachable(to);
+  }
+
+  onClosed(to: ServerId, stream: ElectionStream): void {
+    const peer = this.#peers.get(to);
+    if (peer?.stream !== stream) return;
+    peer.stream = undefined;
+    // Whoever else comes has a new number each time, or any number.
+    if (this.#options.ensemble.member(to) === undefined) this.#peers.delete(to);
+  }
+
+  #keep(id: ServerId, stream: ElectionStream): ServerId {
+    this.#peers.get(id)?.stream?.close();
+    const peer = this.#peer(id);
+    peer.stream = stream;
+    peer.askedAt = undefined;
+    this.#reachability.onReached(id);
+    if (peer.last !== undefined) stream.send(peer.last);
+    return id;
+  }
+
+  #dial(to: ServerId, addresses: readonly Address[]): void {
+    const { self, network, now } = this.#options;
+    const peer = this.#peer(to);
+    if (addresses.length === 0 || peer.isDialling || this.#isClosed) return;
+    if (peer.askedAt !== undefined && now() - peer.askedAt > CALL_BACK_MS_MAX) {
+      this.#reachability.onFailure(to, addresses, "it takes connections, but can't connect to this server in turn");
+    }
+    peer.isDialling = true;
+    dialServer(network, addresses, {
+      onOpened: (stream) => {
+        peer.isDialling = false;
+        if (this.#isClosed) return undefined;
+        stream.write(this.#greeting());
+        // The larger id makes the connection: this was to ask for it.
+        if (self < to) {
+          peer.askedAt ??= now();
+          stream.close();
+          return undefined;
+        }
+        const outgoing = new OutgoingStream(stream, this, to);
+        this.#keep(to, outgoing);
+        return outgoing;
+      },
+      // It is dialled again when there is something to tell it.
+      onFailure: (error) => {
+        peer.isDialling = false;
+        peer.askedAt = undefined;
+        if (peer.stream !== undefined || this.#isClosed) return;
+        if (this.#options.ensemble.member(to) !== undefined) this.#reachability.onFailure(to, addresses, error.message);
+        this.#options.onUnreachable(to);
+      },
+    });
+  }
+
+  #listedAddresses(id: ServerId): readonly Address[] {
+    const member = this.#options.ensemble.member(id);
+    return member === undefined ? [] : addressesOf(member).map(({ electionAddress }) => electionAddress);
+  }
+
+  #greeting(): Uint8Array {
+    const { self, multiAddressEnabled: all = false } = this.#options;
+    return writeGreeting(self, this.#listedAddresses(self), { all });
+  }
+
+  #peer(id: ServerId): Peer {
+    let peer = this.#peers.get(id);
+    if (peer === undefined) {
+      if (this.#peers.size >= NON_MEMBERS_MAX) this.#dropOldestNonMember();
+      peer = { stream: undefined, last: undefined, isDialling: false, askedAt: undefined };
+      this.#peers.set(id, peer);
+    }
+    return peer;
+  }
+
+  #dropOldestNonMember(): void {
+    const nonMembers = [...this.#peers.keys()].filter((id) => this.#options.ensemble.member(id) === undefined);
+    const [oldest] = nonMembers;
+    if (oldest === undefined || nonMembers.length < NON_MEMBERS_MAX) return;
+    this.#peers.get(oldest)?.stream?.close();
+    this.#peers.delete(oldest);
+  }
+}
+
+interface Peer {
+  stream: ElectionStream | undefined;
+  /** What it was told last, or will be. */
+  last: Uint8Array | undefined;
+  isDialling: boolean;
+  /** Since when it has been asked to connect to this server, as the one with the larger id. */
+  askedAt: Millis | undefined;
+}
+
+/** A connection to one other server. */
+abstract class ElectionStream implements StreamHandler {
+  protected readonly stream: Stream;
+  protected readonly connections: ElectionConnections;
+  protected readonly frames = new FrameReader({ frameBytesMax: MESSAGE_BYTES_MAX });
+  #isClosed = false;
+
+  constructor(stream: Stream, connections: ElectionConnections) {
+    this.stream = stream;
+    this.connections = connections;
+  }
+
+  get remote(): string {
+    return `${this.stream.remote.host}:${this.stream.remote.port}`;
+  }
+
+  get remoteHost(): string {
+    return this.stream.remote.host;
+  }
+
+  abstract get peer(): ServerId | undefined;
+
+  send(message: Uint8Array): void {
+    const framed = Buffer.allocUnsafe(4 + message.length);
+    framed.writeInt32BE(message.length);
+    framed.set(message, 4);
+    this.stream.write(framed);
+    if (this.stream.queuedBytes > UNREAD_BYTES_MAX) this.close();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.stream.close();
+    this.#forget();
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    if (this.#isClosed) return;
+    this.frames.push(bytes);
+    try {
+      this.read();
+    } catch (error) {
+      if (!(error instanceof MarshallingError)) throw error;
+      this.connections.onUnreadable(this, error);
+      this.close();
+    }
+  }
+
+  onDrain(): void {
+    // Nothing waits for it: `send` closes a connection that is not read.
+  }
+
+  onClose(error: Error | undefined): void {
+    const wasClosed = this.#isClosed;
+    this.#isClosed = true;
+    if (!wasClosed && this.peer !== undefined) this.connections.onLost(this.peer, this, error);
+  }
+
+  /** Reads what has arrived. */
+  protected read(): void {
+    const { peer } = this;
+    while (peer !== undefined && !this.#isClosed) {
+      const message = this.frames.next();
+      if (message === undefined) return;
+      this.connections.onMessage(peer, message);
+    }
+  }
+
+  #forget(): void {
+    if (this.peer !== undefined) this.connections.onClosed(this.peer, this);
+  }
+}
+
+/** One that this server has made. */
+class OutgoingStream extends ElectionStream {
+  readonly peer: ServerId;
+
+  constructor(stream: Stream, connections: ElectionConnections, peer: ServerId) {
+    super(stream, connections);
+    this.peer = peer;
+  }
+}
+
+/** One that another server has made: first it says who it is. */
+class IncomingStream extends ElectionStream {
+  #peer: ServerId | undefined;
+
+  get peer(): ServerId | undefined {
+    return this.#peer;
+  }
+
+  override close(): void {
+    this.connections.onStrangerGone(this);
+    super.close();
+  }
+
+  override onClose(error: Error | undefined): void {
+    this.connections.onStrangerGone(this);
+    super.onClose(error);
+  }
+
+  protected override read(): void {
+    if (this.#peer === undefined) {
+      const greeting = readGreeting(this.frames);
+      if (greeting === undefined) return;
+      this.#peer = this.connections.onIntroduced(this, greeting);
+      if (this.#peer === undefined) return this.close();
+    }
+    super.read();
+  }
+}

@@ -1,0 +1,120 @@
+import { counterOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
+import type { ServerMetrics } from '../admin/metrics.ts';
+import type { Clock, Millis } from '../ports.ts';
+import type { Output, Role } from '../quorum-peer.ts';
+import type { ZabState } from '../zab/contract.ts';
+import type { QuorumMessage } from '../zab/messages.ts';
+import type { Proposal } from '../zab/proposal.ts';
+
+/**
+ * Measures elections, synchronization and broadcast from the inputs and outputs of `QuorumPeer`, which itself counts nothing.
+ * As in the original, latencies start at the time in the transaction, so those of learners include the offset between the clocks.
+ */
+export class QuorumMetrics {
+  readonly #metrics: ServerMetrics;
+  readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
+  #role: Role | undefined;
+  #electingSince: Millis | undefined;
+  #electedAt: Millis = 0;
+  #unavailableSince: Millis;
+  /** Zxid and time of recent proposals, by counter. The ack of an older one is not measured. */
+  readonly #zxids = new BigInt64Array(RECENT_PROPOSALS);
+  readonly #times = new Float64Array(RECENT_PROPOSALS);
+
+  constructor(metrics: ServerMetrics, clock: Pick<Clock, 'now' | 'wallTime'>) {
+    this.#metrics = metrics;
+    this.#clock = clock;
+    this.#unavailableSince = clock.now();
+  }
+
+  /** The state after a step. */
+  onState(state: ZabState): void {
+    if (state === 'election' && this.#electingSince === undefined) {
+      this.#electingSince = this.#clock.now();
+      this.#metrics.counters.looking_count++;
+    } else if (state !== 'election' && this.#electingSince !== undefined) {
+      this.#electedAt = this.#clock.now();
+      this.#metrics.summaries.election_time.record(this.#electedAt - this.#electingSince);
+      this.#electingSince = undefined;
+    }
+  }
+
+  onReceived(message: QuorumMessage, from: ServerId | undefined): void {
+    if (message.kind === 'revalidate') this.#metrics.counters.revalidate_count++;
+    const ageMs = message.kind === 'ack' ? this.#ageOfRecent(message.zxid) : undefined;
+    if (ageMs !== undefined && from !== undefined) this.#metrics.summarySets.ack_latency.record(String(from), ageMs);
+  }
+
+  onOutput(output: Output): void {
+    if (output.kind === 'send') this.#onSent(output.message);
+    else if (output.kind === 'roleChanged') this.#onRoleChanged(output.role);
+    // Without a role, the server is catching up on old transactions.
+    else if (this.#role === undefined) return;
+    else if (output.kind === 'append') this.#onProposed(output.proposal);
+    else if (output.kind === 'deliver') this.#onCommitted(output.proposal);
+  }
+
+  #onSent(message: QuorumMessage): void {
+    const { counters, summaries } = this.#metrics;
+    if (message.kind === 'diff' || message.kind === 'trunc') counters.diff_count++;
+    if (message.kind === 'snap') counters.snap_count++;
+    const ageMs = message.kind === 'ack' ? this.#ageOfRecent(message.zxid) : undefined;
+    if (ageMs !== undefined) summaries.proposal_ack_creation_latency.record(ageMs);
+  }
+
+  #onRoleChanged(role: Role | undefined): void {
+    const { summaries } = this.#metrics;
+    const now = this.#clock.now();
+    if (this.#role !== undefined) this.#unavailableSince = now;
+    this.#role = role;
+    if (role !== undefined) summaries.unavailable_time.record(now - this.#unavailableSince);
+    if (role === 'leader') summaries.leader_unavailable_time.record(now - this.#unavailableSince);
+    if (role === 'follower') summaries.follower_sync_time.record(now - this.#electedAt);
+    if (role === 'observer') summaries.observer_sync_time.record(now - this.#electedAt);
+  }
+
+  #onProposed(proposal: Proposal): void {
+    const { counters, summaries } = this.#metrics;
+    const slot = counterOf(proposal.zxid) % RECENT_PROPOSALS;
+    const time = timeOf(proposal);
+    this.#zxids[slot] = proposal.zxid;
+    this.#times[slot] = time;
+    if (this.#role === 'leader') counters.proposal_count++;
+    if (this.#role !== 'follower') return;
+    counters.learner_proposal_received_count++;
+    summaries.proposal_latency.record(this.#since(time));
+  }
+
+  #onCommitted(proposal: Proposal): void {
+    const { counters, summaries } = this.#metrics;
+    const ageMs = this.#since(timeOf(proposal));
+    summaries.propagation_latency.record(ageMs);
+    if (this.#role === 'leader') {
+      counters.commit_count++;
+      summaries.quorum_ack_latency.record(ageMs);
+    } else {
+      counters.learner_commit_received_count++;
+      summaries.commit_propagation_latency.record(ageMs);
+    }
+  }
+
+  #ageOfRecent(zxid: Zxid): Millis | undefined {
+    const slot = counterOf(zxid) % RECENT_PROPOSALS;
+    return this.#zxids[slot] === zxid ? this.#since(this.#times[slot] ?? 0) : undefined;
+  }
+
+  #since(wallTime: Millis): Millis {
+    return Math.max(0, this.#clock.wallTime() - wallTime);
+  }
+}
+
+const RECENT_PROPOSALS = 4096;
+
+/** In a transaction's header, the time follows session, cxid and zxid. */
+const TIME_OFFSET = 20;
+
+function timeOf({ bytes }: Proposal): Millis {
+  let time = 0;
+  for (let at = TIME_OFFSET; at < TIME_OFFSET + 8; at++) time = time * 256 + (bytes[at] ?? 0);
+  return time;
+}

@@ -1,0 +1,84 @@
+import { JuteReader, OpCode, txn as txnCodec } from 'zookeeper-protocol-ts';
+import { EnsembleLineError, EnsembleLines } from '../config/ensemble-lines.ts';
+import { addressesOf, type Ensemble, type Member, type MemberAddress } from '../ensemble.ts';
+import type { QuorumMessage } from '../zab/messages.ts';
+import type { Proposal } from '../zab/proposal.ts';
+
+/**
+ * Only servers of Apache's can change the members of a running ensemble. A member of ours that went on with the old list would count
+ * quorums that are none.
+ * @returns why this server can't go on with its leader, if so: the leader has another list than `own`
+ */
+export function whyNotWith(message: QuorumMessage, own: Ensemble): string | undefined {
+  const text = configurationIn(message);
+  if (text === undefined || isSame(own, text)) return undefined;
+  const list = text.trim().replaceAll('\n', ', ');
+  return `the members of the ensemble were changed by a reconfiguration, which this server can't follow: write the new list into its zoo.cfg (${list})`;
+}
+
+function configurationIn(message: QuorumMessage): string | undefined {
+  switch (message.kind) {
+    case 'newLeader':
+      // Lists that nobody can reconfigure have the version 0: there each server keeps its own.
+      return /^version=0*[1-9a-f]/im.test(message.configuration) ? message.configuration : undefined;
+    case 'proposal':
+    case 'inform':
+      return isReconfiguration(message.proposal) ? proposed(message.proposal) : undefined;
+    default:
+      return undefined;
+  }
+}
+
+/** By the last byte of the type, behind session, cxid, zxid and time: no other type ends with it. */
+const isReconfiguration = ({ bytes }: Proposal): boolean => bytes[31] === OpCode.reconfig;
+
+function proposed({ bytes }: Proposal): string {
+  const { body } = txnCodec.read(new JuteReader(bytes));
+  return body.type === OpCode.reconfig ? Buffer.from(body.data ?? []).toString() : '';
+}
+
+function isSame(own: Ensemble, text: string): boolean {
+  const lines = new EnsembleLines();
+  try {
+    for (const line of text.split('\n')) {
+      const at = line.indexOf('=');
+      lines.take(line.slice(0, at), line.slice(at + 1));
+    }
+    const theirs = lines.complete({ standaloneEnabled: false });
+    if (theirs === undefined || [...theirs.members].length !== [...own.members].length) return false;
+    if (groupsOf(theirs) !== groupsOf(own)) return false;
+    return [...own.members].every((member) => isSameMember(member, theirs.member(member.id)));
+  } catch (error) {
+    if (error instanceof EnsembleLineError) return false;
+    throw error;
+  }
+}
+
+const groupsOf = ({ text }: Ensemble): string =>
+  text
+    .split('\n')
+    .filter((line) => /^(group|weight)/.test(line))
+    .sort()
+    .join();
+
+function isSameMember(own: Member, theirs: Member | undefined): boolean {
+  if (theirs === undefined || own.type !== theirs.type) return false;
+  const others = addressesOf(theirs);
+  return addressesOf(own).every(({ quorumAddress, electionAddress }) =>
+    others.some(
+      (other) =>
+        isSameAddress(quorumAddress, other.quorumAddress) && isSameAddress(electionAddress, other.electionAddress),
+    ),
+  );
+}
+
+/** Each server may write a host in its own way: as a name or as an address, and itself as all addresses. */
+function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
+  if (a.port !== b.port) return false;
+  const hosts = [a.host, b.host].map((host) => host.toLowerCase());
+  if (hosts[0] === hosts[1] || hosts.some((host) => ALL_ADDRESSES.test(host))) return true;
+  return hosts.filter((host) => IP_ADDRESS.test(host)).length === 1;
+}
+
+const ALL_ADDRESSES = /^(0\.0\.0\.0|[0:]+)$/;
+const IP_ADDRESS = /^[\d.]+$|:/;
