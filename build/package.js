@@ -35,7 +35,8 @@ const COMMANDS = {
 /** What several files need goes into one file for each package, `protocol` first: the others import it. */
 const SHARED = ['protocol', 'client', 'server'].map((name, index) => ({
   name,
-  test: new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/]`),
+  // The key stores stay in a file of their own, which only programs with TLS load.
+  test: new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/](?!tls[\\\\/])`),
   minShareCount: 2,
   priority: 3 - index,
 }));
@@ -76,7 +77,7 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    external: [/^(debug|retry|rxjs|prom-client|@opentelemetry)\b/],
+    external: [/^(debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),
     },

@@ -12,9 +12,12 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 /** Packages, what else they may import, and where programs and package doors start. */
 const packages = {
-  protocol: { imports: [], doors: ['index.ts'] },
+  protocol: {
+    imports: ['node-forge/lib/asn1.js', 'node-forge/lib/rc2.js', 'node-forge/lib/util.js'],
+    doors: ['index.ts', 'tls/index.ts'],
+  },
   client: {
-    imports: ['zookeeper-protocol-ts', 'rxjs', 'retry', 'debug/src/common.js'],
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
     doors: ['index.ts', 'rx.ts', 'cli/main.ts'],
   },
   recipes: {
@@ -22,7 +25,7 @@ const packages = {
     doors: ['index.ts', 'rx.ts', 'telemetry/prom-client.ts', 'telemetry/opentelemetry.ts'],
   },
   server: {
-    imports: ['zookeeper-protocol-ts'],
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls'],
     doors: [
       'index.ts',
       'node/zkserver/main.ts',
@@ -36,7 +39,7 @@ type PackageName = keyof typeof packages;
 
 /** The only places that may see the real machine. */
 const machine = [
-  /^(server\/src\/node|client\/src\/cli)\//,
+  /^(server\/src\/node|client\/src\/cli|protocol\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
@@ -57,7 +60,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'codec framing',
     'records',
     'operations',
-    'index',
+    'index tls',
   ],
   client: [
     'connection-state errors name-suggestions on-abort',

@@ -28,7 +28,8 @@ beforeAll(async () => {
     await mkdir(target, { recursive: true });
     await run('tar', ['-xzf', join(folder, tarball), '-C', target, '--strip-components=1']);
   }
-  for (const dependency of ['debug', 'ms', 'retry', 'undici-types', '@types/node']) await install(dependency);
+  for (const dependency of ['debug', 'ms', 'node-forge', 'retry', 'undici-types', '@types/node'])
+    await install(dependency);
 });
 
 afterAll(async () => {
