@@ -44,6 +44,8 @@ const machine = [
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^recipes\/src\/ownership\/reentrancy\.ts$/,
+  // Kerberos libraries are asynchronous, and nonces must be unpredictable.
+  /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/sasl-option)\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
 ];
@@ -55,7 +57,7 @@ const machine = [
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'copies create-mode error-code ids json misread-flag op-code process-hold similar-names thrown watch-event',
-    'marshalling-error path',
+    'marshalling-error path sasl',
     'jute',
     'codec framing',
     'records',

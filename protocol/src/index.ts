@@ -116,6 +116,26 @@ export {
   txnHeader,
   writeTxnBody,
 } from './records/txns.ts';
+export { SaslConversation, SaslLogin, type SaslLoginHandler } from './sasl/conversation.ts';
+export type { SaslEnvironment } from './sasl/digest-md5.ts';
+export {
+  type GssapiOptions,
+  type GssContext,
+  type GssLogin,
+  type GssProvider,
+  type KerberosPackage,
+  kerberosProvider,
+} from './sasl/gssapi.ts';
+export { JaasError, type JaasFile, type JaasModule, jaasAccounts, jaasCredentials, parseJaas } from './sasl/jaas.ts';
+export type { SaslClientMechanism, SaslExchange, SaslServerMechanism, SaslStep } from './sasl/mechanism.ts';
+export {
+  problemOfAccounts,
+  problemOfCredentials,
+  type SaslAccounts,
+  type SaslCredentials,
+  toClientMechanism,
+  toServerMechanism,
+} from './sasl/options.ts';
 export { areSimilar } from './similar-names.ts';
 export { codeOf, errorsIn, isError, toError } from './thrown.ts';
 export {

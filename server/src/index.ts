@@ -1,4 +1,5 @@
 export { type AdminServerConfig, ConfigError, type PrometheusConfig, type ServerConfig } from './config/config.ts';
+export type { AuthenticationConfig, ClientSaslConfig, QuorumSaslConfig } from './config/sasl-config.ts';
 export { InvariantError } from './invariant.ts';
 export { AdminServerError } from './node/admin-http.ts';
 export { parseZooCfg } from './node/parse-zoo-cfg.ts';

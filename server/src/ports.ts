@@ -123,6 +123,8 @@ export interface Random {
 export interface Hash {
   /** 20 bytes. */
   sha1(bytes: Uint8Array): Uint8Array;
+  /** 16 bytes. Only SASL DIGEST-MD5 needs it. */
+  md5?(bytes: Uint8Array): Uint8Array;
 }
 
 /** The run log that an operator reads: one line an event. */

@@ -38,6 +38,7 @@ import {
   type RunLog,
   type Stream,
 } from './ports.ts';
+import { QuorumAuthentication } from './quorum/quorum-authentication.ts';
 import { QuorumDriver, type QuorumDriverUser } from './quorum/quorum-driver.ts';
 import { QuorumMetrics } from './quorum/quorum-metrics.ts';
 import { StoredHistory } from './quorum/stored-history.ts';
@@ -247,6 +248,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       runLog: this.#runLog,
       now: () => this.#presentMs(),
       clockMs: () => this.#clock.now(),
+      authentication: this.#newQuorumAuthentication(ensemble),
       user: this,
     });
     let address: Address | undefined;
@@ -281,6 +283,18 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     }
     this.#clock.setAlarm(Number.POSITIVE_INFINITY, () => undefined);
     started({ error });
+  }
+
+  #newQuorumAuthentication(ensemble: Ensemble): QuorumAuthentication | undefined {
+    const { quorumSasl: config, syncLimit, tickTimeMs } = this.#config;
+    if (config === undefined) return undefined;
+    const { hash, random, runLog } = this.#options;
+    return new QuorumAuthentication({
+      ...{ config, ensemble, hash, random, runLog },
+      exchangeMsMax: syncLimit * tickTimeMs,
+      now: () => this.#presentMs(),
+      onDeadline: () => this.askForTurn(),
+    });
   }
 
   #newHistory(): StoredHistory {
@@ -357,7 +371,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   }
 
   onAsked(link: LinkId, request: ForwardedRequest): void {
-    this.#serving?.onAsked(link, request, { now: this.#clock.now(), skipAcl: this.#config.skipAcl });
+    this.#serving?.onAsked(link, request, { now: this.#clock.now(), config: this.#config });
     this.askForTurn();
   }
 

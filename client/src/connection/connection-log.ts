@@ -61,6 +61,7 @@ export class ConnectionLog {
 function describeLoss(handle: ZooKeeper, cause: ConnectionStateInput['kind']): string {
   const { sessionId, sessionTimeoutMs, leaseEnd, clock } = handle;
   const reasons = toReasons(handle.connectFailures);
+  if (handle.authFailure !== undefined) return handle.authFailure.message;
   if (sessionId === NO_SESSION) return `no session could be opened${reasons}`;
   const session = `session ${toHex(sessionId)}`;
   if (handle.state === 'AUTH_FAILED') return `${session} has ended: the server did not accept the credentials`;

@@ -9,7 +9,14 @@
  * - The state changes on the step that decides it. Listeners hear of each state, in order, one after the other.
  * - Whatever waits here ends when the client is closed or its own signal fires, and leaves no timer behind.
  */
-import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses } from 'zookeeper-protocol-ts';
+import {
+  EventType,
+  KeeperState,
+  NO_SESSION,
+  type SaslClientMechanism,
+  type SessionId,
+  shareClasses,
+} from 'zookeeper-protocol-ts';
 import { addCallers } from '../call-site.ts';
 import {
   type ConnectionState,
@@ -86,6 +93,7 @@ export interface FrameworkConnectionOptions {
   readonly connectionEvents?: boolean | undefined;
   /** Known of the servers by all sessions. */
   readonly persistentWatches: PersistentWatchSupport;
+  readonly sasl?: SaslClientMechanism | undefined;
   readonly sessionTimeoutMs: number;
   readonly connectionTimeoutMs: number;
   /** Of a call with all its retries. None by default. */
@@ -153,6 +161,8 @@ export class FrameworkConnection {
   /** Present while the credentials have been refused, until a server accepts them. */
   #authFailure: AuthFailedError | undefined;
   #authTimer: Timer | undefined;
+  /** A server has granted a session and then refused its requests. So only an answered request proves the next connection. */
+  #needsProof = false;
   /** When the present SUSPENDED began. */
   #suspendedAt = 0;
   #lastDelivered: ConnectionState | undefined;
@@ -296,6 +306,7 @@ export class FrameworkConnection {
       connectionEvents,
       persistentWatches,
       after: this.#handle,
+      sasl: this.#options.sasl && { mechanism: this.#options.sasl },
       onListenerError: this.#onListenerError,
       ports,
       logger: logger && toDetails(logger),
@@ -326,14 +337,16 @@ export class FrameworkConnection {
   }
 
   /** The servers have refused the credentials, and would again: the next session can wait. */
-  #onAuthFailed(): void {
+  #onAuthFailed({ authFailure, sessionId }: ZooKeeper): void {
+    this.#needsProof ||= authFailure !== undefined && sessionId !== NO_SESSION;
     this.#authTimer?.cancel();
     this.#authTimer = this.clock.after(AUTH_FAILED_PAUSE_MS, () => {
       this.#replaceHandle();
       this.#checkLease();
     });
     if (this.#authFailure !== undefined) return;
-    this.#authFailure = new AuthFailedError(`the server did not accept the credentials: ${this.#connectString}`);
+    this.#authFailure =
+      authFailure ?? new AuthFailedError(`the server did not accept the credentials: ${this.#connectString}`);
     this.reportError(this.#authFailure);
   }
 
@@ -383,11 +396,23 @@ export class FrameworkConnection {
   #onConnected(handle: ZooKeeper): void {
     const connected = this.#unannounced;
     if (connected === undefined || !this.#credentials.areAccepted || this.#lifecycle !== 'STARTED') return;
+    if (this.#needsProof) return this.#prove(handle);
     this.#unannounced = undefined;
     this.#authFailure = undefined;
     if (!connected.readOnly) this.#catchUp(handle);
     this.#step(connected);
     this.#tracker?.read(handle);
+  }
+
+  #prove(handle: ZooKeeper): void {
+    const connected = this.#unannounced;
+    const onSettled = (): void => {
+      if (this.#unannounced !== connected || handle.server === undefined) return;
+      this.#needsProof = false;
+      this.#onConnected(handle);
+    };
+    // A refusal by an ACL is an answer, too.
+    handle.exists('/').then(onSettled, onSettled);
   }
 
   #onSession(handle: ZooKeeper, state: KeeperState): void {
@@ -405,11 +430,13 @@ export class FrameworkConnection {
       case KeeperState.Disconnected:
         this.#step({ kind: 'disconnected' });
         break;
-      case KeeperState.AuthFailed:
+      case KeeperState.AuthFailed: {
         // If the session began well, the refused identity may be a later one, which the next session doesn't present.
-        if (!this.#credentials.areAccepted) this.#onAuthFailed();
-        this.#step({ kind: this.#credentials.areAccepted ? 'expired' : 'authFailed' });
+        const wouldRecur = !this.#credentials.areAccepted || handle.authFailure !== undefined;
+        if (wouldRecur) this.#onAuthFailed(handle);
+        this.#step({ kind: wouldRecur ? 'authFailed' : 'expired' });
         break;
+      }
       case KeeperState.Expired:
       case KeeperState.Closed:
         // However it ended; and if this client had closed it, it would not listen any more.

@@ -30,6 +30,7 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   schemaSet: true,
   connectionStateErrorPolicy: true,
   authorization: true,
+  sasl: true,
   aclProvider: true,
   compressionProvider: true,
   enableCompression: true,

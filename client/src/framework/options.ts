@@ -1,5 +1,5 @@
 /** What a `CuratorFramework` is made of, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { type SaslCredentials, shareClasses } from 'zookeeper-protocol-ts';
 import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
 import type { EnsembleProvider } from '../ensemble/ensemble-provider.ts';
@@ -44,6 +44,8 @@ export interface FrameworkOptions {
    * `error` event, stays LOST, and tries another session every 5 seconds.
    */
   readonly authorization?: readonly Authorization[] | undefined;
+  /** Authenticates each connection with SASL. Rejected credentials are handled as those of {@link authorization}. */
+  readonly sasl?: SaslCredentials | undefined;
   /** The ACLs of znodes that are made without one. Open to all by default. */
   readonly aclProvider?: ACLProvider | undefined;
   /** How data are compressed, where that is asked for. gzip by default. */
@@ -145,6 +147,10 @@ export class CuratorFrameworkBuilder<Client> {
   authorization(schemeOrList: string | readonly Authorization[], auth: Uint8Array | string = ''): this {
     const authorization = typeof schemeOrList === 'string' ? [{ scheme: schemeOrList, auth }] : schemeOrList;
     return this.#with({ authorization });
+  }
+
+  sasl(sasl: SaslCredentials): this {
+    return this.#with({ sasl });
   }
 
   aclProvider(aclProvider: ACLProvider): this {

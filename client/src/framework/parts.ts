@@ -15,6 +15,7 @@ import { ExponentialBackoffRetry } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
 import { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import { systemPorts } from '../session/tcp-transport.ts';
+import { toSaslMechanism } from '../zookeeper/sasl-option.ts';
 import { checkAuthorization, checkFrameworkOptions } from './arguments.ts';
 import type { Ensemble, FrameworkOptions } from './options.ts';
 
@@ -68,6 +69,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
       ensembleProvider,
       ensembleTracker,
       authorization: checkAuthorization(authorization),
+      sasl: toSaslMechanism(options.sasl),
       canBeReadOnly: options.canBeReadOnly,
       frameBytesMax: options.frameBytesMax,
       replyBytesMax: options.replyBytesMax,

@@ -17,7 +17,7 @@ import type { SessionKey } from './session-options.ts';
 import type { Connection } from './transport.ts';
 
 /** `readOnly`: this server has no quorum, and can't close a session. */
-export type ClosingProgress = 'waiting' | 'closed' | 'readOnly';
+export type ClosingProgress = 'joined' | 'waiting' | 'closed' | 'readOnly';
 
 /** The exchange on one connection. */
 export class FormerSessionClosing {
@@ -48,9 +48,13 @@ export class FormerSessionClosing {
     const { readOnly, timeoutMs, sessionId } = connectResponse.read(frame);
     if (readOnly) return 'readOnly';
     if (timeoutMs <= 0 || sessionId === NO_SESSION) return 'closed';
+    return 'joined';
+  }
+
+  /** The step after `joined`. */
+  askToClose(): void {
     this.#hasAskedToClose = true;
     this.#writer.writeRequest(toCloseRequest(() => undefined));
     this.#connection.write(this.#writer.take());
-    return 'waiting';
   }
 }

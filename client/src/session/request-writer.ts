@@ -18,6 +18,8 @@ import {
 import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import { type Credential, describe, type SessionRequest } from './session-request.ts';
 
+type Outgoing = Pick<SessionRequest, 'opCode' | 'path' | 'trace' | 'write'>;
+
 export class RequestWriter {
   readonly #writer = new JuteWriter(4096);
   readonly #frameBytesMax: number;
@@ -38,7 +40,7 @@ export class RequestWriter {
   }
 
   /** Answers with the request's number, or with why it can't be sent. */
-  writeRequest(request: SessionRequest): Xid | ZooKeeperError {
+  writeRequest(request: Outgoing): Xid | ZooKeeperError {
     const mark = this.#writer.length;
     const xid = this.#nextXid();
     const problem = this.#writeBody(request, xid, mark);
@@ -62,7 +64,7 @@ export class RequestWriter {
     this.#writeFrame(requestHeader, { xid: SpecialXid.ping, type: OpCode.ping });
   }
 
-  #writeBody(request: SessionRequest, xid: Xid, mark: number): ZooKeeperError | undefined {
+  #writeBody(request: Outgoing, xid: Xid, mark: number): ZooKeeperError | undefined {
     const { path, trace } = request;
     try {
       const frame = this.#writer.startFrame();

@@ -8,6 +8,7 @@ interface LoggedSession {
   readonly sessionId: SessionId;
   readonly sessionTimeoutMs: number;
   readonly server: string | undefined;
+  readonly authFailure: Error | undefined;
   readonly connectFailures: ReadonlyMap<string, Error>;
 }
 
@@ -29,7 +30,12 @@ export function logSessionState(logger: Logger, state: KeeperState, zookeeper: L
     case KeeperState.Disconnected:
       return log(logger, 'warn', `no connection, ${session}${toReasons(zookeeper.connectFailures)}`, fields);
     case KeeperState.AuthFailed:
-      return log(logger, 'warn', `the server did not accept the credentials, ${session}`, fields);
+      return log(
+        logger,
+        'warn',
+        `${zookeeper.authFailure?.message ?? 'the server did not accept the credentials'}, ${session}`,
+        fields,
+      );
     case KeeperState.Expired:
       return log(logger, 'warn', `${session} is over`, fields);
     default:

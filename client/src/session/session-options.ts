@@ -1,5 +1,12 @@
 /** What a session is made of, and whom it tells. */
-import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
+import type {
+  KeeperState,
+  SaslClientMechanism,
+  SessionId,
+  SetWatches2Request,
+  WatcherEvent,
+  Zxid,
+} from 'zookeeper-protocol-ts';
 import type { HostAddress, Ports } from './transport.ts';
 
 /** The machine's owner. */
@@ -41,5 +48,7 @@ export interface SessionOptions {
   /** A server without a quorum will do, until one with a quorum is found. False by default. */
   readonly canBeReadOnly?: boolean | undefined;
   readonly ports: Ports;
+  /** Authenticates each connection before it is used. */
+  readonly sasl?: SaslClientMechanism | undefined;
   readonly handler: SessionHandler;
 }

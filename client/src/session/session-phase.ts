@@ -1,5 +1,7 @@
 /** What a session is doing, and what it knows only while it does that. */
+
 import type { Xid } from 'zookeeper-protocol-ts';
+import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { ReplyReader } from './reply-reader.ts';
 import type { Credential, EndReason, SessionRequest } from './session-request.ts';
@@ -47,11 +49,13 @@ export type Phase =
       readonly closing: FormerSessionClosing;
     }
   | { readonly kind: 'handshake'; readonly link: Link; readonly until: number; readonly sentAt: number }
+  | { readonly kind: 'authenticating'; readonly link: Link; readonly until: number; readonly login: ConnectionLogin }
   | Connected
   | { readonly kind: 'over'; readonly reason: EndReason };
 
 /** A server that ends a connection does not say why: what it means depends on when. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {
   closingFormer: 'closed by the server before it answered (it serves no clients now, or refuses more)',
+  authenticating: 'closed by the server during the SASL exchange (servers before 3.5.9 reject credentials this way)',
   handshake: 'closed by the server before it answered (it serves no clients now, refuses more, or is behind)',
 };

@@ -45,7 +45,11 @@ export const END_STATE: Readonly<Record<EndReason, KeeperState>> = {
 };
 
 /** What a request fails with that was not answered before the end, or was made behind it. */
-export function endError(reason: EndReason, request: Pick<SessionRequest, 'opCode' | 'path'>): ZooKeeperError {
+export function endError(
+  reason: EndReason,
+  request: Pick<SessionRequest, 'opCode' | 'path'>,
+  authFailure?: AuthFailedError,
+): ZooKeeperError {
   const details = { path: request.path };
   switch (reason) {
     case 'closed':
@@ -53,7 +57,10 @@ export function endError(reason: EndReason, request: Pick<SessionRequest, 'opCod
     case 'expired':
       return new SessionExpiredError(`the session has expired: ${describe(request)}`, details);
     case 'authFailed':
-      return new AuthFailedError(`the server did not accept the credentials: ${describe(request)}`, details);
+      return new AuthFailedError(
+        `${authFailure?.message ?? 'the server did not accept the credentials'}: ${describe(request)}`,
+        details,
+      );
   }
 }
 

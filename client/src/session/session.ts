@@ -12,7 +12,9 @@
  * A request that is made while there is no connection waits for the attempt that is under way, or for the next one. If that
  * fails it fails with CONNECTION_LOSS, like those in flight when a connection breaks: as in ZooKeeper's Java client.
  */
+
 import {
+  type ConnectResponse,
   connectResponse,
   ErrorCode,
   errorCodeName,
@@ -23,6 +25,7 @@ import {
   OpCode,
   PASSWORD_BYTES,
   replyHeader,
+  type SaslClientMechanism,
   type SessionId,
   type SetWatches2Request,
   SpecialXid,
@@ -31,8 +34,15 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { ConnectionLossError, FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
+import {
+  AuthFailedError,
+  ConnectionLossError,
+  FrameTooLargeError,
+  MarshallingFailedError,
+  type ZooKeeperError,
+} from '../errors.ts';
 import { hostName } from './connect-string.ts';
+import { ConnectionLogin } from './connection-login.ts';
 import { Dialer } from './dialer.ts';
 import { FormerSessionClosing } from './former-session.ts';
 import { HostList } from './host-list.ts';
@@ -86,6 +96,8 @@ export class Session {
   readonly #replyBytesMax: number;
   readonly #canBeReadOnly: boolean;
   readonly #writer: RequestWriter;
+  readonly #sasl: SaslClientMechanism | undefined;
+  #authFailure: AuthFailedError | undefined;
 
   #phase: Phase;
   #sessionId: SessionId;
@@ -127,6 +139,7 @@ export class Session {
     this.#ports = options.ports;
     this.#dialer = new Dialer(options.ports);
     this.#handler = options.handler;
+    this.#sasl = options.sasl;
     this.#hosts = new HostList(options.hosts, options.ports.random, options.namedHosts);
     this.#timeoutMs = options.timeoutMs;
     this.#requestedTimeoutMs = options.timeoutMs;
@@ -154,6 +167,11 @@ export class Session {
   /** 0 until a server has made the session. */
   get id(): SessionId {
     return this.#sessionId;
+  }
+
+  /** See `ZooKeeper.authFailure`. */
+  get authFailure(): AuthFailedError | undefined {
+    return this.#authFailure;
   }
 
   get password(): Uint8Array {
@@ -306,9 +324,19 @@ export class Session {
   #onFormerFrame(phase: Extract<Phase, { kind: 'closingFormer' }>, frame: JuteReader): void {
     phase.link.replies.requireWhole();
     const progress = phase.closing.onFrame(frame);
-    if (progress === 'waiting') {
+    const goOnWaiting = (): void => {
       this.#phase = { ...phase, until: this.#ports.clock.now() + this.#connectTimeoutMs() };
-      return;
+    };
+    if (progress === 'waiting') return goOnWaiting();
+    if (progress === 'joined') {
+      // Each handshake renews the former session. If this client can't authenticate, it must leave that session to expire.
+      const former = this.#former;
+      this.#former = undefined;
+      return this.#authenticate(phase.link, () => {
+        this.#former = former;
+        phase.closing.askToClose();
+        goOnWaiting();
+      });
     }
     if (progress === 'closed') this.#former = undefined;
     phase.link.connection.close();
@@ -344,6 +372,7 @@ export class Session {
     if (phase.kind === 'handshake') this.#onConnectResponse(link, phase.sentAt, frame);
     else if (phase.kind === 'connected') this.#onReply(phase, frame);
     else if (phase.kind === 'closingFormer') this.#onFormerFrame(phase, frame);
+    else if (phase.kind === 'authenticating') phase.login.onFrame(frame);
   }
 
   #onConnectResponse(link: Link, sentAt: number, frame: JuteReader): void {
@@ -354,9 +383,33 @@ export class Session {
     if (this.#isEnsembleSession && response.sessionId !== this.#sessionId) {
       throw new Error('the server answered for another session');
     }
+    this.#authenticate(link, () => this.#onEstablished(link, sentAt, response));
+  }
+
+  /** Without SASL it calls back before it returns. */
+  #authenticate(link: Link, onAuthenticated: () => void): void {
+    if (this.#sasl === undefined) return onAuthenticated();
+    const login = new ConnectionLogin(this.#sasl, link, this.#writer, (cause) => {
+      if (cause === undefined) return onAuthenticated();
+      this.#failAuthentication(`SASL authentication at ${hostName(link.address)} failed: ${cause.message}`, cause);
+    });
+    this.#phase = { kind: 'authenticating', link, login, until: this.#ports.clock.now() + this.#connectTimeoutMs() };
+    this.#arm();
+    login.start();
+  }
+
+  #failAuthentication(message: string, cause?: Error): void {
+    this.#authFailure = new AuthFailedError(message, { cause });
+    this.#end('authFailed');
+  }
+
+  #onEstablished(link: Link, sentAt: number, response: ConnectResponse): void {
     const now = this.#ports.clock.now();
     if (now >= sentAt + response.timeoutMs) {
-      throw new Error(`the server answered after ${now - sentAt} ms, when the session may be over again`);
+      return this.#drop(
+        link,
+        new Error(`the server answered after ${now - sentAt} ms, when the session may be over again`),
+      );
     }
     const readOnly = response.readOnly ?? false;
     this.#sessionId = response.sessionId;
@@ -397,6 +450,11 @@ export class Session {
     const { xid, zxid, err } = replyHeader.read(reader);
     // What is no request's own affair can't be passed over: a watch would miss its event.
     if (xid < 0) replies.requireWhole();
+    if (err === ErrorCode.SESSION_CLOSED_REQUIRE_SASL_AUTH) {
+      return this.#failAuthentication(
+        `the server requires SASL, or another scheme of enforce.auth.schemes (${this.server})`,
+      );
+    }
     switch (xid) {
       case SpecialXid.notification:
         return this.#handler.onEvent(watcherEvent.read(reader));
@@ -590,6 +648,7 @@ export class Session {
       case 'opening':
       case 'closingFormer':
       case 'handshake':
+      case 'authenticating':
         if (now < phase.until) return false;
         this.#drop(phase.link, new Error(`no ${phase.kind === 'opening' ? 'connection' : 'answer'} in time`));
         return true;
@@ -624,6 +683,7 @@ export class Session {
     if (!this.#isCurrent(link)) return;
     link.connection.close();
     this.#stopProbe();
+    if (this.#phase.kind === 'authenticating') this.#phase.login.close();
     this.#failures.set(hostName(link.address), error);
     this.#handler.onConnectionFailure(link.address, error);
     const unanswered = this.#takeUnanswered();
@@ -648,9 +708,10 @@ export class Session {
     this.#timer?.cancel();
     this.#stopProbe();
     if (phase.kind !== 'waiting' && phase.kind !== 'over') phase.link.connection.close();
-    for (const request of unanswered) request.onFailure(endError(reason, request));
+    if (phase.kind === 'authenticating') phase.login.close();
+    for (const request of unanswered) request.onFailure(endError(reason, request, this.#authFailure));
     for (const credential of this.#credentials) {
-      credential.onFailure(endError(reason, { opCode: OpCode.auth, path: undefined }));
+      credential.onFailure(endError(reason, { opCode: OpCode.auth, path: undefined }, this.#authFailure));
     }
     this.#tell(END_STATE[reason]);
     this.#closing?.onClosed();
@@ -666,7 +727,7 @@ export class Session {
 
   /** Why nothing can be asked for any more, if so. */
   #refusal(request: Pick<SessionRequest, 'opCode' | 'path'>): ZooKeeperError | undefined {
-    if (this.#phase.kind === 'over') return endError(this.#phase.reason, request);
+    if (this.#phase.kind === 'over') return endError(this.#phase.reason, request, this.#authFailure);
     return this.#closing === undefined ? undefined : endError('closed', request);
   }
 

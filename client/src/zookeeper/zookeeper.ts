@@ -7,6 +7,7 @@
  * - Answers and events reach the user in the order in which the server sent them: a watch's event before any answer that shows the change.
  * - Every promise settles exactly once, at the latest when the session is closed, abandoned or expired.
  */
+
 import {
   type Acl,
   type ClientInfo,
@@ -16,6 +17,7 @@ import {
   OpCode,
   opCodeName,
   operations,
+  type SaslCredentials,
   type SessionId,
   type SetWatches2Request,
   type Stat,
@@ -25,7 +27,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
-import { errorFromCode, hasCode, InvalidArgumentError, NoWatcherError } from '../errors.ts';
+import { type AuthFailedError, errorFromCode, hasCode, InvalidArgumentError, NoWatcherError } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
 import { checkLogger, debugLogger, type Logger } from '../logger.ts';
 import { Chroot } from '../session/chroot.ts';
@@ -81,6 +83,7 @@ import {
   type VersionOptions,
   type WatchOptions,
 } from './options.ts';
+import { toSaslMechanism } from './sasl-option.ts';
 
 export interface ZooKeeperOptions {
   /** `host[:port],host[:port],…[/chroot]`. The chroot is not created. */
@@ -108,6 +111,8 @@ export interface ZooKeeperOptions {
    * `NotReadOnlyError`. The client goes on looking for a server with a quorum, and moves to it. False by default.
    */
   readonly canBeReadOnly?: boolean | undefined;
+  /** Authenticates each connection before it is used. A failure ends the session, in the state `AUTH_FAILED`. */
+  readonly sasl?: SaslCredentials | undefined;
   /**
    * `'ZOOKEEPER_3_5'`: never ask for persistent watches, which such servers refuse by ending the connection. `'LATEST'` by default: a
    * server that refuses them is asked once.
@@ -142,6 +147,7 @@ const OPTIONS = optionNames<keyof ZooKeeperOptions>({
   sessionTimeoutMs: true,
   connectionTimeoutMs: true,
   session: true,
+  sasl: true,
   frameBytesMax: true,
   replyBytesMax: true,
   canBeReadOnly: true,
@@ -211,6 +217,7 @@ export class ZooKeeper implements AsyncDisposable {
       timeoutMs: checkMs(sessionTimeoutMs, 'sessionTimeoutMs'),
       connectionTimeoutMs: checkMs(options.connectionTimeoutMs ?? sessionTimeoutMs, 'connectionTimeoutMs'),
       session: session && checkSession(session),
+      sasl: toSaslMechanism(options.sasl),
       former: after === undefined || session !== undefined ? undefined : after.#session.leftover,
       frameBytesMax: checkFrameBytes(options.frameBytesMax, 'frameBytesMax'),
       replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
@@ -239,6 +246,11 @@ export class ZooKeeper implements AsyncDisposable {
   /** The servers, and the chroot: as given at first, or to {@link updateServerList} since. */
   get connectString(): string {
     return this.#connectString;
+  }
+
+  /** Why the session has ended, if SASL failed or the server requires an identity that the client lacks. */
+  get authFailure(): AuthFailedError | undefined {
+    return this.#session.authFailure;
   }
 
   get state(): SessionState {

@@ -4,6 +4,7 @@ import type { Millis } from '../ports.ts';
 import { CONNECTION_THROTTLE_DEFAULTS, type ConnectionThrottleLimits } from '../session/connection-throttle.ts';
 import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
+import { type AuthenticationConfig, problemsOfAuthentication } from './sasl-config.ts';
 
 /**
  * The configuration of a server: what it can be told, the defaults, and their limits. Names and defaults are the original's.
@@ -11,7 +12,7 @@ import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
  */
 
 /** Settled: every value is set and within its limits. Made by `completeConfig`, or from a zoo.cfg. */
-export interface ServerConfig {
+export interface ServerConfig extends AuthenticationConfig {
   /** Goes into the top byte of session ids. 1 for a server alone, as in the original. */
   readonly serverId: number;
   /** Who takes part; undefined for a server alone. */
@@ -286,6 +287,11 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     sessionSecretEnabled: options.sessionSecretEnabled ?? true,
     skipAcl: options.skipAcl ?? false,
     superDigest: options.superDigest,
+    sasl: options.sasl,
+    quorumSasl: options.quorumSasl,
+    requiredAuthSchemes: options.requiredAuthSchemes ?? [],
+    authSchemes: new Set([...(options.authSchemes ?? []), ...(options.sasl === undefined ? [] : ['sasl'])]),
+    anySaslUserId: options.anySaslUserId,
     createsFolders: options.createsFolders ?? true,
     endsSessionsAhead: options.endsSessionsAhead ?? false,
     admin: options.admin,
@@ -315,6 +321,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   for (const key of ['requestThrottleMaxRequests', 'throttledOpWaitMs'] as const) {
     requireWithin(key, config[key], 0, INT_MAX);
   }
+  for (const problem of problemsOfAuthentication(config)) throw new ConfigError(problem);
   requireConnectionThrottle(config.connectionThrottle);
   requireWithin('largeRequestThreshold', config.largeRequestThreshold, -1, INT_MAX);
   requireWithin('largeRequestBytesMax', config.largeRequestBytesMax, 1, Number.MAX_SAFE_INTEGER);

@@ -6,7 +6,9 @@ import { anyText, hostOf, lenientFlag, lenientNumber, type Reader, SettingError,
 /** What stands in front of a key of zoo.cfg in the name of the Java property that it sets. */
 export const PROPERTY_PREFIX = 'zookeeper.';
 
-type KeyOf<Value> = { [Key in keyof ServerConfig]: ServerConfig[Key] extends Value ? Key : never }[keyof ServerConfig];
+type KeyOf<Value> = {
+  [Key in keyof ServerConfig]-?: ServerConfig[Key] extends Value ? Key : never;
+}[keyof ServerConfig];
 
 const flag = (key: KeyOf<boolean>): Reader<ConfigDraft> =>
   lenientFlag((draft, value) => {

@@ -39,9 +39,7 @@ interface Unsupported {
 const TRUE = /^true$/i;
 const FALSE = /^false$/i;
 const NO_TLS = 'has no effect: TLS comes later';
-const NO_SASL = 'has no effect: SASL comes later';
 const PLAIN = 'TLS comes later: it would be plain text';
-const LETS_IN = 'SASL comes later: the server would let in clients that it should refuse';
 const ONE_THREAD = 'has no effect: one thread does all the work, and there are no queues between threads';
 
 const REFUSED: readonly Unsupported[] = [
@@ -60,19 +58,7 @@ const REFUSED: readonly Unsupported[] = [
       /^org\.apache\.zookeeper\.metrics\.(impl\.(Default|Null)MetricsProvider|prometheus\.PrometheusMetricsProvider)$/,
     why: 'a Java class can not be loaded; this server has the default provider and that of Prometheus',
   },
-  {
-    from: 'zoo.cfg',
-    keys: /^quorum\.auth\.(enableSasl|learnerRequireSasl|serverRequireSasl)$/,
-    asksFor: TRUE,
-    why: 'SASL comes later: any server would be let in',
-  },
   { from: 'property', keys: /^admin\.(forceHttps|needClientAuth)$/, asksFor: TRUE, why: PLAIN },
-  {
-    from: 'property',
-    keys: /^(sessionRequireClientSASLAuth|enforce\.auth\.enabled)$/,
-    asksFor: TRUE,
-    why: LETS_IN,
-  },
   {
     from: 'property',
     keys: /^DigestAuthenticationProvider\.digestAlg$/,
@@ -166,7 +152,7 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     why: 'has no effect: the server does not start on data with TTL znodes of 3.5.3',
   },
   { from: 'zoo.cfg', keys: /^(portUnification|sslQuorumReloadCertFiles)$/, inOrder: FALSE, why: NO_TLS },
-  { from: 'zoo.cfg', keys: /^quorum\.auth\./, why: NO_SASL },
+  { from: 'zoo.cfg', keys: /^quorum\.auth\./, why: 'has no effect: this version does not know this setting' },
   { from: 'zoo.cfg', keys: /^jvm\.pause\./, inOrder: FALSE, why: 'has no effect: there is no Java machine to pause' },
   { from: 'zoo.cfg', keys: /^metricsProvider\./, why: 'has no effect: there are no worker threads' },
   {
@@ -175,17 +161,12 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     inOrder: /\.(IP|Digest)AuthenticationProvider$/,
     why: 'has no effect: a Java class can not be loaded; the schemes are world, auth, digest and ip',
   },
-  {
-    from: 'property',
-    keys: /^requireClientAuthScheme$/,
-    why: 'has no effect, as in the original: what requires authentication is sessionRequireClientSASLAuth',
-  },
   { from: 'property', keys: /^(client|admin)\.portUnification$/, asksFor: TRUE, why: NO_TLS },
   { from: 'property', keys: /^(ssl\.|client\.certReload$|fips-mode$|X509AuthenticationProvider\.)/, why: NO_TLS },
   {
     from: 'property',
-    keys: /^(sasl|kerberos|SASLAuthenticationProvider)\.|^(jaasLoginRenew|superUser|allowSaslFailedClients|enforce\.auth\.schemes)$/,
-    why: NO_SASL,
+    keys: /^kerberos\.|^jaasLoginRenew$/,
+    why: 'has no effect: the GSS provider renews tickets and resolves host names',
   },
   {
     from: 'property',

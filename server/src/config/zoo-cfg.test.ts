@@ -13,6 +13,8 @@ describe('parseZooCfg', () => {
     expect(config).toEqual({
       serverId: 1,
       ensemble: undefined,
+      authSchemes: new Set(),
+      requiredAuthSchemes: [],
       initLimit: 10,
       syncLimit: 5,
       quorumListenOnAllIPs: false,

@@ -13,6 +13,7 @@ import {
 } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { EnsembleLineError, EnsembleLines, serverIdOf } from './ensemble-lines.ts';
+import { isSaslSetting, readSaslSettings, type SaslSources } from './sasl-settings.ts';
 import {
   apply,
   badSetting,
@@ -28,7 +29,7 @@ import {
  * original reads it, and what the original accepts is accepted. A line without effect gives a warning.
  */
 
-export interface ZooCfgOptions {
+export interface ZooCfgOptions extends SaslSources {
   /** What the file is called in messages. */
   readonly file: string;
   /** Java properties by name (`-Dname=value`), as in `propertiesOfJvmFlags`. zoo.cfg goes before them. */
@@ -63,7 +64,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
 
   const { lines, others } = splitOffEnsemble(settings, options);
   const draft: ConfigDraft = {};
-  const remarks = others.flatMap((setting) => apply(setting, draft));
+  const remarks = others.flatMap((setting) => (isSaslSetting(setting) ? [] : apply(setting, draft)));
   const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
 
   const { standaloneEnabled = true } = draft;
@@ -72,6 +73,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   if (isAlone && !standaloneEnabled) throw badSetting(at('standaloneEnabled'), 'there are no server lines');
   const self = isAlone ? lines.only : selfIn(ensemble, { ...options, dataDir });
   if (!isAlone) requireOfMember(draft, self, at);
+  const authentication = readSaslSettings(others, options, { isAlone, remarks });
   const type = self?.type ?? 'participant';
   if ((draft.peerType ?? type) !== type) {
     remarks.push({ setting: at('peerType'), what: `has no effect: the list of servers says ${type}` });
@@ -85,6 +87,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   try {
     const config = completeConfig({
       ...settled(draft, { isAlone }),
+      ...authentication,
       ...clientAddress,
       ...(isAlone || self === undefined ? {} : { ensemble, serverId: self.id }),
       dataDir,

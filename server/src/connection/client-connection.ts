@@ -13,6 +13,7 @@ import {
   NO_SESSION,
   OpCode,
   PASSWORD_BYTES,
+  type SaslConversation,
   type SessionId,
   SpecialXid,
   toXid,
@@ -32,6 +33,7 @@ import type { ConnectionView } from '../admin/server-view.ts';
 import { assert } from '../invariant.ts';
 import type { Millis, Stream, StreamHandler } from '../ports.ts';
 import type { ClientRequest, Origin } from '../request/request.ts';
+import type { AclSettings } from '../tree/permissions.ts';
 import type { ConnectionMemory, WriterBorrower } from './connection-memory.ts';
 
 /** What a connection needs of the server it belongs to. */
@@ -128,13 +130,18 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   #identities: readonly Id[];
   readonly statistics: ConnectionStatistics;
   #isSuperuser: boolean;
+  readonly aclSettings: AclSettings;
+  /** Set by the first SASL token. A connection has one exchange. */
+  sasl: SaslConversation | undefined;
 
   /** @param options `skipAcl`: whether it passes everywhere, whoever it is */
   constructor(
     owner: ConnectionOwner,
     stream: Stream,
-    { frameBytesMax, skipAcl }: { frameBytesMax: number; skipAcl: boolean },
+    options: AclSettings & { frameBytesMax: number; skipAcl: boolean },
   ) {
+    const { frameBytesMax, skipAcl } = options;
+    this.aclSettings = options;
     this.#owner = owner;
     this.#stream = stream;
     this.#frames = new FrameReader({ frameBytesMax });
@@ -250,11 +257,11 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /** Starts a reply: its body is written into what this returns, then {@link endReply}. Only on an open connection. */
-  startReply(xid: Xid, zxid: Zxid): JuteWriter {
+  startReply(xid: Xid, zxid: Zxid, error: ErrorCode = ErrorCode.OK): JuteWriter {
     assert(this.#replyStart === undefined, 'REQ-2: one reply at a time');
     const writer = this.#borrowedWriter();
     this.#replyStart = writer.startFrame();
-    writeHeader(writer, xid, zxid, ErrorCode.OK);
+    writeHeader(writer, xid, zxid, error);
     return writer;
   }
 
@@ -373,6 +380,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     if (this.isClosed) return;
     const { sessionId } = this;
     this.#phase = { kind: 'closed' };
+    this.sasl?.close();
     this.#dropUnfinishedReply();
     this.#giveBackWriter();
     this.#deferred = [];

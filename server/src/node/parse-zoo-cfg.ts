@@ -1,14 +1,24 @@
 /** The parser of zoo.cfg as programs call it. The parser itself is part of the core, which can't emit a warning of the process. */
+
 import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../config/zoo-cfg.ts';
+import { readJaasFile } from './jaas-file.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
-const OPTIONS = new Set<keyof ZooCfgOptions>(['file', 'properties', 'readMyid', 'readDynamicConfig', 'chooseFolder']);
+const OPTIONS = new Set<keyof ZooCfgOptions>([
+  'file',
+  'properties',
+  'readMyid',
+  'readDynamicConfig',
+  'chooseFolder',
+  'readJaasFile',
+  'gssProvider',
+]);
 
 /**
  * Reads the text of a zoo.cfg.
  * @throws ConfigError naming the setting and its place
  */
-export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg {
+export function parseZooCfg(text: string, options: Omit<ZooCfgOptions, 'skipsSasl'>): ParsedZooCfg {
   warnOfUnknownOptions('parseZooCfg(text, options)', options, { names: OPTIONS, start: parseZooCfg });
-  return parse(text, options);
+  return parse(text, { readJaasFile, ...options, skipsSasl: false });
 }

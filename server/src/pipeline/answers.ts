@@ -147,17 +147,6 @@ export class Answers {
     });
   }
 
-  /** There is no SASL: like a server without a JAAS section, it answers that all is well and proves nothing. */
-  answerSasl({ origin: connection, xid, body }: ClientRequest<ClientConnection>): void {
-    if (connection.isClosed) return;
-    if (readOrUndefined(operations.sasl.request, body) === undefined) {
-      connection.close('an unreadable SASL token');
-      return;
-    }
-    operations.sasl.response.write(connection.startReply(xid, ZERO_ZXID), { token: null });
-    connection.endReply(ErrorCode.OK);
-  }
-
   /** Counts an answer, for `srvr`, `cons` and the metrics. @param byKind of reads or of writes */
   record({ type, xid, arrivedAt }: Request, { statistics }: ClientConnection, byKind: Summary): void {
     const now = this.#clock.now();

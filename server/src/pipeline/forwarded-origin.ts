@@ -1,5 +1,6 @@
 import type { Id } from 'zookeeper-protocol-ts';
 import type { Origin } from '../request/request.ts';
+import type { AclSettings } from '../tree/permissions.ts';
 import type { LinkId } from '../zab/contract.ts';
 
 /** The client of another server, which has forwarded what it asks, and answers it. */
@@ -8,10 +9,12 @@ export class ForwardedOrigin implements Origin {
   readonly link: LinkId;
   readonly identities: readonly Id[];
   readonly isSuperuser: boolean;
+  readonly aclSettings: AclSettings;
 
-  constructor(link: LinkId, identities: readonly Id[], { skipAcl }: { readonly skipAcl: boolean }) {
+  constructor(link: LinkId, identities: readonly Id[], config: AclSettings & { readonly skipAcl: boolean }) {
     this.link = link;
     this.identities = identities;
-    this.isSuperuser = skipAcl || identities.some(({ scheme }) => scheme === 'super');
+    this.aclSettings = config;
+    this.isSuperuser = config.skipAcl || identities.some(({ scheme }) => scheme === 'super');
   }
 }

@@ -13,6 +13,7 @@ import { RequestThrottle } from '../request/request-throttle.ts';
 import { SessionRequests } from '../request/session-requests.ts';
 import type { Proposal } from '../zab/proposal.ts';
 import type { Answers } from './answers.ts';
+import type { ClientAuthentication } from './client-authentication.ts';
 import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
@@ -36,6 +37,7 @@ export interface PipelineOptions {
   readonly connections: Connections;
   readonly connectionMemory: ConnectionMemory;
   readonly answers: Answers;
+  readonly authentication: ClientAuthentication;
   readonly watchNotifier: WatchNotifier;
 }
 
@@ -59,6 +61,7 @@ export class Pipeline {
   readonly #connections: Connections;
   readonly #connectionMemory: ConnectionMemory;
   readonly #answers: Answers;
+  readonly #authentication: ClientAuthentication;
   readonly #watchNotifier: WatchNotifier;
   readonly #throttle: RequestThrottle;
   readonly #requests = new SessionRequests<PipelineRequest>();
@@ -89,6 +92,7 @@ export class Pipeline {
     this.#connections = options.connections;
     this.#connectionMemory = options.connectionMemory;
     this.#answers = options.answers;
+    this.#authentication = options.authentication;
     this.#watchNotifier = options.watchNotifier;
     this.#throttle = new RequestThrottle(options.config);
   }
@@ -202,7 +206,8 @@ export class Pipeline {
     }
     // Credentials don't wait for the writes in front of them, and count from here on.
     if (type === OpCode.auth) return this.#answers.authenticate(request);
-    if (type === OpCode.sasl) return this.#answers.answerSasl(request);
+    if (type === OpCode.sasl) return this.#authentication.onToken(request);
+    if (this.#authentication.refuseIfUnauthenticated(request)) return;
     if (request.origin.defer(request)) return;
     if (!this.#sessions.touch(sessionId, request.arrivedAt)) {
       request.origin.close(`its session ${toHex(sessionId)} is over`);

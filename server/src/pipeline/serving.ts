@@ -23,6 +23,7 @@ import { LEASE_TICKS } from '../zab/lease.ts';
 import type { ForwardedRequest, TouchedSession } from '../zab/messages.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 import { Answers } from './answers.ts';
+import { ClientAuthentication } from './client-authentication.ts';
 import { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { Forwarding } from './forwarding.ts';
@@ -108,6 +109,7 @@ export class Serving {
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
       leaseEnd,
       writes: this.#writes,
+      authentication: new ClientAuthentication(options),
       tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
       queuedBytes: () => agreement.log.queuedBytes,
       flushProposals: () => agreement.flush(),
@@ -167,7 +169,7 @@ export class Serving {
     if (type === OpCode.createSession) this.#moveTo(link, sessionId, options.now);
     // That a session begins or ends is its server's own business.
     const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
-    const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options);
+    const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options.config);
     // The bytes are a view of what was received.
     const reader = new JuteReader(Buffer.from(body));
     this.pipeline.add({ origin, sessionId, xid: cxid, type, body: reader, arrivedAt: options.now });
@@ -187,7 +189,7 @@ function txnBytesMaxOf(role: Role, { frameBytesMax }: ServerConfig): number {
 
 interface AskedOptions {
   readonly now: Millis;
-  readonly skipAcl: boolean;
+  readonly config: ServerConfig;
 }
 
 /**

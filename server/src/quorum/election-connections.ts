@@ -10,8 +10,10 @@ import {
   type Stream,
   type StreamHandler,
 } from '../ports.ts';
+import { startsWithAuthPacket } from './auth-packet.ts';
 import { dialServer } from './dial-server.ts';
 import { type ElectionGreeting, readGreeting, writeGreeting } from './election-greeting.ts';
+import type { QuorumAuthentication } from './quorum-authentication.ts';
 import { Reachability } from './reachability.ts';
 
 const MESSAGE_BYTES_MAX = 512 * 1024;
@@ -26,6 +28,7 @@ export interface ElectionConnectionsOptions {
   readonly self: ServerId;
   readonly ensemble: Ensemble;
   readonly network: Network;
+  readonly authentication?: QuorumAuthentication | undefined;
   readonly runLog: RunLog;
   readonly now: () => Millis;
   /** How long a server that has connected may take to introduce itself. */
@@ -177,10 +180,13 @@ export class ElectionConnections {
     }
     peer.isDialling = true;
     dialServer(network, addresses, {
+      authentication: this.#options.authentication,
+      greet: (stream) => {
+        if (!this.#isClosed) stream.write(this.#greeting());
+      },
       onOpened: (stream) => {
         peer.isDialling = false;
         if (this.#isClosed) return undefined;
-        stream.write(this.#greeting());
         // The larger id makes the connection: this was to ask for it.
         if (self < to) {
           peer.askedAt ??= now();
@@ -303,6 +309,9 @@ abstract class ElectionStream implements StreamHandler {
   protected read(): void {
     const { peer } = this;
     while (peer !== undefined && !this.#isClosed) {
+      if (startsWithAuthPacket(this.frames)) {
+        throw new MarshallingError('the peer asks for authentication, and quorum.auth.enableSasl is not set here');
+      }
       const message = this.frames.next();
       if (message === undefined) return;
       this.connections.onMessage(peer, message);

@@ -4,7 +4,7 @@ import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { readNotification, writeNotification } from '../election/notification.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
 import { assertNever } from '../invariant.ts';
-import { type Disk, log, type Millis, type Network, type RunLog, type Stream } from '../ports.ts';
+import { type Disk, type ListenHandler, log, type Millis, type Network, type RunLog, type Stream } from '../ports.ts';
 import type { Input, Output, QuorumPeer, Role } from '../quorum-peer.ts';
 import { type EpochFile, saveEpoch } from '../storage/epoch-files.ts';
 import type { ReceivedSnapshot } from '../storage/history-change.ts';
@@ -23,6 +23,7 @@ import { dialServer } from './dial-server.ts';
 import { ElectionConnections } from './election-connections.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
 import { type PeerPortSettings, PeerPorts } from './peer-ports.ts';
+import type { QuorumAuthentication } from './quorum-authentication.ts';
 import type { QuorumMetrics } from './quorum-metrics.ts';
 import { QuorumStream, type QuorumStreamOwner } from './quorum-stream.ts';
 import { Reachability } from './reachability.ts';
@@ -72,6 +73,7 @@ export interface QuorumDriverOptions {
   readonly peer: QuorumPeer;
   readonly timing: ZabTiming;
   readonly network: Network;
+  readonly authentication?: QuorumAuthentication | undefined;
   /** Where the epoch files are. */
   readonly disk: Disk;
   readonly history: StoredHistory;
@@ -138,6 +140,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     const onUnreachable = (server: ServerId): void => this.step({ kind: 'unreachable', server });
     const onDeadline = (): void => this.#user.askForTurn();
     this.#elections = new ElectionConnections({
+      authentication: options.authentication,
       ...{ self, ensemble, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
       ...{ multiAddressEnabled: ports?.multiAddressEnabled ?? false, onDeadline, onMessage, onUnreachable },
     });
@@ -180,7 +183,7 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** @param started called once: other servers can connect, or why they can't */
   start(started: (error: Error | null) => void): void {
-    const { self, ensemble, network, now, ports: settings = {} } = this.#options;
+    const { self, ensemble, network, now, authentication, ports: settings = {} } = this.#options;
     const elections = this.#elections;
     const member = ensemble.member(self);
     const begin = (): void => {
@@ -190,11 +193,13 @@ export class QuorumDriver implements QuorumStreamOwner {
       this.#user.askForTurn();
     };
     if (elections === undefined || member === undefined) return begin();
+    const guarded = (port: 'election' | 'quorum', open: ListenHandler['onStream']): ListenHandler['onStream'] =>
+      authentication === undefined ? open : (stream) => authentication.accept(stream, port, open);
     this.#ports = new PeerPorts({
       ...{ self: member, settings, network, runLog: this.#runLog, now },
       onDeadline: () => this.#user.askForTurn(),
-      onLearner: (stream) => this.#onStream(stream),
-      onVoter: (stream) => elections.onStream(stream),
+      onLearner: guarded('quorum', (stream) => this.#onStream(stream)),
+      onVoter: guarded('election', (stream) => elections.onStream(stream)),
     });
     this.#ports.open((error) => (error === null ? begin() : started(new PeerPortError(self, error))));
   }
@@ -217,7 +222,9 @@ export class QuorumDriver implements QuorumStreamOwner {
   }
 
   nextDeadline(): Millis {
-    const ofOthers = [this.#elections, this.#ports].map((each) => each?.nextDeadline() ?? Number.POSITIVE_INFINITY);
+    const ofOthers = [this.#elections, this.#ports, this.#options.authentication].map(
+      (each) => each?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+    );
     return Math.min(this.#peer.nextDeadline(), this.#handshakes.nextDeadline(), ...ofOthers);
   }
 
@@ -226,6 +233,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     for (const link of this.#handshakes.takeOverdue(now)) this.#links.get(link)?.close('it has not said who it is');
     this.#elections?.wake(now);
     this.#ports?.wake(now);
+    this.#options.authentication?.wake(now);
   }
 
   /** Something for another server was written since the last {@link flush}. */
@@ -249,6 +257,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   stop(reason: string): void {
     this.#isStopped = true;
     this.#ports?.close();
+    this.#options.authentication?.close();
     this.#elections?.close();
     for (const stream of [...this.#links.values()]) stream.close(reason);
   }
@@ -418,6 +427,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (member === undefined) return this.step({ kind: 'linkClosed', link });
     const addresses = addressesOf(member).map(({ quorumAddress }) => quorumAddress);
     dialServer(network, addresses, {
+      authentication: this.#options.authentication,
       onOpened: (stream) => {
         if (this.#isStopped) return undefined;
         this.#reachability.onReached(leader);

@@ -32,7 +32,7 @@ export function authenticate({ scheme, auth }: AuthPacket, options: Authenticati
   }
 }
 
-const SUPERUSER: Id = { scheme: 'super', id: '' };
+export const SUPERUSER: Id = { scheme: 'super', id: '' };
 
 /** The identity of `user:password`: the user, and the base64 of the hash of both. */
 const digestId = (credentials: string, sha1: (bytes: Uint8Array) => Uint8Array): string => {

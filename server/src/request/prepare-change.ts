@@ -45,7 +45,7 @@ export function prepareSetAcl(
 ): TxnBody | Refusal {
   if (!isOpen(request.sessionId)) return { refused: ErrorCode.SESSION_EXPIRED };
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
-  const valid = validAcl(acl, principalOf(request).identities);
+  const valid = validAcl(acl, principalOf(request).identities, principalOf(request).aclSettings);
   if (valid === undefined) return { refused: ErrorCode.INVALID_ACL };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };

@@ -41,7 +41,7 @@ export function prepareCreate(
   if (!isTtlValid(flags, ttlMs)) return { refused: ErrorCode.BAD_ARGUMENTS };
   if (!isOpen(request.sessionId)) return { refused: ErrorCode.SESSION_EXPIRED };
   if (!create.path.includes('/') || create.path.includes('\0')) return { refused: ErrorCode.BAD_ARGUMENTS };
-  const valid = validAcl(create.acl, principalOf(request).identities);
+  const valid = validAcl(create.acl, principalOf(request).identities, principalOf(request).aclSettings);
   if (valid === undefined) return { refused: ErrorCode.INVALID_ACL };
   const parent = changes.get(parentOf(create.path));
   if (parent === undefined) return { refused: ErrorCode.NO_NODE };

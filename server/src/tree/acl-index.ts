@@ -9,6 +9,8 @@ export class AclIndex {
   static readonly #indexes = new WeakMap<readonly Acl[], AclIndex>();
 
   #ofWorld = 0;
+  /** The SASL user `super` matches every `sasl` entry. */
+  #ofSaslSuper = 0;
   /** Permission bits by scheme and id. The id of an `ip` entry is its {@link networkKey}. */
   readonly #byScheme = new Map<string | null, Map<string | number, number>>();
   readonly #prefixLengths = new Set<number>();
@@ -28,6 +30,7 @@ export class AclIndex {
   private constructor(acl: readonly Acl[]) {
     for (const { perms, id } of acl) {
       if (id.id === null) continue;
+      if (id.scheme === 'sasl') this.#ofSaslSuper |= perms;
       if (isWorld(id)) this.#ofWorld |= perms;
       else if (id.scheme === 'ip') this.#addNetwork(id.id, perms);
       else this.#add(id.scheme, id.id, perms);
@@ -35,17 +38,22 @@ export class AclIndex {
   }
 
   /** All permission bits that the ACL gives to a connection with these identities. */
-  permissionsOf(identities: readonly Id[]): number {
+  permissionsOf(identities: readonly Id[], anySaslUserId?: string): number {
     if (identities !== this.#lastIdentities) {
       this.#lastIdentities = identities;
-      this.#lastPermissions = identities.reduce((all, identity) => all | this.#lookUp(identity), this.#ofWorld);
+      this.#lastPermissions = identities.reduce(
+        (all, identity) => all | this.#lookUp(identity, anySaslUserId),
+        this.#ofWorld,
+      );
     }
     return this.#lastPermissions;
   }
 
-  #lookUp({ scheme, id }: Id): number {
+  #lookUp({ scheme, id }: Id, anySaslUserId: string | undefined): number {
     const byId = this.#byScheme.get(scheme);
     if (byId === undefined || id === null) return 0;
+    if (scheme === 'sasl')
+      return id === 'super' ? this.#ofSaslSuper : (byId.get(id) ?? 0) | (byId.get(anySaslUserId ?? id) ?? 0);
     if (scheme !== 'ip') return byId.get(id) ?? 0;
     const bytes = parseAddress(id);
     if (bytes === undefined) return 0;

@@ -1,6 +1,7 @@
 import { type Acl, type Id, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
 import { AclIndex, isWorld } from './acl-index.ts';
 import { parseNetwork } from './ip-network.ts';
+import { parseKerberosName } from './kerberos-name.ts';
 
 /**
  * Who may do what (the original's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper access control using ACLs").
@@ -14,19 +15,27 @@ export interface Principal {
   readonly identities: readonly Id[];
   /** It passes everywhere: it proved to be the superuser, or the server doesn't check ACLs at all (`skipACL`). */
   readonly isSuperuser: boolean;
+  readonly aclSettings?: AclSettings;
+}
+
+/** The settings of the server that change what an ACL may contain, and whom it matches: see `AuthenticationConfig`. */
+export interface AclSettings {
+  readonly authSchemes?: ReadonlySet<string> | undefined;
+  readonly anySaslUserId?: string | undefined;
 }
 
 /**
  * Whether somebody holds one of the wanted permissions.
  * @param wanted `Permission` bits; one of several is enough, as for getACL
  */
-export function isAllowed(acl: readonly Acl[], wanted: number, { identities, isSuperuser }: Principal): boolean {
+export function isAllowed(acl: readonly Acl[], wanted: number, principal: Principal): boolean {
+  const { identities, isSuperuser } = principal;
   if (acl.length === 0 || isSuperuser) return true;
-  if (acl.length * identities.length > COMPARISONS_MAX) return isInIndex(acl, wanted, identities);
+  if (acl.length * identities.length > COMPARISONS_MAX) return isInIndex(acl, wanted, principal);
   for (const { perms, id } of acl) {
     if ((perms & wanted) === 0 || id.id === null) continue;
     if (isWorld(id)) return true;
-    if (id.scheme === 'ip') return isInIndex(acl, wanted, identities);
+    if (id.scheme === 'ip' || id.scheme === 'sasl') return isInIndex(acl, wanted, principal);
     for (const identity of identities) if (id.scheme === identity.scheme && id.id === identity.id) return true;
   }
   return false;
@@ -35,8 +44,8 @@ export function isAllowed(acl: readonly Acl[], wanted: number, { identities, isS
 /** Up to so many comparisons of names, an index isn't worth its memory. */
 const COMPARISONS_MAX = 32;
 
-const isInIndex = (acl: readonly Acl[], wanted: number, identities: readonly Id[]): boolean =>
-  (AclIndex.of(acl).permissionsOf(identities) & wanted) !== 0;
+const isInIndex = (acl: readonly Acl[], wanted: number, { identities, aclSettings }: Principal): boolean =>
+  (AclIndex.of(acl).permissionsOf(identities, aclSettings?.anySaslUserId) & wanted) !== 0;
 
 /** An ACL for a reader without ADMIN: digests show only the user, because a hash helps to guess the password. */
 export const withoutHashes = (acl: readonly Acl[]): readonly Acl[] =>
@@ -58,12 +67,16 @@ export function userOf({ scheme, id }: Id): string {
  * A client's ACL without repeated entries, or undefined if it is refused as INVALID_ACL: empty, without a scheme or id, of an
  * unknown scheme, with an id that its scheme doesn't allow, or `auth` from a connection that didn't authenticate.
  */
-export function validAcl(acl: readonly Acl[] | null, identities: readonly Id[]): readonly Acl[] | undefined {
+export function validAcl(
+  acl: readonly Acl[] | null,
+  identities: readonly Id[],
+  settings?: AclSettings,
+): readonly Acl[] | undefined {
   if (acl === null || acl.length === 0) return undefined;
   // Most are this one: then nothing of the request is kept for it.
   if (isOpenToAll(acl)) return OPEN_ACL;
   const entries = withoutRepetitions(acl);
-  if (!entries.every((entry) => isAuthEntry(entry) || isValid(entry.id))) return undefined;
+  if (!entries.every((entry) => isAuthEntry(entry) || isValid(entry.id, settings))) return undefined;
   const authEntries = entries.filter(isAuthEntry).length;
   if (authEntries === 0) return entries;
   const { ids, length } = authenticatedOf(identities);
@@ -134,7 +147,7 @@ const isOpenToAll = (acl: readonly Acl[]): boolean =>
 const isAuthenticated = (id: Id): boolean => id.scheme !== 'ip' && id.scheme !== 'world' && id.scheme !== 'super';
 
 /** Whether a client may store such an id. Entries of other schemes come from foreign snapshots only; they match by equality. */
-function isValid({ scheme, id }: Id): boolean {
+function isValid({ scheme, id }: Id, settings: AclSettings | undefined): boolean {
   if (id === null) return false;
   switch (scheme) {
     case 'world':
@@ -142,6 +155,8 @@ function isValid({ scheme, id }: Id): boolean {
     case 'digest':
       // Two parts; colons at the end make none.
       return /^[^:]*:[^:]+:*$/.test(id);
+    case 'sasl':
+      return settings?.authSchemes?.has(scheme) === true && (!id.includes('@') || parseKerberosName(id) !== undefined);
     case 'ip':
       return parseNetwork(id) !== undefined;
     default:

@@ -10,7 +10,7 @@ const PATIENCE_MS = 10_000;
 
 /** Asks the server of a zoo.cfg for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
 export async function status(file: string): Promise<number> {
-  const { config } = await readZooCfg(file);
+  const { config } = await readZooCfg(file, { skipsSasl: true });
   const host = config.clientPortAddress === ALL_ADDRESSES ? 'localhost' : config.clientPortAddress;
   console.log(
     config.clientPort === NO_CLIENT_PORT

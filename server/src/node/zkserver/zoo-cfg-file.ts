@@ -5,18 +5,27 @@ import { ConfigError } from '../../config/config.ts';
 import { type ConfigText, decodeConfig } from '../../config/encoding.ts';
 import { propertiesOfJvmFlags } from '../../config/java-properties.ts';
 import { readProperties } from '../../config/properties-file.ts';
+import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
 import { type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
+import { readJaasFile } from '../jaas-file.ts';
 import { PidFile } from '../pid-file.ts';
 import { FolderChoice } from './config-folder.ts';
+import { loadGssProvider } from './gss-provider.ts';
 
 /** Reads a zoo.cfg, and the Java properties in JVMFLAGS and SERVER_JVMFLAGS. @throws ConfigError */
-export async function readZooCfg(file: string): Promise<ParsedZooCfg> {
+export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<ParsedZooCfg> {
   const { text, inLatin1 } = read(file);
   const flags = `${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
   const folders = new FolderChoice(file, inLatin1);
+  const properties = propertiesOfJvmFlags(flags);
   return parseZooCfg(text, {
     file,
-    properties: propertiesOfJvmFlags(flags),
+    properties,
+    readJaasFile,
+    skipsSasl,
+    gssProvider: skipsSasl
+      ? undefined
+      : await loadGssProvider([...settingsOfProperties(properties), ...settingsOfFile(text, file)]),
     readMyid: (dataDir) => read(join(dataDir, 'myid')).text,
     readDynamicConfig: (list) => readDynamicConfig(list, file),
     chooseFolder: (key, name) => folders.choose(key, name),
@@ -48,7 +57,7 @@ function readDynamicConfig(list: string, zooCfg: string): string {
  */
 export async function readDataDir(file: string): Promise<string> {
   try {
-    return (await readZooCfg(file)).config.dataDir;
+    return (await readZooCfg(file, { skipsSasl: true })).config.dataDir;
   } catch (error) {
     if (!(error instanceof ConfigError) || !existsSync(file)) throw error;
     const { text, inLatin1 } = read(file);
