@@ -39,7 +39,7 @@ type PackageName = keyof typeof packages;
 
 /** The only places that may see the real machine. */
 const machine = [
-  /^(server\/src\/node|client\/src\/cli|protocol\/src\/tls)\//,
+  /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
@@ -69,7 +69,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'call-site logger retry usage-warnings',
     'event-source schema',
     'session',
-    'diagnostics',
+    'diagnostics tls',
     'zookeeper',
     'ensemble operations',
     'cli connection gzip-compression-provider',

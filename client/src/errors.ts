@@ -244,6 +244,12 @@ export class AuthFailedError extends ZooKeeperError {
   override readonly code = 'AUTH_FAILED';
 }
 
+/** The client refused a server's certificate, or a server refused the TLS handshake. The message names the certificate, host name or date. */
+export class TlsError extends ZooKeeperError {
+  override readonly name = 'TlsError';
+  override readonly code = 'TLS_FAILED';
+}
+
 shareClasses({
   ZooKeeperError,
   NoNodeError,
@@ -274,6 +280,7 @@ shareClasses({
   SessionExpiredError,
   ClientClosedError,
   AuthFailedError,
+  TlsError,
 });
 
 /** The codes of this package's errors. */
@@ -285,6 +292,7 @@ export type FailureCode =
   | 'SCHEMA_VIOLATION'
   | 'ILLEGAL_STATE'
   | 'SESSION_FAILED'
+  | 'TLS_FAILED'
   | 'CLIENT_CLOSED';
 
 /**

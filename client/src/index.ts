@@ -91,6 +91,7 @@ export {
   SessionExpiredError,
   SessionMovedError,
   ThrottledOpError,
+  TlsError,
   UnimplementedError,
   ZooKeeperError,
 } from './errors.ts';
@@ -172,6 +173,7 @@ export type {
 } from './session/transport.ts';
 export { startLimit } from './session/transport.ts';
 export type { WatchedEvent, Watcher } from './session/watch-registry.ts';
+export type { ClientTls, TlsOptions } from './tls/tls-options.ts';
 export {
   checkFlag,
   checkOptions,

@@ -36,16 +36,18 @@ import {
   isZooKeeperError,
   OperationTimeoutError,
   SessionExpiredError,
+  type TlsError,
   ZooKeeperError,
 } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
 import { debugLogger, describeError, type Logger, toDetails } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
 import { isRetryable, type RetryPolicy } from '../retry.ts';
-import { parseConnectString } from '../session/connect-string.ts';
+import { hostName, parseConnectString } from '../session/connect-string.ts';
 import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import { type Clock, type Ports, startLimit, type Timer } from '../session/transport.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
+import { TlsFailures } from '../tls/tls-failures.ts';
 import { optionNames } from '../usage-warnings.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
 import { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -142,6 +144,7 @@ export class FrameworkConnection {
   /** A connection that doesn't count yet, because the server has not accepted the credentials. */
   #unannounced: Extract<ConnectionStateInput, { kind: 'connected' }> | undefined;
   readonly #identity = Symbol('client');
+  readonly #tlsFailures = new TlsFailures();
   readonly #chart = new ConnectionStateChart();
   /** Between the chart and the listeners, if that was asked for. */
   readonly #breaker: CircuitBreaker | undefined;
@@ -315,6 +318,7 @@ export class FrameworkConnection {
     this.#unannounced = undefined;
     this.#connectString = connectString;
     this.#forgetHandle = handle.on('session', (state) => this.#onSession(handle, state));
+    handle.on('tlsFailure', (server, error) => this.#onTlsFailure(handle, server, error));
     this.#credentials.presentTo(handle, () => this.#onConnected(handle));
   }
 
@@ -399,6 +403,7 @@ export class FrameworkConnection {
     if (this.#needsProof) return this.#prove(handle);
     this.#unannounced = undefined;
     this.#authFailure = undefined;
+    this.#tlsFailures.clear();
     if (!connected.readOnly) this.#catchUp(handle);
     this.#step(connected);
     this.#tracker?.read(handle);
@@ -413,6 +418,17 @@ export class FrameworkConnection {
     };
     // A refusal by an ACL is an answer, too.
     handle.exists('/').then(onSettled, onSettled);
+  }
+
+  /** A failure with one server is a warning, and a failure with all of them is an error. The client keeps trying. */
+  #onTlsFailure(handle: ZooKeeper, server: string, failure: TlsError): void {
+    if (handle !== this.#handle || this.#lifecycle !== 'STARTED') return;
+    const isNew = this.#tlsFailures.add(server, failure);
+    const servers = parseConnectString(handle.connectString).hosts.map(hostName);
+    const error = this.#tlsFailures.takeError(servers, handle.connectFailures);
+    if (error !== undefined) return this.reportError(error);
+    // The line for the first SUSPENDED has the first failure.
+    if (isNew && this.state !== undefined) this.#log.write('warn', { line: `${server}: ${failure.message}` });
   }
 
   #onSession(handle: ZooKeeper, state: KeeperState): void {

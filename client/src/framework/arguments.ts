@@ -44,6 +44,7 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   logger: true,
   ports: true,
   clock: true,
+  tls: true,
   signal: true,
 });
 

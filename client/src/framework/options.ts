@@ -10,6 +10,7 @@ import type { RetryPolicy } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
 import type { ZookeeperCompatibility } from '../session/persistent-watch-support.ts';
 import type { Clock, Ports } from '../session/transport.ts';
+import type { ClientTls } from '../tls/tls-options.ts';
 
 /** What a client is made of, beside the connect string. */
 export interface FrameworkOptions {
@@ -84,6 +85,8 @@ export interface FrameworkOptions {
   readonly ports?: Ports | undefined;
   /** Replaces only the clock of the ports, for example by a `TestingClock`. */
   readonly clock?: Clock | undefined;
+  /** Connect with TLS: Node's options, such as `{ ca, cert, key }`. Plain text by default. */
+  readonly tls?: ClientTls | undefined;
 }
 
 /** How to connect at once. */
@@ -204,6 +207,10 @@ export class CuratorFrameworkBuilder<Client> {
 
   schemaSet(schemaSet: SchemaSet): this {
     return this.#with({ schemaSet });
+  }
+
+  tls(tls: ClientTls): this {
+    return this.#with({ tls });
   }
 
   logger(logger: Logger): this {

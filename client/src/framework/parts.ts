@@ -15,6 +15,7 @@ import { ExponentialBackoffRetry } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
 import { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import { systemPorts } from '../session/tcp-transport.ts';
+import { withTls } from '../tls/tls-transport.ts';
 import { toSaslMechanism } from '../zookeeper/sasl-option.ts';
 import { checkAuthorization, checkFrameworkOptions } from './arguments.ts';
 import type { Ensemble, FrameworkOptions } from './options.ts';
@@ -62,7 +63,8 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
   const { namespace = '', defaultData = new Uint8Array(0), connectionStateErrorPolicy = 'standard' } = options;
   const { aclProvider = openAclProvider, compressionProvider = new GzipCompressionProvider() } = options;
   const { enableCompression = false, useContainerParents = true } = options;
-  const { ensembleTracker = true, authorization = [] } = options;
+  // The ensemble's configuration lists only the plain client ports.
+  const { ensembleTracker = !options.tls, authorization = [] } = options;
   const persistentWatches = new PersistentWatchSupport(options.zookeeperCompatibility);
   return {
     connection: new FrameworkConnection({
@@ -81,7 +83,11 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
       circuitBreaking: options.circuitBreaking,
       logger,
       persistentWatches,
-      ports: { clock: options.clock ?? ports.clock, transport: ports.transport, random: ports.random },
+      ports: {
+        clock: options.clock ?? ports.clock,
+        transport: withTls(ports.transport, options.tls),
+        random: ports.random,
+      },
     }),
     persistentWatches,
     namespace: new Namespace(namespace),

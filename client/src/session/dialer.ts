@@ -3,6 +3,7 @@
  * looked up for each attempt, and the attempts go from one address to the next: the first one may belong to a server without a quorum.
  */
 import { isError } from 'zookeeper-protocol-ts';
+import { hasCode, TlsError } from '../errors.ts';
 import type { Connection, ConnectionHandler, HostAddress, Transport } from './transport.ts';
 
 export interface DialHandler extends ConnectionHandler {
@@ -61,6 +62,7 @@ export class Dialer {
 class Dial implements Connection {
   readonly #transport: Transport;
   readonly #handler: DialHandler;
+  readonly #name: string;
   readonly #port: number;
   readonly #failures: Error[] = [];
   #connection: Connection | undefined;
@@ -74,6 +76,7 @@ class Dial implements Connection {
   ) {
     this.#transport = transport;
     this.#handler = handler;
+    this.#name = host;
     this.#port = port;
     transport.resolve?.(host, (result) => {
       if (this.#isClosed) return;
@@ -111,6 +114,7 @@ class Dial implements Connection {
           this.#connect(addresses);
         },
       },
+      this.#name,
     );
   }
 
@@ -124,7 +128,10 @@ class Dial implements Connection {
 function joined(failures: readonly Error[]): Error {
   const [first, ...others] = failures;
   if (first === undefined) return new Error('the name has no address');
-  return others.length === 0 ? first : new Error(failures.map(({ message }) => message).join('; '), { cause: first });
+  if (others.length === 0) return first;
+  // An address where nothing listens, such as ::1 of localhost, must not hide the TLS failure of another.
+  const Failure = failures.some((failure) => hasCode(failure, 'TLS_FAILED')) ? TlsError : Error;
+  return new Failure([...new Set(failures.map(({ message }) => message))].join('; '), { cause: first });
 }
 
 const isNumeric = (host: string): boolean => host.includes(':') || /^\d+(\.\d+){3}$/.test(host);

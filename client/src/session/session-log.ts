@@ -1,7 +1,7 @@
 /** What a session's log says of it: one line when an outage begins, with its reason, and one when it ends. */
 import { KeeperState, keeperStateName, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { toReasons } from '../errors.ts';
-import { describeError, type Logger, log } from '../logger.ts';
+import { describeError, type Logger, type LogLevel, log } from '../logger.ts';
 
 /** The session, as it is after the change. */
 interface LoggedSession {
@@ -43,6 +43,12 @@ export function logSessionState(logger: Logger, state: KeeperState, zookeeper: L
   }
 }
 
-export function logConnectionFailure(logger: Logger, sessionId: SessionId, server: string, error: Error): void {
-  log(logger, 'debug', `${server}: ${describeError(error)}`, { session: toHex(sessionId), server });
+export function logConnectionFailure(
+  logger: Logger,
+  sessionId: SessionId,
+  server: string,
+  error: Error,
+  level: LogLevel,
+): void {
+  log(logger, level, `${server}: ${describeError(error)}`, { session: toHex(sessionId), server });
 }

@@ -346,7 +346,10 @@ export class Session {
 
   #onClose(link: Link, error: Error | undefined): void {
     if (!this.#isCurrent(link)) return;
-    this.#drop(link, error ?? new Error(CLOSED_BY_SERVER[this.#phase.kind] ?? 'closed by the server'));
+    const reason = CLOSED_BY_SERVER[this.#phase.kind] ?? 'closed by the server';
+    // The TLS transport always supplies an error of its own here.
+    const mayWantTls = this.#phase.kind === 'handshake' && this.#sessionId === NO_SESSION;
+    this.#drop(link, error ?? new Error(mayWantTls ? `${reason}: does this port want TLS?` : reason));
   }
 
   #onBytes(link: Link, bytes: Uint8Array): void {

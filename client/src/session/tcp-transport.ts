@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
-import type { Clock, Connection, ConnectionHandler, HostAddress, Ports, Timer, Transport } from './transport.ts';
+import type { Clock, Connection, ConnectionHandler, Ports, Timer, Transport } from './transport.ts';
 
 /** Taken when this file is loaded: a test that fakes timers later must not stop the client that it uses. */
 const { setTimeout, clearTimeout, setImmediate } = timers;
@@ -66,7 +66,8 @@ function startFakeTimer(ms: number, run: () => void): Timer {
 /** Plain TCP. A name that can't be resolved is reported like a host that can't be reached. */
 export const tcpTransport: Transport = {
   resolve: lookUp,
-  connect: (address, handler) => new TcpConnection(address, handler),
+  connect: ({ host, port }, handler) =>
+    new SocketConnection(connect({ host, port, noDelay: true }), 'connect', handler),
 };
 
 /** Host → who waits for its addresses. One look-up at a time: those that hang would fill Node's thread pool, and stop files with it. */
@@ -84,18 +85,22 @@ function lookUp(host: string, done: (result: Error | readonly string[]) => void)
   });
 }
 
-class TcpConnection implements Connection {
+export class SocketConnection implements Connection {
   readonly #socket: Socket;
+  #isOpen = false;
   #closed = false;
 
-  constructor({ host, port }: HostAddress, handler: ConnectionHandler) {
+  constructor(socket: Socket, openEvent: 'connect' | 'secureConnect', handler: ConnectionHandler) {
     let failure: Error | undefined;
-    this.#socket = holdProcess(connect({ host, port, noDelay: true }));
+    this.#socket = holdProcess(socket);
     this.#socket
-      .on('connect', () => this.#closed || handler.onOpen())
+      .once(openEvent, () => {
+        this.#isOpen = true;
+        if (!this.#closed) handler.onOpen();
+      })
       .on('data', (bytes) => this.#closed || handler.onBytes(bytes))
       .on('error', (error) => {
-        failure = withMessage(error);
+        failure ??= withMessage(error);
       })
       // Always the last event, also after an error.
       .on('close', () => {
@@ -112,7 +117,7 @@ class TcpConnection implements Connection {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    if (this.#socket.connecting) {
+    if (!this.#isOpen) {
       this.#socket.destroy();
     } else {
       this.#socket.destroySoon();

@@ -55,7 +55,8 @@ export interface Transport {
    * once, with an error or with numeric addresses, or never.
    */
   resolve?(host: string, done: (result: Error | readonly string[]) => void): void;
-  connect(address: HostAddress, handler: ConnectionHandler): Connection;
+  /** @param name the host name that `resolve` turned into this address. TLS checks the certificate against it. */
+  connect(address: HostAddress, handler: ConnectionHandler, name?: string): Connection;
 }
 
 /** Everything outside that the client uses. */

@@ -27,7 +27,14 @@ import {
 } from 'zookeeper-protocol-ts';
 import { rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
-import { type AuthFailedError, errorFromCode, hasCode, InvalidArgumentError, NoWatcherError } from '../errors.ts';
+import {
+  type AuthFailedError,
+  errorFromCode,
+  hasCode,
+  InvalidArgumentError,
+  NoWatcherError,
+  type TlsError,
+} from '../errors.ts';
 import { EventSource } from '../event-source.ts';
 import { checkLogger, debugLogger, type Logger } from '../logger.ts';
 import { Chroot } from '../session/chroot.ts';
@@ -45,6 +52,9 @@ import { systemPorts } from '../session/tcp-transport.ts';
 import type { Clock, HostAddress, Ports } from '../session/transport.ts';
 import { toSingleRequest, type Watcher, type WatchKind, WatchRegistry } from '../session/watch-registry.ts';
 import { WatcherCalls } from '../session/watcher-calls.ts';
+import { TlsFailures } from '../tls/tls-failures.ts';
+import type { ClientTls } from '../tls/tls-options.ts';
+import { withTls } from '../tls/tls-transport.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import {
   type CreateOptions,
@@ -139,6 +149,8 @@ export interface ZooKeeperOptions {
   readonly logger?: Logger | undefined;
   /** The machine: TCP and the system's clock by default. */
   readonly ports?: Ports | undefined;
+  /** Connect with TLS: Node's options, such as `{ ca, cert, key }`. Plain text by default. */
+  readonly tls?: ClientTls | undefined;
 }
 
 const OPTIONS = optionNames<keyof ZooKeeperOptions>({
@@ -158,9 +170,12 @@ const OPTIONS = optionNames<keyof ZooKeeperOptions>({
   persistentWatches: true,
   logger: true,
   ports: true,
+  tls: true,
 });
 
-const EVENTS = optionNames<'session'>({ session: true });
+type Events = { session: [state: KeeperState]; tlsFailure: [server: string, error: TlsError] };
+
+const EVENTS = optionNames<keyof Events>({ session: true, tlsFailure: true });
 const SERVER_LIST = optionNames<'namedServers'>({ namedServers: true });
 
 /** Where the configuration of an ensemble is stored: in no chroot. */
@@ -173,9 +188,11 @@ export class ZooKeeper implements AsyncDisposable {
   readonly #watches = new WatchRegistry();
   readonly #persistentWatches: PersistentWatchSupport;
   readonly #deliveries: Deliveries;
-  readonly #events: EventSource<{ session: [state: KeeperState] }>;
+  readonly #events: EventSource<Events>;
   readonly #logger: Logger;
   readonly #watcherCalls: WatcherCalls;
+  readonly #tlsFailures = new TlsFailures();
+  #isInOutage = false;
   #connectString: string;
   #closed: Promise<void> | undefined;
   /** By the server's path: calls under way that will leave a watch there. The server may have it before this side knows. */
@@ -222,11 +239,10 @@ export class ZooKeeper implements AsyncDisposable {
       frameBytesMax: checkFrameBytes(options.frameBytesMax, 'frameBytesMax'),
       replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
       canBeReadOnly,
-      ports: { clock, transport, random },
+      ports: { clock, transport: withTls(transport, options.tls), random },
       handler: {
         onState: (state) => this.#onState(state),
-        onConnectionFailure: (address, error) =>
-          logConnectionFailure(this.#logger, this.sessionId, hostName(address), error),
+        onConnectionFailure: (address, error) => this.#onConnectionFailure(hostName(address), error),
         onEvent: (event) => this.#watcherCalls.onEvent(event),
         watchesToRestore: (relativeZxid) => {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
@@ -304,7 +320,10 @@ export class ZooKeeper implements AsyncDisposable {
    * Calls `listener` with every change of the connection or the session: `SyncConnected`, `Disconnected` (once an outage, and
    * when the first attempt fails), and one of `Expired`, `Closed`, `AuthFailed` as the last. Returns what removes it.
    */
-  on(event: 'session', listener: (state: KeeperState) => void): () => void {
+  on(event: 'session', listener: (state: KeeperState) => void): () => void;
+  /** Calls `listener` when TLS fails with a server: once per outage, server and cause. The session keeps trying. */
+  on(event: 'tlsFailure', listener: (server: string, error: TlsError) => void): () => void;
+  on<Name extends keyof Events>(event: Name, listener: (...args: Events[Name]) => void): () => void {
     return this.#events.on(event, listener);
   }
 
@@ -698,7 +717,16 @@ export class ZooKeeper implements AsyncDisposable {
     ]);
   }
 
+  #onConnectionFailure(server: string, error: Error): void {
+    const isNew = hasCode<TlsError>(error, 'TLS_FAILED') && this.#tlsFailures.add(server, error);
+    // The line that announces an outage has its first failure.
+    logConnectionFailure(this.#logger, this.sessionId, server, error, isNew && this.#isInOutage ? 'warn' : 'debug');
+    if (isNew) this.#deliveries.add('event', () => this.#events.emit('tlsFailure', server, error));
+  }
+
   #onState(state: KeeperState): void {
+    this.#isInOutage = state === KeeperState.Disconnected;
+    if (!this.#isInOutage) this.#tlsFailures.clear();
     logSessionState(this.#logger, state, this);
     const { sessionId, server, connectString } = this;
     publishSession(() => ({ state: keeperStateName(state), sessionId, server, connectString }));

@@ -1,0 +1,68 @@
+/** Connections over TLS. Node verifies the server's chain and name before a connection opens, and nothing falls back to plain text. */
+import { isIP } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { toError } from 'zookeeper-protocol-ts';
+import { InvalidArgumentError, TlsError } from '../errors.ts';
+import { SocketConnection, systemClock, tcpTransport } from '../session/tcp-transport.ts';
+import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
+import { explainFailure, type Handshake } from './handshake-failure.ts';
+import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions } from './tls-options.ts';
+
+/**
+ * The transport that the option `tls` asks for.
+ * @throws InvalidArgumentError
+ */
+export function withTls(transport: Transport, tls: ClientTls | undefined): Transport {
+  if (tls === undefined || tls === false) return transport;
+  if (transport.connect !== tcpTransport.connect) {
+    throw new InvalidArgumentError('tls', 'it cannot be combined with a custom ports.transport');
+  }
+  const first = toConnectionOptions(typeof tls === 'function' ? tls() : tls === true ? {} : tls);
+  return {
+    ...transport,
+    connect: ({ host, port }, handler, name = host) => {
+      try {
+        const options = typeof tls === 'function' ? toConnectionOptions(tls()) : first;
+        // SNI allows neither an IP address nor a final dot. Without a server name, Node checks `host`.
+        const named: TlsOptions = isIP(name) ? options : { servername: name.replace(/\.$/, ''), ...options };
+        const socket = loadTls()
+          .connect({ ...named, host, port })
+          .setNoDelay();
+        return toConnection(socket, handler, { name: named.servername || host, options, stage: 'connecting' });
+      } catch (cause) {
+        return toFailed(handler, new TlsError(`the TLS options can't be used: ${toError(cause).message}`, { cause }));
+      }
+    },
+  };
+}
+
+/** Records the certificates while the socket lives: a closed socket has none. */
+function toConnection(socket: TLSSocket, handler: ConnectionHandler, handshake: Handshake): Connection {
+  socket
+    .once('connect', () => {
+      handshake.stage = 'handshake';
+      handshake.own = socket.getCertificate?.() ?? undefined;
+    })
+    .prependOnceListener('secure', () => {
+      handshake.peer = socket.getPeerCertificate(true);
+    })
+    .once('secureConnect', () => {
+      handshake.stage = 'secured';
+    })
+    .once('data', () => {
+      handshake.stage = 'answered';
+    });
+  return new SocketConnection(socket, 'secureConnect', {
+    onOpen: () => handler.onOpen(),
+    onBytes: (bytes) => handler.onBytes(bytes),
+    onClose: (error) => {
+      if (handshake.stage === 'handshake' && socket.authorizationError) handshake.stage = 'distrusted';
+      handler.onClose(explainFailure(handshake, error));
+    },
+  });
+}
+
+function toFailed(handler: ConnectionHandler, error: Error): Connection {
+  const timer = systemClock.after(0, () => handler.onClose(error));
+  return { write: () => undefined, close: () => timer.cancel() };
+}
