@@ -49,7 +49,7 @@ export default defineConfig({
       // `test/*.test.ts` compare the text of sources and documents: any edit can fail them, so they are no quick feedback.
       project('simulation', ['test/scenarios/**/*.test.ts', 'test/*.test.ts'], PATIENT),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),
-      project('interop', ['test/interop/**/*.test.ts'], { ...PATIENT, fileParallelism: false }),
+      project('interop', ['test/interop/**/*.test.ts'], PATIENT),
     ],
   },
 });
