@@ -6,27 +6,27 @@ import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
 
 /**
- * The configuration of a server: what it can be told, the defaults, and their limits. Names and defaults are the original's.
- * How it is read from a zoo.cfg is in `zoo-cfg.ts`.
+ * The settings of a server, with their defaults and limits. Names and defaults follow Apache ZooKeeper. `zoo-cfg.ts`
+ * reads them from a file.
  */
 
-/** Settled: every value is set and within its limits. Made by `completeConfig`, or from a zoo.cfg. */
+/** A complete, validated configuration. `completeConfig` and `parseZooCfg` create it. */
 export interface ServerConfig {
-  /** Goes into the top byte of session ids. 1 for a server alone, as in the original. */
+  /** The top byte of session ids. 1 for a standalone server, as in Apache ZooKeeper. */
   readonly serverId: number;
-  /** Who takes part; undefined for a server alone. */
+  /** The members of the ensemble; undefined for a standalone server. */
   readonly ensemble: Ensemble | undefined;
   /** Ticks until a new leader must be established (`initLimit`). Default: 10. */
   readonly initLimit: number;
-  /** Ticks of silence after which leader and learner count as gone (`syncLimit`). Default: 5. */
+  /** Ticks of silence after which a leader or learner drops its peer (`syncLimit`). Default: 5. */
   readonly syncLimit: number;
-  /** Whether the ports for other servers are opened on all addresses, and not only on that of the list. Default: false. */
+  /** Whether the quorum and election ports listen on all addresses, not only the listed ones. Default: false. */
   readonly quorumListenOnAllIPs: boolean;
-  /** How often a port for other servers is tried, a second apart (`electionPortBindRetry`); 0: for ever. Default: 3. */
+  /** Attempts to bind the election port, one per second (`electionPortBindRetry`); 0 for no limit. Default: 3. */
   readonly electionPortBindRetry: number;
   /** How long connecting to another server may take (`cnxTimeout`). Default: 5000. */
   readonly cnxTimeoutMs: Millis;
-  /** Whether other servers are greeted with all addresses of this one; servers before 3.6 don't understand that. Default: false. */
+  /** Whether the election greeting lists all addresses of this server. Peers need 3.6 or later. Default: false. */
   readonly multiAddressEnabled: boolean;
   /** The folder of snapshots; the files are in `version-2` below it. */
   readonly dataDir: string;
@@ -36,15 +36,17 @@ export interface ServerConfig {
   readonly clientPort: number;
   /** A host name or an address; all addresses by default. */
   readonly clientPortAddress: string;
-  /** Connections that the system keeps until they are accepted (`clientPortListenBacklog`); -1 leaves it to the system. */
+  /**
+   * Connections that the system keeps until they are accepted (`clientPortListenBacklog`); -1 leaves it to the system.
+   */
   readonly listenBacklog: number;
-  /** Whether the system looks after idle connections of clients (`clientTcpKeepAlive`). Default: false. */
+  /** Whether client connections use TCP keepalive (`clientTcpKeepAlive`). Default: false. */
   readonly clientTcpKeepAlive: boolean;
   /** The unit of time: sessions expire in steps of it. Default: 3000. */
   readonly tickTimeMs: Millis;
   /** The shortest session timeout that a client can have. Default: 2 ticks. */
   readonly minSessionTimeoutMs: Millis;
-  /** The longest. Default: 20 ticks. */
+  /** The longest session timeout that a client can have. Default: 20 ticks. */
   readonly maxSessionTimeoutMs: Millis;
   /** Connections from one address at a time; 0 for any number. Default: 60. */
   readonly maxClientCnxns: number;
@@ -54,57 +56,83 @@ export interface ServerConfig {
   readonly sessionlessTimeoutMs: Millis;
   /** The largest request accepted (`jute.maxbuffer`), in bytes. Default: 1 048 575. */
   readonly frameBytesMax: number;
-  /**
-   * With more requests in process, nothing more is read from connections that wait for an answer already. Default: 1000.
-   */
+  /** Above this many outstanding requests, the server stops reading connections that await a reply. Default: 1000. */
   readonly globalOutstandingLimit: number;
-  /** With so many requests in process, others stay in front of the pipeline (`request_throttle_max_requests`); 0 is off. Default: 0. */
+  /**
+   * At this many outstanding requests, new ones wait in the request throttle (`request_throttle_max_requests`); 0 is
+   * off. Default: 0.
+   */
   readonly requestThrottleMaxRequests: number;
-  /** What waited there is dropped if it is stale, with its connection (`request_throttle_drop_stale`). Default: true. */
+  /** Whether the throttle drops a stale request and its connection (`request_throttle_drop_stale`). Default: true. */
   readonly requestThrottleDropStale: boolean;
-  /** What waited there is stale if its connection has gone (`request_stale_connection_check`). Default: true. */
+  /** A throttled request is stale if its connection has closed (`request_stale_connection_check`). Default: true. */
   readonly staleConnectionCheck: boolean;
-  /** What waited there is stale if it is older than its session's timeout (`request_stale_latency_check`). Default: false. */
+  /**
+   * A throttled request is stale if it is older than its session's timeout (`request_stale_latency_check`). Default:
+   * false.
+   */
   readonly staleLatencyCheck: boolean;
-  /** How many clients may ask for a session in a time (`connection_throttle_*`). Default: any number. */
+  /** Rate limit for connect requests (`connection_throttle_*`). Default: no limit. */
   readonly connectionThrottle: ConnectionThrottleLimits;
-  /** A request that waited longer in front of the pipeline is refused with THROTTLEDOP (`throttled_op_wait_time`); 0 is off. Default: 0. */
+  /**
+   * A request that waited longer in front of the pipeline is refused with THROTTLEDOP (`throttled_op_wait_time`); 0 is
+   * off. Default: 0.
+   */
   readonly throttledOpWaitMs: Millis;
-  /** A request of more bytes is large; -1: none is. Default: -1. */
+  /** A request above this size in bytes counts as large; -1 turns the check off. Default: -1. */
   readonly largeRequestThreshold: number;
-  /** A connection that brings more bytes of large requests than may be in process together is ended (`largeRequestMaxBytes`). Default: 100 MiB. */
+  /**
+   * Byte limit for all outstanding large requests (`largeRequestMaxBytes`). The server closes a connection that exceeds
+   * it. Default: 100 MiB.
+   */
   readonly largeRequestBytesMax: number;
-  /** Sessions at a time; a client that asks for one more is turned away. Ours. Default: 1 000 000. */
+  /** Limit for open sessions. The server refuses further ones. Not a ZooKeeper setting. Default: 1 000 000. */
   readonly sessionsMax: number;
-  /** That the watches of all connections take; who brings more is ended. Ours. Default: 1 GiB, 3 million watches. */
+  /**
+   * Memory limit for the watches of all connections, in bytes. Not a ZooKeeper setting. Default: 1 GiB, about 3 million
+   * watches.
+   */
   readonly watchBytesMax: number;
-  /** That the watches of one connection take; it is ended beyond. Ours. Default: 384 MiB, a good million watches. */
+  /**
+   * Memory limit for the watches of one connection, in bytes. Not a ZooKeeper setting. Default: 384 MiB, just over a
+   * million watches.
+   */
   readonly connectionWatchBytesMax: number;
-  /** Of unfinished requests, all connections together; who brings more is ended. Ours. Default: 256 MiB. */
+  /**
+   * Byte limit for the incomplete requests of all connections. The server closes a connection that exceeds it. Not a
+   * ZooKeeper setting. Default: 256 MiB.
+   */
   readonly inboundBytesMax: number;
-  /** That clients have not read, all together; beyond, the slowest is cut off. Ours. Default: 256 MiB. */
+  /**
+   * Byte limit for the unread output of all connections. Above it, the server disconnects the slowest client. Not a
+   * ZooKeeper setting. Default: 256 MiB.
+   */
   readonly outboundBytesMax: number;
-  /** Written to the log and not durable; beyond, the server is as busy as with too many requests. Ours. Default: 64 MiB. */
+  /**
+   * Byte limit for log writes that are not yet durable. Above it, the server throttles clients as for
+   * `globalOutstandingLimit`. Not a ZooKeeper setting. Default: 64 MiB.
+   */
   readonly logQueuedBytesMax: number;
   /** The four-letter words that are answered (`4lw.commands.whitelist`); `*` stands for all. Default: srvr. */
   readonly fourLetterWords: ReadonlySet<string>;
-  /** A log file grows by so many bytes at a time (`preAllocSize`, there in KiB); 0 turns it off. Default: 64 MiB. */
+  /** A log file grows in steps of this many bytes (`preAllocSize`, in KiB); 0 turns it off. Default: 64 MiB. */
   readonly preallocateBytes: number;
-  /** A log file that has become larger is followed by another one (`txnLogSizeLimitInKb`); undefined: none is too large. Default: undefined. */
+  /** The log rolls when its file exceeds this size (`txnLogSizeLimitInKb`). Default: undefined, no limit. */
   readonly logFileBytesMax: number | undefined;
-  /** False: the log is written, and not synced; a power loss may take what was acknowledged (`forceSync`). Default: true. */
+  /** Whether the log is synced (`forceSync`). If not, a power loss can lose acknowledged writes. Default: true. */
   readonly forceSync: boolean;
-  /** A sync of the log that takes longer is told of (`fsync.warningthresholdms`). Default: 1000. */
+  /** The server warns about a log sync that takes longer (`fsync.warningthresholdms`). Default: 1000. */
   readonly syncWarningMs: Millis;
-  /** A snapshot is written after so many transactions at the latest (`snapCount`). Default: 100 000. */
+  /** The maximum number of transactions between snapshots (`snapCount`). Default: 100 000. */
   readonly snapCount: number;
-  /** A snapshot is written after so many bytes of log at the latest (`snapSizeLimitInKb`); undefined: they don't count. Default: 4 GiB. */
+  /** The maximum bytes of log between snapshots (`snapSizeLimitInKb`); undefined for no limit. Default: 4 GiB. */
   readonly snapshotLogBytes: number | undefined;
-  /** So many of the last transactions are kept at hand for learners that lack them (`commitLogCount`). Default: 500. */
+  /** The number of recent transactions kept in memory for learners (`commitLogCount`). Default: 500. */
   readonly commitLogCount: number;
   /**
-   * A learner that lacks more than is at hand is sent the log as long as that is no more than this part of the newest snapshot
-   * (`snapshotSizeFactor`); 0: also if it is more; negative: never. Default: 0.33.
+   * Applies to a learner that lacks more transactions than memory holds (`snapshotSizeFactor`). The leader sends it the
+   * log if the missing part is at most this fraction of the newest snapshot's size. 0 means any size, and a negative
+   * value means never. Default: 0.33.
    */
   readonly snapshotSizeFactor: number;
   /** How snapshots are compressed (`snapshot.compression.method`). Default: not at all. */
@@ -113,50 +141,53 @@ export interface ServerConfig {
   readonly snapshotRetainCount: number;
   /** How often old snapshots and logs are purged (`autopurge.purgeInterval`); 0: never. Default: 0. */
   readonly purgeIntervalMs: Millis;
-  /** Believe that logs without a snapshot are the whole history (`snapshot.trust.empty`). Default: false. */
+  /** Assume that logs without a snapshot are the whole history (`snapshot.trust.empty`). Default: false. */
   readonly trustEmptySnapshot: boolean;
   /** Write the digest of the tree into snapshots, and compare it at the start (`digest.enabled`). Default: true. */
   readonly digestEnabled: boolean;
   /** Write the last zxid into snapshots, as 3.9 does (`serializeLastProcessedZxid.enabled`). Default: true. */
   readonly serializeLastZxid: boolean;
-  /** How often containers and TTL znodes are looked through (`znode.container.checkIntervalMs`). Default: 60 000. */
+  /** How often containers and TTL znodes are checked (`znode.container.checkIntervalMs`). Default: 60 000. */
   readonly containerCheckIntervalMs: Millis;
-  /** So many of them are deleted in a minute at the most (`znode.container.maxPerMinute`). Default: 10 000. */
+  /** The maximum number of such znodes deleted per minute (`znode.container.maxPerMinute`). Default: 10 000. */
   readonly containersPerMinuteMax: number;
   /**
-   * A container that never had a child is deleted so long after its last change
+   * A container that never had a child is deleted this long after its last change
    * (`znode.container.maxNeverUsedIntervalMs`); 0 for never. Default: 0.
    */
   readonly containerNeverUsedMsMax: Millis;
   /** Whether znodes may have a time to live. Default: false. */
   readonly extendedTypesEnabled: boolean;
-  /** Whether a hard quota refuses what exceeds it. Default: false. */
+  /** Whether the server rejects writes that exceed a hard quota. Default: false. */
   readonly enforceQuota: boolean;
-  /** Whether clients may ask for other members; a server alone refuses it with another code then. Default: false. */
+  /** Whether clients may request a reconfig. A standalone server then rejects it with another code. Default: false. */
   readonly reconfigEnabled: boolean;
-  /** Whether everybody may do everything, whatever the ACLs say (`skipACL=yes`). Default: false. */
+  /** Whether the server skips all ACL checks (`skipACL=yes`). Default: false. */
   readonly skipAcl: boolean;
-  /** Whether passwords of new sessions come from a random secret. Apache's servers reject those. Ours. Default: true. */
+  /**
+   * Whether passwords of new sessions come from a random secret. Apache's servers reject those. Not a ZooKeeper
+   * setting. Default: true.
+   */
   readonly sessionSecretEnabled: boolean;
   /**
-   * Who proves by digest authentication to be this identity passes everywhere: `super:` and the base64 of a SHA-1
-   * (`DigestAuthenticationProvider.superDigest`). Default: nobody.
+   * The digest identity that passes all ACL checks: `super:` and the base64 of a SHA-1
+   * (`DigestAuthenticationProvider.superDigest`). Default: none.
    */
   readonly superDigest: string | undefined;
   /** Whether missing folders are made (`datadir.autocreate`). Default: true. */
   readonly createsFolders: boolean;
   /**
-   * For tests, where an empty server starts in the place of another: a session that has seen more than this server has is over. Default:
-   * false, its client is sent away, for another server may know more.
+   * For tests that replace a server with an empty one: a session that has seen a later zxid counts as expired. Default:
+   * false, which only disconnects the client, because another server may be more up to date.
    */
   readonly endsSessionsAhead: boolean;
-  /** The AdminServer (`admin.*`); undefined for none. Default: none, but of a zoo.cfg the original's, on port 8080. */
+  /** The AdminServer (`admin.*`). Default: none, but a zoo.cfg enables it on port 8080, as in Apache ZooKeeper. */
   readonly admin: AdminServerConfig | undefined;
-  /** Where Prometheus asks (`metricsProvider.*`); undefined for nowhere. Default: nowhere. */
+  /** The Prometheus endpoint (`metricsProvider.*`). Default: none. */
   readonly prometheus: PrometheusConfig | undefined;
-  /** The zoo.cfg as it is in the file, to be told to an administrator; empty without one. */
+  /** The text of zoo.cfg, for admin commands; empty if there is no file. */
   readonly initialConfiguration: string;
-  /** The system properties that it was given, in zoo.cfg or beside it, by their whole names. */
+  /** The Java properties from zoo.cfg and from JVM flags, by their full names. */
   readonly systemProperties: ReadonlyMap<string, string>;
 }
 
@@ -170,7 +201,7 @@ export interface AdminServerConfig {
   readonly idleTimeoutMs: Millis;
 }
 
-/** The original's defaults. */
+/** Apache ZooKeeper's defaults. */
 export const ADMIN_SERVER_DEFAULTS: AdminServerConfig = {
   host: '0.0.0.0',
   port: 8080,
@@ -178,7 +209,7 @@ export const ADMIN_SERVER_DEFAULTS: AdminServerConfig = {
   idleTimeoutMs: 30_000,
 };
 
-/** Where the metrics are, and whether those of the process are among them (`exportJvmInfo`). */
+/** The address of the metrics endpoint, and whether it includes process metrics (`exportJvmInfo`). */
 export interface PrometheusConfig {
   readonly host: string;
   /** 0 takes a free port. */
@@ -186,10 +217,10 @@ export interface PrometheusConfig {
   readonly withProcess: boolean;
 }
 
-/** The original's defaults, in 3.8. */
+/** Apache ZooKeeper's defaults, in 3.8. */
 export const PROMETHEUS_DEFAULTS: PrometheusConfig = { host: '0.0.0.0', port: 7000, withProcess: true };
 
-/** Limits that the original doesn't have, under their names in zoo.cfg. */
+/** Limits that Apache ZooKeeper doesn't have, under their names in zoo.cfg. */
 export const OWN_LIMITS = [
   'sessionsMax',
   'watchBytesMax',
@@ -199,7 +230,7 @@ export const OWN_LIMITS = [
   'logQueuedBytesMax',
 ] as const satisfies readonly (keyof ServerConfig)[];
 
-/** What must be said; the rest has defaults. */
+/** `dataDir` and `clientPort` are required. All other settings have defaults. */
 export type ServerConfigOptions = Pick<ServerConfig, 'dataDir' | 'clientPort'> & Partial<ServerConfig>;
 
 /** The client port of a server that has none. */
@@ -211,7 +242,7 @@ export const ALL_ADDRESSES = '::';
 /** Both wildcards mean all addresses of both families, as in Java. */
 export const isAnyAddress = (host: string): boolean => host === ALL_ADDRESSES || host === '0.0.0.0';
 
-/** A setting that is malformed, out of its limits, missing, or not to be ignored. The message names file, line and key. */
+/** A setting is malformed, out of range, missing, or unsafe to ignore. The message names file, line and key. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly code = 'CONFIG';

@@ -2,7 +2,7 @@ import type { Member } from '../ensemble.ts';
 import type { ConnectionThrottleLimits, SessionWeights } from '../session/connection-throttle.ts';
 import type { AdminServerConfig, PrometheusConfig, ServerConfig } from './config.ts';
 
-/** What has been read of a configuration so far. */
+/** The settings that have been read so far. */
 export type ConfigDraft = { -readonly [Key in keyof ServerConfig]?: ServerConfig[Key] } & {
   adminEnabled?: boolean;
   adminServer?: Partial<AdminServerConfig>;

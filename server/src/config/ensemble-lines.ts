@@ -2,7 +2,7 @@ import { type ServerId, toServerId } from 'zookeeper-protocol-ts';
 import { Ensemble, type Member, type MemberAddress, type MemberAddresses } from '../ensemble.ts';
 import { hostOf } from './values.ts';
 
-/** A line about an ensemble that can't be followed. The message names no place. */
+/** An invalid server, group or weight line. The caller adds the location to the message. */
 export class EnsembleLineError extends Error {
   override readonly name = 'EnsembleLineError';
 }
@@ -23,8 +23,8 @@ export class EnsembleLines {
   #version = 0n;
 
   /**
-   * Takes a line about an ensemble. Of two about the same server the later one counts.
-   * @returns false for a line about something else
+   * Parses a line about the ensemble. If two lines name the same server, the later one wins.
+   * @returns false for any other line
    * @throws EnsembleLineError
    */
   take(key: string, value: string): boolean {
@@ -49,15 +49,16 @@ export class EnsembleLines {
     return true;
   }
 
-  /** The one member of a list that has no other. */
+  /** The member, if the list has exactly one. */
   get only(): Member | undefined {
     const [only] = this.#members.values();
     return this.#members.size === 1 ? only : undefined;
   }
 
   /**
-   * Undefined if no line was taken, or if it is one voter who needs no other: the original runs that one alone, too.
-   * @throws EnsembleLineError for lines that don't fit each other
+   * Builds the ensemble. Returns undefined for a standalone server: no members, or one voter with `standaloneEnabled`,
+   * as in Apache ZooKeeper.
+   * @throws EnsembleLineError if the lines are inconsistent
    */
   complete({ standaloneEnabled }: { readonly standaloneEnabled: boolean }): Ensemble | undefined {
     if (this.#members.size === 0) {
@@ -95,10 +96,13 @@ export class EnsembleLines {
   }
 }
 
-/** Colons at the end mean nothing, as in the original. */
+/** Colons at the end mean nothing, as in Apache ZooKeeper. */
 const withoutEnd = (text: string): string => text.replace(/:+$/, '');
 
-/** The number of a server, also one that is negative or above 255; -1 stands for none. @throws EnsembleLineError */
+/**
+ * Parses a server id, which may be negative or above 255. -1 is reserved for "none".
+ * @throws EnsembleLineError
+ */
 export function serverIdOf(text: string): ServerId {
   const id = Number(text);
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(id) || id === -1) {

@@ -3,7 +3,7 @@ import { OWN_LIMITS, type ServerConfig } from './config.ts';
 import { type ConfigDraft, setAdmin, setThrottle } from './draft.ts';
 import { anyText, hostOf, lenientFlag, lenientNumber, type Reader, SettingError, strictNumber } from './values.ts';
 
-/** What stands in front of a key of zoo.cfg in the name of the Java property that it sets. */
+/** The prefix that turns a key of zoo.cfg into the name of a Java property. */
 export const PROPERTY_PREFIX = 'zookeeper.';
 
 type KeyOf<Value> = { [Key in keyof ServerConfig]: ServerConfig[Key] extends Value ? Key : never }[keyof ServerConfig];
@@ -13,13 +13,13 @@ const flag = (key: KeyOf<boolean>): Reader<ConfigDraft> =>
     draft[key] = value;
   });
 
-/** A number that is raised to a least one. */
+/** Reads a number, and raises it to `least` if it is smaller. */
 const number = (key: KeyOf<number>, least: number): Reader<ConfigDraft> =>
   lenientNumber((draft, value) => {
     draft[key] = Math.max(value, least);
   });
 
-/** KiB; what is not above 0 is no limit. */
+/** Reads a size in KiB. 0 or less means no limit. */
 const kibOrOff = (key: 'logFileBytesMax' | 'snapshotLogBytes'): Reader<ConfigDraft> =>
   lenientNumber((draft, value) => {
     draft[key] = value > 0 ? value * 1024 : undefined;
@@ -36,7 +36,7 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['admin.idleTimeout', lenientNumber((draft, value) => setAdmin(draft, { idleTimeoutMs: Math.max(value, 0) }))],
   ['preAllocSize', lenientNumber((draft, value) => (draft.preallocateBytes = Math.max(value, 0) * 1024))],
   ['txnLogSizeLimitInKb', kibOrOff('logFileBytesMax')],
-  // Anything but no is yes.
+  // Only `no` turns it off.
   ['forceSync', anyText((draft, value) => (draft.forceSync = value !== 'no'))],
   ['fsync.warningthresholdms', number('syncWarningMs', 0)],
   ['snapCount', number('snapCount', 2)],
@@ -66,12 +66,12 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['connection_throttle_global_session_weight', weight('created')],
   ['connection_throttle_renew_session_weight', weight('renewed')],
   ['throttled_op_wait_time', number('throttledOpWaitMs', 0)],
-  // What is not above 0 is no threshold.
+  // 0 or less means no threshold.
   ['largeRequestThreshold', lenientNumber((draft, value) => (draft.largeRequestThreshold = value > 0 ? value : -1))],
   ['largeRequestMaxBytes', largeRequestMaxBytes],
   ['extendedTypesEnabled', flag('extendedTypesEnabled')],
   ['enforceQuota', flag('enforceQuota')],
-  // Anything but yes is no.
+  // Only `yes` turns it on.
   ['skipACL', anyText((draft, value) => (draft.skipAcl = value === 'yes'))],
   ['DigestAuthenticationProvider.superDigest', superDigest],
   ['electionPortBindRetry', electionPortBindRetry],
@@ -90,14 +90,14 @@ const OF_CONTAINERS: readonly [string, Reader<ConfigDraft>][] = [
 ];
 
 /**
- * The Java properties (`-Dname=value`) that this server follows, by their whole names. A key of zoo.cfg that is not one of its own
- * sets the property with `zookeeper.` in front of that key. So the file can't set those without that prefix.
+ * The supported Java properties (`-Dname=value`), by their full names. A key of zoo.cfg that is not in `ZOO_CFG_KEYS`
+ * sets the property `zookeeper.KEY`. The file therefore can't set properties without that prefix.
  */
 export const JAVA_PROPERTIES: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<string, Reader<ConfigDraft>>([
   ['jute.maxbuffer', frameBytesMax],
   ['fsync.warningthresholdms', number('syncWarningMs', 0)],
   ...OF_CONTAINERS,
-  // The original doesn't read them from zoo.cfg. This server always has.
+  // Unlike Apache ZooKeeper, this server also reads the container settings from zoo.cfg.
   ...[...OF_ZOOKEEPER, ...OF_CONTAINERS].map(([key, read]): [string, Reader<ConfigDraft>] => [
     PROPERTY_PREFIX + key,
     read,
@@ -120,7 +120,7 @@ function frameBytesMax(text: string, draft: ConfigDraft): string | undefined {
   })(text, draft);
 }
 
-/** Only `false` turns it off. Here in any case: who wrote `False` meant it. */
+/** Only `false` turns the AdminServer off. This server ignores case, because `False` has the same intent. */
 function adminEnabled(text: string, draft: ConfigDraft): string | undefined {
   const value = text.toLowerCase();
   draft.adminEnabled = value !== 'false';
@@ -184,7 +184,7 @@ function cnxTimeout(text: string, draft: ConfigDraft): string | undefined {
   })(text, draft);
 }
 
-/** 0 is for ever; what is less counts as not set. */
+/** 0 means no limit. A negative value is ignored. */
 function electionPortBindRetry(text: string, draft: ConfigDraft): string | undefined {
   return lenientNumber<ConfigDraft>((_, value) => {
     if (value >= 0) draft.electionPortBindRetry = value;

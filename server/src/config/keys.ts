@@ -2,14 +2,16 @@ import type { Millis } from '../ports.ts';
 import { type ConfigDraft, setPrometheus } from './draft.ts';
 import { anyText, hostOf, type Reader, SettingError, strictFlag, strictNumber, strictText } from './values.ts';
 
-/** The keys that only zoo.cfg has (`QuorumPeerConfig.parseProperties`). All other keys of the file are Java properties. */
+/**
+ * The keys that only zoo.cfg has (`QuorumPeerConfig.parseProperties`). All other keys of the file are Java properties.
+ */
 export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<string, Reader<ConfigDraft>>([
   ['tickTime', strictNumber((draft, value) => (draft.tickTimeMs = value), { min: 1 })],
   ['dataDir', strictText((draft, value) => (draft.dataDir = value))],
   ['dataLogDir', strictText((draft, value) => (draft.dataLogDir = value))],
   ['clientPort', strictNumber((draft, value) => (draft.clientPort = value), { min: 0, max: 65_535 })],
   ['clientPortAddress', anyText((draft, value) => (draft.clientPortAddress = hostOf(value)))],
-  // What is not above 0 is no limit, and no backlog of its own.
+  // 0 or less means no connection limit, or the system's default backlog.
   ['maxClientCnxns', strictNumber((draft, value) => (draft.maxClientCnxns = Math.max(value, 0)))],
   ['clientPortListenBacklog', strictNumber((draft, value) => (draft.listenBacklog = value > 0 ? value : -1))],
   ['minSessionTimeout', strictNumber((draft, value) => setUnlessDefault(draft, 'minSessionTimeoutMs', value))],
@@ -20,7 +22,7 @@ export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<st
   ['multiAddress.enabled', strictFlag((draft, value) => (draft.multiAddressEnabled = value))],
   ['standaloneEnabled', strictFlag((draft, value) => (draft.standaloneEnabled = value))],
   ['reconfigEnabled', strictFlag((draft, value) => (draft.reconfigEnabled = value))],
-  // Ours.
+  // Not a ZooKeeper setting.
   ['sessionSecretEnabled', strictFlag((draft, value) => (draft.sessionSecretEnabled = value))],
   ['dynamicConfigFile', strictText((draft, value) => (draft.dynamicConfigFile = value))],
   ['peerType', peerType],
@@ -53,7 +55,7 @@ function setUnlessDefault(draft: ConfigDraft, key: 'minSessionTimeoutMs' | 'maxS
   else draft[key] = Math.max(value, 0);
 }
 
-/** Hours, or a number with its unit. What is not above 0 is never. */
+/** Reads hours, or a number with a unit. 0 or less turns purging off. */
 function purgeInterval(text: string, draft: ConfigDraft): undefined {
   const [, number, unit = 'h'] = /^([+-]?\d+)(ms|s|m|h|d)?$/.exec(text) ?? [];
   const unitMs = UNITS_MS.get(unit);

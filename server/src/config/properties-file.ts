@@ -1,18 +1,18 @@
 /**
  * The syntax of zoo.cfg: a Java properties file (`java.util.Properties.load`). A line is `key=value`, `key:value` or
- * `key value`; `#` or `!` starts a comment line; a backslash at the end of a line continues it, and elsewhere escapes the next
- * character (`\t`, `\n`, `\r`, `\f`, `\u0041`).
+ * `key value`; `#` or `!` starts a comment line; a backslash at the end of a line continues it, and elsewhere escapes
+ * the next character (`\t`, `\n`, `\r`, `\f`, `\u0041`).
  */
 
 export interface Property {
   readonly key: string;
-  /** Without what the original takes for white space around it: controls and spaces, but none outside of ASCII. */
+  /** Trimmed as in Apache ZooKeeper: ASCII spaces and control characters only. */
   readonly value: string;
   /** The line that it starts on, from 1. */
   readonly line: number;
 }
 
-/** A line that the syntax doesn't allow: a `\u` that four hex digits don't follow. */
+/** A syntax error: `\u` without four hex digits. */
 export class PropertySyntaxError extends Error {
   override readonly name = 'PropertySyntaxError';
   readonly line: number;
@@ -40,7 +40,7 @@ export function readProperties(text: string): Property[] {
 export interface LogicalLine {
   /** Without indent and line end, joined with the lines that continue it. */
   readonly logical: string;
-  /** As it stands in the text. */
+  /** The unchanged source text. */
   readonly source: string;
   /** The line that it starts on, from 1. */
   readonly line: number;

@@ -7,27 +7,27 @@ import { maskedValue } from './secrets.ts';
 import { type ReadFrom, verdictOn } from './unsupported.ts';
 import { SettingError } from './values.ts';
 
-/** One setting, and where it stands. */
+/** One setting and its location. */
 export interface Setting {
   readonly key: string;
   readonly value: string;
   /** `zoo.cfg:12`, or `-Dzookeeper.snapCount`. */
   readonly place: string;
-  /** Where the original reads it. */
+  /** Where Apache ZooKeeper reads it. */
   readonly from: ReadFrom;
   readonly isInFile: boolean;
 }
 
-/** What is to be said about a setting. */
+/** A warning about a setting. */
 export interface Remark {
   readonly setting: Pick<Setting, 'key' | 'place'>;
   readonly what: string;
-  /** What is said instead to a server that is alone. */
+  /** Replaces `what` on a standalone server. */
   readonly ifAlone?: string;
 }
 
 /**
- * The settings of a zoo.cfg, in its order. Of a repeated key the last one counts.
+ * The settings of a zoo.cfg, in its order. If a key is repeated, the last value wins.
  * @throws ConfigError
  */
 export function settingsOfFile(text: string, file: string): Setting[] {
@@ -35,7 +35,7 @@ export function settingsOfFile(text: string, file: string): Setting[] {
   for (const { key, value, line } of read(text, file)) {
     last.delete(key);
     const from = ZOO_CFG_KEYS.has(key) || verdictOn(key, value, 'zoo.cfg') !== undefined ? 'zoo.cfg' : 'property';
-    // A space outside of ASCII was pasted from a web page.
+    // Also trim non-ASCII spaces, which come with text pasted from web pages.
     last.set(key, { key, value: value.trim(), place: `${file}:${line}`, from, isInFile: true });
   }
   return [...last.values()];
@@ -50,7 +50,7 @@ function read(text: string, file: string): ReturnType<typeof readProperties> {
   }
 }
 
-/** The settings among Java properties (`-Dname=value`): those of others are left out. */
+/** Picks the server's settings from Java properties (`-Dname=value`), and ignores unrelated properties. */
 export function settingsOfProperties(properties: ReadonlyMap<string, string>): Setting[] {
   return [...properties].flatMap(([name, text]): Setting[] => {
     const setting = { value: text.trim(), place: `-D${name}`, isInFile: false };
@@ -61,19 +61,19 @@ export function settingsOfProperties(properties: ReadonlyMap<string, string>): S
   });
 }
 
-/** One that the original reads without the prefix, so that zoo.cfg can't set it. */
+/** Whether Apache ZooKeeper reads this property without the prefix, so that zoo.cfg can't set it. */
 const isPlainProperty = (name: string, value: string): boolean =>
   JAVA_PROPERTIES.has(name) || verdictOn(name, value, 'plain property') !== undefined;
 
-/** The Java properties that the original would have, by their whole names. */
+/** The Java properties that Apache ZooKeeper would have, by their whole names. */
 export const propertiesOf = (settings: readonly Setting[]): ReadonlyMap<string, string> =>
   new Map(settings.filter(({ from }) => from !== 'zoo.cfg').map((setting) => [nameOf(setting), setting.value]));
 
 const nameOf = ({ key, from }: Setting): string => (from === 'property' ? PROPERTY_PREFIX + key : key);
 
 /**
- * Takes a setting over into the draft.
- * @returns what is to be said about it
+ * Applies a setting to the draft.
+ * @returns warnings about the setting
  * @throws ConfigError
  */
 export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
@@ -98,7 +98,10 @@ export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
 
 const ALONE = 'has no effect: it is about an ensemble, and this server is alone';
 
-/** The original reads `jute.maxbuffer` as a Java property only. A server alone follows it all the same, as it always did here. */
+/**
+ * Apache ZooKeeper reads `jute.maxbuffer` only as a Java property. For compatibility with our earlier versions, a
+ * standalone server also accepts it in zoo.cfg.
+ */
 function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
   const { key, value } = setting;
   const what = atCommandLine(key, value);
@@ -111,7 +114,7 @@ function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
 export const badSetting = ({ place, key }: Pick<Setting, 'place' | 'key'>, problem: string): ConfigError =>
   new ConfigError(`${place}: ${key}: ${problem}`);
 
-/** Why neither this server nor the original reads it where it stands. */
+/** Explains why the setting has no effect at its location. */
 function whyUnread({ key, value, isInFile }: Setting): string {
   if (!isInFile) {
     return ZOO_CFG_KEYS.has(key)

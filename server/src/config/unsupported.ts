@@ -1,19 +1,23 @@
 /**
- * Settings of the original that this server knows and does not follow. One that it must not ignore stops the start: ignoring it
- * would let somebody in, lose data, or start something else than was asked for. Of the others it says that they have no effect, and why.
+ * Apache ZooKeeper settings that this server recognizes but does not implement. A setting prevents the start if
+ * ignoring it would admit unauthorized clients, lose data, or start a different setup. The others cause a warning that
+ * explains why they have no effect.
  */
 
-/** Where the original reads a setting: under its key in zoo.cfg, as the Java property `zookeeper.KEY`, or as the property `KEY`. */
+/**
+ * Where Apache ZooKeeper reads a setting: under its key in zoo.cfg, as the Java property `zookeeper.KEY`, or as the
+ * property `KEY`.
+ */
 export type ReadFrom = 'zoo.cfg' | 'property' | 'plain property';
 
 export type Verdict =
   | { readonly kind: 'refused'; readonly why: string }
-  /** `isOfEnsemble`: a server alone has no use for it, neither here nor in the original. */
+  /** `isOfEnsemble`: the setting doesn't apply to a standalone server, here or in Apache ZooKeeper. */
   | { readonly kind: 'withoutEffect'; readonly why: string; readonly isOfEnsemble: boolean }
-  /** Its value asks for nothing that is missing. */
+  /** The value needs no missing feature. */
   | { readonly kind: 'inOrder' };
 
-/** @returns undefined for what is not one of the original's */
+/** @returns undefined if the tables below don't list the setting */
 export function verdictOn(key: string, value: string, from: ReadFrom): Verdict | undefined {
   const isMeant = (setting: Unsupported): boolean => setting.from === from && setting.keys.test(key);
   const refused = REFUSED.find(isMeant);
@@ -29,9 +33,9 @@ export function verdictOn(key: string, value: string, from: ReadFrom): Verdict |
 interface Unsupported {
   readonly from: ReadFrom;
   readonly keys: RegExp;
-  /** The values that ask for what is missing. Default: all. */
+  /** The values that need the missing feature. Default: all. */
   readonly asksFor?: RegExp;
-  /** The values that don't. */
+  /** The values that don't need it. */
   readonly inOrder?: RegExp;
   readonly why: string;
 }
@@ -93,7 +97,7 @@ const REFUSED: readonly Unsupported[] = [
   },
 ];
 
-/** Of the port for other servers, their elections and what they send each other. */
+/** Settings for the peer ports, elections and replication. */
 const OF_ENSEMBLES: readonly Unsupported[] = [
   {
     from: 'zoo.cfg',

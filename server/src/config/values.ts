@@ -1,9 +1,13 @@
 /**
- * How the original reads the value of a setting. The keys of zoo.cfg are strict (`Integer.parseInt`). Java properties are
- * lenient (`Integer.getInteger`, `Boolean.getBoolean`): a value that can't be read counts as not set.
+ * How Apache ZooKeeper reads the value of a setting. The keys of zoo.cfg are strict (`Integer.parseInt`). Java
+ * properties are lenient (`Integer.getInteger`, `Boolean.getBoolean`): a value that can't be read counts as not set.
  */
 
-/** Takes over a value. @returns why it does not count as it is written, if so @throws SettingError */
+/**
+ * Stores a value in the draft.
+ * @returns a warning if the value isn't used as written
+ * @throws SettingError
+ */
 export type Reader<Draft> = (value: string, draft: Draft) => string | undefined;
 
 /** A value that stops the start. The message names neither key nor place. */
@@ -14,7 +18,7 @@ export class SettingError extends Error {
 const INT_MAX = 0x7fff_ffff;
 const INT_MIN = -0x8000_0000;
 
-/** A whole number, decimal or hexadecimal behind `0x`, of 32 bits unless another limit is given. */
+/** Parses a decimal or `0x` hexadecimal integer. The default range is 32 bits. */
 export function wholeNumber(text: string, { min = INT_MIN, max = INT_MAX } = {}): number {
   if (!/^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(text)) throw new SettingError(`"${text}" is not a whole number`);
   const value = Number(text);
@@ -85,5 +89,5 @@ export const anyText =
     return undefined;
   };
 
-/** An IPv6 address may stand in brackets. An empty name is the loopback's, as in the original. */
+/** Removes the brackets of an IPv6 address. An empty name means localhost, as in Apache ZooKeeper. */
 export const hostOf = (text: string): string => (text === '' ? 'localhost' : text.replace(/^\[(.*)\]$/, '$1'));

@@ -24,20 +24,20 @@ import {
 } from './settings.ts';
 
 /**
- * How a configuration is read from Apache ZooKeeper's zoo.cfg and Java properties (`QuorumPeerConfig`). Each setting counts where the
- * original reads it, and what the original accepts is accepted. A line without effect gives a warning.
+ * Reads a configuration from zoo.cfg and Java properties (`QuorumPeerConfig`). It accepts the same values in the same
+ * places as Apache ZooKeeper. A line without effect causes a warning.
  */
 
 export interface ZooCfgOptions {
-  /** What the file is called in messages. */
+  /** The file's name in messages. */
   readonly file: string;
-  /** Java properties by name (`-Dname=value`), as in `propertiesOfJvmFlags`. zoo.cfg goes before them. */
+  /** Java properties by name (`-Dname=value`), as in `propertiesOfJvmFlags`. zoo.cfg overrides them. */
   readonly properties?: ReadonlyMap<string, string>;
-  /** What stands in the file `myid` of the data folder: asked for only when there is an ensemble. */
+  /** Reads the file `myid` in the data folder. Called only for an ensemble. */
   readonly readMyid?: (dataDir: string) => string;
-  /** What stands in the file that `dynamicConfigFile` names. Without this function such a file is refused. */
+  /** Reads the file that `dynamicConfigFile` names. Without this function such a file is refused. */
   readonly readDynamicConfig?: (file: string) => string;
-  /** Which folder is meant by the value of `dataDir` or `dataLogDir`. Default: the one of that name. */
+  /** Resolves the value of `dataDir` or `dataLogDir` to a folder. Default: the value itself. */
   readonly chooseFolder?: (key: FolderKey, name: string) => { readonly folder: string; readonly warning?: string };
 }
 
@@ -45,15 +45,15 @@ export type FolderKey = 'dataDir' | 'dataLogDir';
 
 export interface ParsedZooCfg {
   readonly config: ServerConfig;
-  /** One line for each setting that has no effect, or does not count as it is written, with its place. */
+  /** One line, with its location, for each setting that has no effect or isn't used as written. */
   readonly warnings: readonly string[];
-  /** Where each key stands, as `zoo.cfg:12`: for what turns out only when the server starts, such as a port in use. */
+  /** The location of each key, such as `zoo.cfg:12`. Start-up errors like a port in use refer to it. */
   readonly places: ReadonlyMap<string, string>;
 }
 
 /**
  * Reads a zoo.cfg and the Java properties beside it.
- * @throws ConfigError for what is malformed or missing, and for settings that would be dangerous to ignore
+ * @throws ConfigError for malformed or missing settings, and for settings that would be dangerous to ignore
  */
 export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg {
   const { file, properties = new Map() } = options;
@@ -78,7 +78,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   }
   const clientAddress = clientAddressOf(draft, self);
   if (clientAddress.clientPort === NO_CLIENT_PORT) {
-    // The original starts, and serves nobody.
+    // Apache ZooKeeper would start without serving any client.
     if (isAlone) throw new ConfigError(`${file}: clientPort is not set`);
     remarks.push({ setting: at('clientPort'), what: 'is not set: no client can connect' });
   }
@@ -103,12 +103,12 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   }
 }
 
-/** A key, and where it stands: where its file begins if it is missing. */
+/** A key and its location. The location of a missing key is the file name. */
 type Place = Pick<Setting, 'key' | 'place'>;
 
 // --- the list of servers --------------------------------------------------------------------------------------------
 
-/** The lines about an ensemble, from the file itself or from the one that it names, and all other settings. */
+/** Separates the ensemble lines, from zoo.cfg or its `dynamicConfigFile`, from all other settings. */
 function splitOffEnsemble(
   settings: readonly Setting[],
   options: ZooCfgOptions,
@@ -151,7 +151,7 @@ function selfIn(ensemble: Ensemble, { file, readMyid, dataDir }: ZooCfgOptions &
   return member;
 }
 
-/** What is thrown about a line of an ensemble is told with its place. */
+/** Turns an `EnsembleLineError` into a `ConfigError` that names the location. */
 function inPlace<T>(place: string, run: () => T): T {
   try {
     return run();
@@ -161,11 +161,11 @@ function inPlace<T>(place: string, run: () => T): T {
   }
 }
 
-// --- what depends on other settings -----------------------------------------------------------------------------------
+// --- settings that depend on others ---
 
 interface Surroundings {
   readonly at: (key: string) => Place;
-  /** Takes what is to be said. */
+  /** Collects the warnings. */
   readonly remarks: Remark[];
 }
 
@@ -199,7 +199,7 @@ function requireOfMember(draft: ConfigDraft, self: Member | undefined, at: Surro
 /** Session ids begin with the server's number, and 255 marks TTL znodes (`EphemeralType.MAX_EXTENDED_SERVER_ID`). */
 const EXTENDED_ID_MAX = 254;
 
-/** Where clients connect: what zoo.cfg says for itself, and what the server's line says in the list. */
+/** Resolves the client address. `clientPort` and a specific `clientPortAddress` override the `server.N` line. */
 function clientAddressOf(
   { clientPort, clientPortAddress = ALL_ADDRESSES }: ConfigDraft,
   self: Member | undefined,
@@ -211,7 +211,7 @@ function clientAddressOf(
   };
 }
 
-/** A member of an ensemble goes on without its AdminServer, as in the original. */
+/** If the admin settings are invalid, an ensemble member starts without its AdminServer, as in Apache ZooKeeper. */
 function adminOf(
   { adminEnabled, adminServer }: ConfigDraft,
   { isAlone, at, remarks }: Surroundings & { readonly isAlone: boolean },
@@ -230,7 +230,7 @@ function adminOf(
   return undefined;
 }
 
-/** The draft without what only this file knows. */
+/** Converts the draft to `ServerConfig` fields, and drops the fields that only parsing needs. */
 function settled(draft: ConfigDraft, { isAlone }: { readonly isAlone: boolean }): Partial<ServerConfig> {
   const { adminEnabled, adminServer, dynamicConfigFile, standaloneEnabled, peerType, ...others } = draft;
   const { usesPrometheus, prometheusServer, ...ofServer } = others;
