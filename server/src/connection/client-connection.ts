@@ -34,21 +34,21 @@ import type { Millis, Stream, StreamHandler } from '../ports.ts';
 import type { ClientRequest, Origin } from '../request/request.ts';
 import type { ConnectionMemory, WriterBorrower } from './connection-memory.ts';
 
-/** What a connection needs of the server it belongs to. */
+/** The server, as a connection sees it. */
 export interface ConnectionOwner {
-  /** A client wants a session: answered by `ClientConnection.establish` or `ClientConnection.refuse`. */
+  /** A client requests a session. Reply with `ClientConnection.establish` or `ClientConnection.refuse`. */
   onConnectRequest(connection: ClientConnection, request: ConnectRequest): void;
   onRequest(request: ClientRequest<ClientConnection>): void;
-  /** An administrator's word instead of a session: answered by `ClientConnection.answer`. */
+  /** A client sent a four-letter word. Reply with `ClientConnection.answer`. */
   onFourLetterWord(connection: ClientConnection, word: FourLetterWord): void;
   /** There is something to flush at the end of the turn. */
   onWritten(connection: ClientConnection): void;
-  /** Something leaves for a client, maybe before the end of the turn. */
+  /** The connection is about to send bytes, possibly before the end of the turn. */
   onSending(): void;
-  /** What `ClientConnection.defer` kept back comes again, in its order. */
+  /** Resubmits the requests that `ClientConnection.defer` held back, in order. */
   onResumed(requests: readonly ClientRequest<ClientConnection>[]): void;
   onClosed(connection: ClientConnection, sessionId: SessionId, reason: string): void;
-  /** There is so much to do that nothing more is read from connections that wait for an answer already. */
+  /** While true, connections that already await a reply stop reading. */
   readonly isOverloaded: boolean;
   readonly connectionMemory: ConnectionMemory;
   readonly statistics: ServerStatistics;
@@ -62,48 +62,51 @@ type Phase =
   | { readonly kind: 'opening' }
   /** A four-letter word is being answered. */
   | { readonly kind: 'asking' }
-  /** The session is being made or looked up; nothing more is read until it is there. */
+  /** The server is creating or validating the session. Reading pauses until it is done. */
   | { readonly kind: 'joining'; readonly withReadOnly: boolean }
   | { readonly kind: 'serving'; readonly sessionId: SessionId; readonly timeoutMs: number }
   | { readonly kind: 'closed' };
 
-/** Beyond so many bytes that the client doesn't read, nothing more is read from it, and no request of it is executed. */
+/** Above this many unread bytes, the server stops reading and executing the client's requests. */
 export const SLOW_READER_BYTES = 4 * 1024 * 1024;
 
 /**
- * Beyond so many, it is cut off. Only events, and answers to reads that waited behind a write, get a connection from the one
- * mark to the other.
+ * Above this many unread bytes, the server disconnects the client. Beyond `SLOW_READER_BYTES`, only watch events and
+ * replies to reads that waited behind a write add to the queue.
  */
 export const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** All identities of a connection together, in UTF-16 units: they are kept as long as it lasts, and looked through at each request. */
+/** Limit for all identities of a connection, in UTF-16 units. They stay in memory, and each request scans them. */
 const IDENTITIES_LENGTH_MAX = 16 * 1024;
 
 /** Once a connection has been sent so much since its last flush, its other requests wait for the next turn. */
 const TURN_BYTES_MAX = 1024 * 1024;
 
-/** What is collected leaves at the end of a turn, or when it is so much. */
+/** Buffered output is sent at the end of a turn, or when it exceeds this size. */
 const COLLECTED_BYTES_MAX = 256 * 1024;
 
 /**
- * One connection on the client port: frames in, frames out. Answers are collected and leave in one write at the end of a
- * turn. What it can't understand closes it, with a line in the log, and concerns nobody else.
+ * One connection on the client port. It buffers replies and sends them in one write at the end of a turn. Malformed
+ * input is logged and closes only this connection.
  *
- * It reads only while it may: not while its session is being made, not while its client is slow to read, and not while the
- * server has too much to do and it waits for an answer already (the original's `disableRecv`). What the client sends
- * meanwhile stays in the network, but for the chunk that was read last.
+ * The connection stops reading in three cases:
+ * - Its session is being established.
+ * - Its client reads too slowly.
+ * - The server is overloaded and the connection already awaits a reply (Apache ZooKeeper's `disableRecv`).
+ *
+ * Further input then stays in the network, except for the chunk that was read last.
  */
 export class ClientConnection implements StreamHandler, Origin, ConnectionView, WriterBorrower {
   readonly #owner: ConnectionOwner;
   readonly #stream: Stream;
   readonly #frames: FrameReader;
-  /** Borrowed from the first word of a turn to its flush. */
+  /** Borrowed from the first write of a turn until the flush. */
   #writer: JuteWriter | undefined;
   #phase: Phase = { kind: 'opening' };
 
-  /** The client doesn't read what it is sent; until everything has left. */
+  /** The client reads too slowly. Cleared when the stream drains. */
   #slow = false;
-  /** The server has too much to do; until there is less, or nothing of this connection waits for an answer. */
+  /** Reading is on hold. A flush clears this unless the server is overloaded and a reply is outstanding. */
   #held = false;
   /** The stream is paused. */
   #paused = false;
@@ -112,13 +115,13 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** Requests that wait until the client has read, or until the next flush. */
   #deferred: ClientRequest<ClientConnection>[] = [];
 
-  /** Requests handed over, and those of them that were answered. */
+  /** Counts of submitted and answered requests. */
   #asked = 0;
   #answered = 0;
-  /** The large ones among those that wait, oldest first, by their number in `#asked`. */
+  /** Outstanding large requests, oldest first, numbered by `#asked`. */
   #large: { readonly number: number; readonly bytes: number }[] | undefined;
 
-  /** What `connectionMemory` knows of this connection. */
+  /** The bytes that `connectionMemory` has counted for this connection. */
   #inboundBytes = 0;
   #outboundBytes = 0;
 
@@ -129,7 +132,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   readonly statistics: ConnectionStatistics;
   #isSuperuser: boolean;
 
-  /** @param options `skipAcl`: whether it passes everywhere, whoever it is */
+  /** @param options `skipAcl`: whether the connection passes all ACL checks */
   constructor(
     owner: ConnectionOwner,
     stream: Stream,
@@ -152,8 +155,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /**
-   * Adds what the client has proved to be; what it proved before goes on to count.
-   * @returns false, and adds nothing, if these would be too many
+   * Adds authenticated identities. Earlier ones stay valid.
+   * @returns false, and adds nothing, if they would exceed `IDENTITIES_LENGTH_MAX`
    */
   addIdentities(ids: readonly Id[]): boolean {
     const added = ids.filter(
@@ -167,7 +170,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return true;
   }
 
-  /** For log lines, as the original writes addresses. */
+  /** For log lines, as Apache ZooKeeper writes addresses. */
   get remote(): string {
     return `/${this.#stream.remote.host}:${this.#stream.remote.port}`;
   }
@@ -238,7 +241,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#read();
   }
 
-  /** Says that the session asked for is gone, and ends the connection. */
+  /** Replies that the requested session has expired, and closes the connection. */
   refuse(): void {
     if (this.#phase.kind !== 'joining') return;
     this.#writeConnectResponse(this.#phase.withReadOnly, {
@@ -249,7 +252,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.close('its session is gone');
   }
 
-  /** Starts a reply: its body is written into what this returns, then {@link endReply}. Only on an open connection. */
+  /** Starts a reply on an open connection. Write the body to the returned writer, then call {@link endReply}. */
   startReply(xid: Xid, zxid: Zxid): JuteWriter {
     assert(this.#replyStart === undefined, 'REQ-2: one reply at a time');
     const writer = this.#borrowedWriter();
@@ -258,7 +261,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return writer;
   }
 
-  /** Ends the reply. A body behind an error is dropped. */
+  /** Ends the reply. An error reply drops the body. */
   endReply(error: number): void {
     assert(this.#replyStart !== undefined, 'REQ-2: a reply is started before it is ended');
     const start = this.#replyStart;
@@ -276,8 +279,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /**
-   * Tells of a watch that fired.
-   * @param zxid of the transaction that has caused it. Default: none, for what a client that comes back has missed
+   * Sends a watch event.
+   * @param zxid the transaction that caused it. Default: none, for events that a reconnecting client missed
    */
   notify(type: EventType, path: string, zxid: Zxid = NO_ZXID): void {
     if (this.isClosed) return;
@@ -298,9 +301,9 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /**
-   * Keeps a request back while the client doesn't read, or has had its share of this turn. It comes again
-   * ({@link ConnectionOwner.onResumed}).
-   * @returns whether it was kept back
+   * Holds a request back if the client reads too slowly or has used its share of this turn.
+   * {@link ConnectionOwner.onResumed} resubmits it later.
+   * @returns whether the request was held back
    */
   defer(request: ClientRequest<ClientConnection>): boolean {
     if (!this.#slow && this.#turnBytes <= TURN_BYTES_MAX) return false;
@@ -320,7 +323,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return this.#outboundBytes;
   }
 
-  /** Sends what was written so far; whether its client reads is looked at later. */
+  /** Sends the buffered output. {@link cutOffIfOverrun} checks the hard limit later. */
   send(): void {
     const bytes = this.#giveBackWriter();
     if (bytes === undefined || bytes.length === 0) return;
@@ -332,7 +335,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#pauseOrResume();
   }
 
-  /** Sends what was written in this turn, in one write, and goes on reading if that was all it waited for. */
+  /** Sends this turn's output in one write, and resumes reading if possible. */
   flush(): void {
     if (this.isClosed) return;
     this.send();
@@ -345,7 +348,10 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#read();
   }
 
-  /** Ends the connection of a client that was sent too much that it doesn't read. @returns whether it has ended */
+  /**
+   * Disconnects a client that has too many unread bytes.
+   * @returns whether the connection is closed
+   */
   cutOffIfOverrun(): boolean {
     if (this.#outboundBytes > QUEUED_BYTES_MAX)
       this.cutOff(`it does not read: ${this.#outboundBytes} bytes wait for it`);
@@ -355,14 +361,14 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** Sends what was written, then ends the connection. */
   close(reason: string): void {
     if (this.isClosed) return;
-    // A server that fails in the middle of a reply says nothing rather than half of it.
+    // If the server fails in the middle of a reply, it must not send half of it.
     this.#dropUnfinishedReply();
     this.send();
     this.#stream.close();
     this.#ended(reason);
   }
 
-  /** Ends the connection at once: what was not sent is dropped. */
+  /** Closes the connection immediately and drops unsent output. */
   cutOff(reason: string): void {
     if (this.isClosed) return;
     this.#stream.destroy();
@@ -383,7 +389,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#owner.onClosed(this, sessionId, reason);
   }
 
-  /** Reads what has arrived, as far as it may, and pauses the stream or lets it go on accordingly. */
+  /** Reads the received frames while reading is allowed, then pauses or resumes the stream. */
   #read(): void {
     try {
       if (this.#phase.kind === 'opening') this.#readOpening();
@@ -445,11 +451,11 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
       this.#large.push({ number: this.#asked, bytes });
     }
     this.#owner.onRequest({ origin: this, sessionId, xid, type, body, arrivedAt });
-    // As in the original, one request of each connection is always taken.
+    // As in Apache ZooKeeper, one request of each connection is always taken.
     if (this.#owner.isOverloaded || endsBatch(type)) this.#held = true;
   }
 
-  /** Those up to the one of this number are being served no more. */
+  /** Releases the memory of large requests up to and including this request number. */
   #giveBackLargeRequests(number: number): void {
     for (let next = this.#large?.[0]; next !== undefined && next.number <= number; next = this.#large?.[0]) {
       this.#owner.connectionMemory.giveBackLargeRequest(next.bytes);
@@ -473,7 +479,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return bytes;
   }
 
-  /** @returns what was written and not sent */
+  /** @returns the unsent bytes */
   #giveBackWriter(): Uint8Array | undefined {
     const writer = this.#writer;
     if (writer === undefined) return undefined;
@@ -523,8 +529,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
 }
 
 /**
- * These two can take long and still have a short reply, so a slow reader's limit doesn't restrain them. The connection is not read
- * again before its next flush, and other clients get a turn in between.
+ * These two can take long and still have a short reply, so a slow reader's limit doesn't restrain them. The connection
+ * is not read again before its next flush, and other clients get a turn in between.
  */
 const endsBatch = (type: number): boolean => type === OpCode.getEphemerals || type === OpCode.multiRead;
 

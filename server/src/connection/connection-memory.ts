@@ -1,66 +1,66 @@
 import { JuteWriter } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 
-/** What all connections together may hold in memory, in bytes. */
+/** Memory limits for all connections together, in bytes. */
 export interface ConnectionMemoryLimits {
-  /** Received and not yet part of a request that is being served: frames that are not whole, and whole ones not yet read. */
+  /** Received bytes that are not being processed yet: incomplete frames and unread complete ones. */
   readonly inboundBytesMax: number;
   /** Answers and events that clients have not read. */
   readonly outboundBytesMax: number;
   /** A request above this size is large; -1: none is (`largeRequestThreshold`). */
   readonly largeRequestThreshold: number;
-  /** Of large requests that are being served (`largeRequestMaxBytes`). */
+  /** Large requests that are being processed (`largeRequestMaxBytes`). */
   readonly largeRequestBytesMax: number;
 }
 
-/** Room for the replies of one turn, before another piece of memory is taken. */
+/** The initial size of a reply buffer. */
 const REPLY_CHUNK_BYTES = 16 * 1024;
 
 /**
- * So many connections collect what they write in a turn. When there are more, the first sends what it has: a turn in which ten
- * thousand clients ping needs no more memory than one with 64.
+ * The number of connections that can buffer output at once. When another needs a writer, the oldest borrower sends its
+ * buffer. A turn with ten thousand pings therefore needs no more memory than one with 64.
  */
 const WRITERS_MAX = 64;
 
-/** Who has a writer, and gives it back with {@link ConnectionMemory.giveBackWriter} when that is asked for. */
+/** Holds a writer. `send` must return it with {@link ConnectionMemory.giveBackWriter}. */
 export interface WriterBorrower {
   send(): void;
 }
 
 /**
- * The memory that the connections of a server share: how much of it they hold, against the limits, and the writers that they
- * borrow for a turn. A connection that nobody writes to holds none of it.
+ * Counts the memory of all connections against the limits, and lends them writers for a turn. An idle connection holds
+ * no writer.
  *
- * What must hold: a connection that has ended has given back what it had taken, so with no connection all sums are 0 (MEM-1); a writer
- * has one borrower (MEM-2).
+ * Invariants: a closed connection has released everything, so all sums are 0 without connections (MEM-1). A writer has
+ * one borrower (MEM-2).
  */
 export class ConnectionMemory {
   readonly limits: ConnectionMemoryLimits;
   #inbound = 0;
   #outbound = 0;
   #largeRequests = 0;
-  /** Those that nobody has. Together with the borrowers there are never more than `WRITERS_MAX`. */
+  /** Free writers. Free and borrowed writers together never exceed `WRITERS_MAX`. */
   readonly #writers: JuteWriter[] = [];
-  /** In the order in which they borrowed. */
+  /** Oldest first. */
   readonly #borrowers = new Set<WriterBorrower>();
 
   constructor(limits: ConnectionMemoryLimits) {
     this.limits = limits;
   }
 
-  /** What is held now, in bytes. */
+  /** Current usage, in bytes. */
   get held(): { readonly inbound: number; readonly outbound: number; readonly largeRequests: number } {
     return { inbound: this.#inbound, outbound: this.#outbound, largeRequests: this.#largeRequests };
   }
 
-  /** Beyond the limit of what clients have not read: somebody must go. */
+  /** Whether unread output exceeds its limit, so that the server must disconnect a client. */
   get isOutboundOver(): boolean {
     return this.#outbound > this.limits.outboundBytesMax;
   }
 
   /**
-   * A connection holds so many bytes more, or less, of what it received.
-   * @returns false if that is too much for all together
+   * Counts received bytes; a negative number releases them.
+   * @returns false if the total exceeds the limit
    */
   addInbound(bytes: number): boolean {
     this.#inbound += bytes;
@@ -87,7 +87,7 @@ export class ConnectionMemory {
     this.#largeRequests -= bytes;
   }
 
-  /** A writer with nothing in it, until it is given back. Nobody borrows while another is in the middle of a frame. */
+  /** Lends an empty writer. Must not be called while another borrower is in the middle of a frame. */
   borrowWriter(borrower: WriterBorrower): JuteWriter {
     if (this.#borrowers.size === WRITERS_MAX) {
       for (const first of this.#borrowers) {
@@ -99,7 +99,7 @@ export class ConnectionMemory {
     return this.#writers.pop() ?? new JuteWriter(REPLY_CHUNK_BYTES);
   }
 
-  /** What it held at last tells whether it has grown: then it isn't kept. */
+  /** Takes a writer back. If `takenBytes` shows that it has grown, it is not reused. */
   giveBackWriter(borrower: WriterBorrower, writer: JuteWriter, { takenBytes }: { takenBytes: number }): void {
     const borrowed = this.#borrowers.delete(borrower);
     assert(borrowed, 'MEM-2: a writer is given back once');

@@ -5,30 +5,30 @@ import type { ClientConnection } from './client-connection.ts';
 import { HandshakeDeadlines } from './handshake-deadlines.ts';
 
 export interface ConnectionLimits {
-  /** From one address; 0 for any number. */
+  /** Connections per address; 0 for no limit. */
   readonly maxClientCnxns: number;
-  /** In all; 0 for any number. */
+  /** Connections in total; 0 for no limit. */
   readonly maxCnxns: number;
   /** How long a connection may stay without a session. */
   readonly sessionlessTimeoutMs: Millis;
 }
 
-/** Which limit stands in the way of another connection. */
+/** The limit that prevents another connection. */
 export interface TooMany {
   readonly limit: 'maxClientCnxns' | 'maxCnxns';
   readonly reason: string;
 }
 
 /**
- * The open connections of the client port: how many there may be, which session each serves, and until when those without one
- * have to have one. A session has one connection at the most.
+ * Tracks the open client connections, with their limits, sessions and handshake deadlines. A session has at most one
+ * connection.
  */
 export class Connections implements Iterable<ClientConnection> {
   readonly #limits: ConnectionLimits;
   readonly #open = new Set<ClientConnection>();
   readonly #countFrom = new Map<string, number>();
   readonly #bySession = new Map<SessionId, ClientConnection>();
-  /** Those without a session. */
+  /** Connections without a session. */
   readonly #sessionless: HandshakeDeadlines<ClientConnection>;
 
   constructor(limits: ConnectionLimits) {
@@ -40,7 +40,7 @@ export class Connections implements Iterable<ClientConnection> {
     return this.#open.size;
   }
 
-  /** Those without a session, oldest first, and until when they have to have one. */
+  /** Connections without a session and their deadlines, oldest first. */
   get sessionless(): ReadonlyMap<ClientConnection, Millis> {
     return this.#sessionless.until;
   }
@@ -49,7 +49,7 @@ export class Connections implements Iterable<ClientConnection> {
     return this.#open.values();
   }
 
-  /** Why there can't be another one from this address now, if so. */
+  /** Returns the limit that another connection from this address would exceed, if any. */
   tooMany(from: string): TooMany | undefined {
     const { maxClientCnxns, maxCnxns } = this.#limits;
     if (maxClientCnxns > 0 && (this.#countFrom.get(from) ?? 0) >= maxClientCnxns) {
@@ -81,12 +81,12 @@ export class Connections implements Iterable<ClientConnection> {
     if (this.#bySession.get(sessionId) === connection) this.#bySession.delete(sessionId);
   }
 
-  /** The session is being made or was found: the connection need not ask for one any more. */
+  /** Clears the handshake deadline, because the session is being created or was found. */
   hasAsked(connection: ClientConnection): void {
     this.#sessionless.delete(connection);
   }
 
-  /** From now on it is the one that serves the session. */
+  /** Assigns the session to this connection. */
   serve(sessionId: SessionId, connection: ClientConnection): void {
     this.#bySession.set(sessionId, connection);
   }
@@ -95,22 +95,22 @@ export class Connections implements Iterable<ClientConnection> {
     return this.#bySession.get(sessionId);
   }
 
-  /** When the first connection without a session has to have one; Infinity if all have. */
+  /** The earliest handshake deadline; Infinity if there is none. */
   nextDeadline(): Millis {
     return this.#sessionless.nextDeadline();
   }
 
-  /** Takes out those that have no session although their time is up: they are to be closed. */
+  /** Removes and returns the connections that missed their handshake deadline. The caller closes them. */
   takeOverdue(now: Millis): ClientConnection[] {
     return this.#sessionless.takeOverdue(now);
   }
 
-  /** Ends all. */
+  /** Closes all connections. */
   close(reason: string): void {
     for (const connection of [...this.#open]) connection.close(reason);
   }
 
-  /** Ends the one with the most bytes that its client doesn't read. */
+  /** Closes the connection with the most unread bytes. */
   cutOffSlowest(): void {
     let slowest: ClientConnection | undefined;
     for (const connection of this.#open) {

@@ -1,13 +1,13 @@
 import type { Millis } from '../ports.ts';
 
 /**
- * Who has connected and has not said yet who they are, or of which session, in the order of their coming. A port scanner, or a machine
- * that vanished right behind its connection, is not waited for for ever (the original's `nio.sessionlessCnxnTimeout` for clients,
- * `setSoTimeout` on both ports for servers).
+ * Connections that have not identified themselves yet, oldest first. The deadline removes port scanners and machines
+ * that vanished after connecting. Apache ZooKeeper uses `nio.sessionlessCnxnTimeout` for clients and `setSoTimeout` on
+ * both peer ports.
  */
 export class HandshakeDeadlines<T> {
   readonly #silenceMsMax: Millis;
-  /** Until when each is waited for: all as long, so the first is the next. */
+  /** The deadline of each connection. All have the same timeout, so the first entry is due first. */
   readonly #until = new Map<T, Millis>();
 
   constructor(silenceMsMax: Millis) {
@@ -18,7 +18,7 @@ export class HandshakeDeadlines<T> {
     this.#until.set(stranger, now + this.#silenceMsMax);
   }
 
-  /** It has said who it is, or has gone. */
+  /** Removes a connection that has identified itself or closed. */
   delete(stranger: T): void {
     this.#until.delete(stranger);
   }
@@ -27,13 +27,13 @@ export class HandshakeDeadlines<T> {
     return this.#until;
   }
 
-  /** Infinity if there is nobody to wait for. */
+  /** The earliest deadline; Infinity if there is none. */
   nextDeadline(): Millis {
     for (const until of this.#until.values()) return until;
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Takes out those who were silent for too long. */
+  /** Removes and returns the connections whose deadline has passed. */
   takeOverdue(now: Millis): T[] {
     const overdue: T[] = [];
     for (const [stranger, until] of this.#until) {

@@ -1,11 +1,11 @@
 import { log, type Millis, type RunLog, type RunLogFields } from '../ports.ts';
 
-/** How long a line stands for all refusals of its kind. */
+/** The minimum time between two lines of the same kind. */
 const INTERVAL_MS = 1000;
 
 /**
- * Refusals in the run log, at most one line of a kind in a second: who is refused often enough must not fill the disk as well.
- * The next line says how many there were in between (the original's `RateLogger`).
+ * Logs at most one refusal of each kind per second, so that a rejected client can't fill the disk. The next line
+ * reports how many were suppressed (Apache ZooKeeper's `RateLogger`).
  */
 export class RateLimitedLog {
   readonly #runLog: RunLog;
@@ -15,7 +15,7 @@ export class RateLimitedLog {
     this.#runLog = runLog;
   }
 
-  /** @param kind one of a few: the limit that was met */
+  /** @param kind the limit that was reached; must come from a small fixed set */
   refused(kind: string, line: string, now: Millis, fields: RunLogFields = {}): void {
     const told = this.#kinds.get(kind);
     if (told !== undefined && now - told.since < INTERVAL_MS) {
