@@ -1,6 +1,6 @@
 import type { Address, DialHandler, Network } from '../ports.ts';
 
-/** Connects to one of the addresses of a server: each is tried when the one before it has failed. */
+/** Tries the addresses of a server in order until one connects. */
 export function dialServer(network: Network, addresses: readonly Address[], handler: DialHandler): void {
   const [address, ...others] = addresses;
   if (address === undefined) return handler.onFailure(new Error('it has no address'));

@@ -15,9 +15,9 @@ import { type ElectionGreeting, readGreeting, writeGreeting } from './election-g
 import { Reachability } from './reachability.ts';
 
 const MESSAGE_BYTES_MAX = 512 * 1024;
-/** A connection with so many unread bytes is closed. A notification has some hundred. */
+/** A connection with more unread bytes is closed. A notification takes a few hundred. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
-/** Of servers that are not in the list. Beyond it the oldest is dropped; a real server connects again. */
+/** Limit for servers that are not in the list. Beyond it the oldest is dropped; a real server connects again. */
 const NON_MEMBERS_MAX = 256;
 /** The id that observers without one send. */
 const ANONYMOUS = 2n ** 63n - 1n;
@@ -30,12 +30,12 @@ export interface ElectionConnectionsOptions {
   readonly now: () => Millis;
   /** How long a server that has connected may take to introduce itself. */
   readonly silenceMsMax: Millis;
-  /** Whether others are told all addresses of this server. Default: false. */
+  /** Whether the greeting lists all addresses of this server. Default: false. */
   readonly multiAddressEnabled?: boolean;
   /** {@link ElectionConnections.nextDeadline} may have changed. */
   readonly onDeadline: () => void;
   readonly onMessage: (from: ServerId, bytes: Uint8Array) => void;
-  /** The connection with this server has ended by itself, or can't be made. */
+  /** The connection to `server` was lost or can't be made. */
   readonly onUnreachable: (server: ServerId) => void;
 }
 
@@ -43,11 +43,11 @@ export interface ElectionConnectionsOptions {
 const CALL_BACK_MS_MAX = 2000;
 
 /**
- * The connections of the election port (`QuorumCnxManager`): at most one to each other server, made by the one with the larger
- * id. The other one may dial too, but only to be called back.
+ * The connections of the election port (`QuorumCnxManager`). Two servers share at most one connection, opened by the
+ * server with the larger id. The other server dials only to request a call back.
  *
- * What must hold: a message is a server's latest word, so only the last one is kept for whom it can't be sent to now; whoever
- * connects anew is sent it again. Members are dialled where the list says, others only where they came from.
+ * Invariants: a message supersedes earlier ones, so only the last is kept per peer and resent on each new connection.
+ * Members are dialled at their listed addresses, and other servers only at their source address.
  */
 export class ElectionConnections {
   readonly #options: ElectionConnectionsOptions;
@@ -76,7 +76,7 @@ export class ElectionConnections {
     }
   }
 
-  /** Somebody has connected. */
+  /** Accepts an incoming connection. */
   onStream(stream: Stream): StreamHandler | undefined {
     if (this.#isClosed) return undefined;
     const incoming = new IncomingStream(stream, this);
@@ -85,7 +85,7 @@ export class ElectionConnections {
     return incoming;
   }
 
-  /** Tells a server something, now or when it can be reached. */
+  /** Sends a message now, or as soon as the server is reachable. */
   send(to: ServerId, message: Uint8Array): void {
     const peer = this.#peer(to);
     peer.last = message;
@@ -99,7 +99,10 @@ export class ElectionConnections {
     for (const stream of this.#handshakes.takeOverdue(Number.POSITIVE_INFINITY)) stream.close();
   }
 
-  /** Somebody has introduced itself. @returns whether the stream is kept */
+  /**
+   * Handles a greeting.
+   * @returns the peer's id, or undefined if the stream must be closed
+   */
   onIntroduced(stream: IncomingStream, { id, port }: ElectionGreeting): ServerId | undefined {
     const { self, ensemble, runLog } = this.#options;
     this.#handshakes.delete(stream);
@@ -110,7 +113,7 @@ export class ElectionConnections {
       return undefined;
     }
     if (from > self) return this.#keep(from, stream);
-    // Of two connections only ours is kept.
+    // This server has the larger id, so it replaces the connection with its own.
     this.#peer(from).stream?.close();
     const isMember = ensemble.member(from) !== undefined;
     const whereItCameFrom = port === undefined ? [] : [{ host: stream.remoteHost, port }];
@@ -132,12 +135,12 @@ export class ElectionConnections {
     );
   }
 
-  /** It has ended; whether it had introduced itself does not matter here. */
+  /** Clears the handshake deadline of a closed stream, if it still has one. */
   onStrangerGone(stream: IncomingStream): void {
     this.#handshakes.delete(stream);
   }
 
-  /** The other end has ended it, or the network. */
+  /** The peer or the network has closed the connection. */
   onLost(to: ServerId, stream: ElectionStream, error: Error | undefined): void {
     const isKept = this.#peers.get(to)?.stream === stream;
     this.onClosed(to, stream);
@@ -154,7 +157,7 @@ export class ElectionConnections {
     const peer = this.#peers.get(to);
     if (peer?.stream !== stream) return;
     peer.stream = undefined;
-    // Whoever else comes has a new number each time, or any number.
+    // Forget non-members: they may use a different id each time.
     if (this.#options.ensemble.member(to) === undefined) this.#peers.delete(to);
   }
 
@@ -181,7 +184,7 @@ export class ElectionConnections {
         peer.isDialling = false;
         if (this.#isClosed) return undefined;
         stream.write(this.#greeting());
-        // The larger id makes the connection: this was to ask for it.
+        // The server with the larger id opens the connection. This greeting only asks it to.
         if (self < to) {
           peer.askedAt ??= now();
           stream.close();
@@ -191,7 +194,7 @@ export class ElectionConnections {
         this.#keep(to, outgoing);
         return outgoing;
       },
-      // It is dialled again when there is something to tell it.
+      // The next message to this server dials again.
       onFailure: (error) => {
         peer.isDialling = false;
         peer.askedAt = undefined;
@@ -233,10 +236,10 @@ export class ElectionConnections {
 
 interface Peer {
   stream: ElectionStream | undefined;
-  /** What it was told last, or will be. */
+  /** The latest message for this peer, whether sent or not. */
   last: Uint8Array | undefined;
   isDialling: boolean;
-  /** Since when it has been asked to connect to this server, as the one with the larger id. */
+  /** When this peer, which has the larger id, was first asked to call back. */
   askedAt: Millis | undefined;
 }
 
@@ -314,7 +317,7 @@ abstract class ElectionStream implements StreamHandler {
   }
 }
 
-/** One that this server has made. */
+/** A connection that this server opened. */
 class OutgoingStream extends ElectionStream {
   readonly peer: ServerId;
 
@@ -324,7 +327,7 @@ class OutgoingStream extends ElectionStream {
   }
 }
 
-/** One that another server has made: first it says who it is. */
+/** A connection that another server opened. It starts with a greeting. */
 class IncomingStream extends ElectionStream {
   #peer: ServerId | undefined;
 

@@ -3,7 +3,7 @@ import type { Address } from '../ports.ts';
 import { textOf } from './reachability.ts';
 
 /**
- * What a server says first on the election port of another one (`QuorumCnxManager.InitialMessage`):
+ * The first message on an election connection (`QuorumCnxManager.InitialMessage`):
  *
  *     3.4:               id long
  *     3.5 and later:     version long, id long, address: length int, text `host:port`
@@ -16,7 +16,7 @@ const ADDRESS_BYTES_MAX = 2048;
 
 export interface ElectionGreeting {
   readonly id: bigint;
-  /** Where it listens itself; undefined if it doesn't say. */
+  /** The sender's election port, if the greeting includes it. */
   readonly port: number | undefined;
 }
 
@@ -29,8 +29,8 @@ export function writeGreeting(self: ServerId, addresses: readonly Address[], { a
 }
 
 /**
- * Takes the greeting out of what has arrived.
- * @returns undefined as long as it is not whole
+ * Reads the greeting from the received bytes.
+ * @returns undefined while it is incomplete
  * @throws MarshallingError
  */
 export function readGreeting(frames: FrameReader): ElectionGreeting | undefined {

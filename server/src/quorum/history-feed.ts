@@ -8,15 +8,15 @@ import type { LogPlace } from '../zab/contract.ts';
 import { writeMessage } from '../zab/messages.ts';
 import { SNAPSHOT_SIGNATURE } from './snapshot-stream.ts';
 
-/** Slices of what a learner is sent, as they go over its stream. Returned early, they let go of what they hold. */
+/** Encoded chunks of history for a learner. Calling `return` early releases their resources. */
 export type Slices = Generator<Uint8Array, void, void>;
 
 export interface HistoryFeedOptions {
   readonly database: Database;
   readonly cursor: LogCursor;
-  /** So many bytes of log at the most are sent in place of a snapshot; undefined: none. Throws when the disk can't be read. */
+  /** The most bytes of log to send instead of a snapshot; undefined for none. Throws if the disk can't be read. */
   readonly logBytesMax: () => number | undefined;
-  /** No log is sent that has a larger transaction. */
+  /** A log that contains a larger transaction is not sent. */
   readonly proposalBytesMax: number;
   readonly clock: Pick<Clock, 'soon'>;
   readonly runLog: RunLog;
@@ -24,16 +24,15 @@ export interface HistoryFeedOptions {
 }
 
 /**
- * What a leader sends one learner of its history, in slices: the database as a snapshot, and parts of the log, each transaction as a
- * proposal and its commit. The learner's stream takes a slice when there is room for it, and the log is looked through step by step, so
- * nobody else has to wait.
+ * Produces the leader's history for one learner: a snapshot, or log entries as proposals and commits. The learner's
+ * stream takes a slice when it has room. The log is searched in small steps, so other work doesn't wait.
  */
 export class HistoryFeed {
   readonly #options: HistoryFeedOptions;
   readonly #cursor: LogCursor;
   /** Undefined when nothing is under way. */
   #neededFrom: Zxid | undefined;
-  /** What looks through the log. */
+  /** The running log search. */
   #steps: Generator<number, unknown> | undefined;
   #isClosed = false;
 
@@ -48,9 +47,9 @@ export class HistoryFeed {
   }
 
   /**
-   * Looks for the last transaction of the log that is not behind `zxid`, and reads on from there to see that all up to `upTo` is there
-   * and not too much.
-   * @param found called once, later, unless the feed is closed before
+   * Finds the last logged transaction at or before `zxid`. Then checks that the log is complete up to `upTo` and within
+   * the size limit.
+   * @param found called once, asynchronously, unless the feed is closed first
    */
   searchLog(zxid: Zxid, upTo: Zxid, found: (place: LogPlace | undefined) => void): void {
     const { logBytesMax, proposalBytesMax } = this.#options;
@@ -62,7 +61,7 @@ export class HistoryFeed {
   }
 
   /**
-   * The log behind `after` up to `upTo`. The slices end in an error if it isn't there.
+   * Produces the log from `after` (exclusive) to `upTo`. The slices throw if a part is missing.
    * @param ready called once, now or later, unless the feed is closed before
    */
   log(after: Zxid, upTo: Zxid, ready: (slices: Slices) => void): void {
@@ -72,24 +71,24 @@ export class HistoryFeed {
     else this.#run(this.#cursor.moveTo(after), () => ready(slices));
   }
 
-  /** The database as it is at the call. */
+  /** Produces a snapshot of the database at the time of the call. */
   snapshot(): Slices {
     const { database } = this.#options;
     this.#neededFrom = database.lastZxid;
     const slices = this.#snapshotSlices(snapshotContents(database, SLICE_BYTES));
-    // From here on `return` lets go of the contents.
+    // Enter the generator's `try`, so that `return` releases the contents.
     slices.next();
     return slices;
   }
 
-  /** Does it in a turn of its own, unless the feed is closed before. */
+  /** Calls `run` in a later turn, unless the feed is closed first. */
   later(run: () => void): void {
     this.#options.clock.soon(() => {
       if (!this.#isClosed) run();
     });
   }
 
-  /** The learner has gone. */
+  /** Stops the feed after the learner has disconnected. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -122,7 +121,7 @@ export class HistoryFeed {
     this.#neededFrom = undefined;
   }
 
-  /** Runs what reads the log, a slice of it at a time. An error of the disk is a result: the log is then of no use. */
+  /** Runs a log reader, one slice per turn. A disk error is passed to `done`, and means that the log is unusable. */
   #run<Result>(steps: Generator<number, Result>, done: (result: Result | Error) => void): void {
     this.#steps = steps;
     const { runLog } = this.#options;
@@ -160,7 +159,7 @@ interface Search {
   readonly proposalBytesMax: number;
 }
 
-/** Leaves the cursor at the place. */
+/** Leaves the cursor at the position that it found. */
 function* search({
   cursor,
   zxid,
@@ -182,5 +181,5 @@ function* search({
   return last === undefined || next === undefined ? undefined : { last, next };
 }
 
-/** What is sent, or looked through, at a time: a millisecond or two of work where the transactions are small. */
+/** Bytes sent or searched per step: one or two milliseconds of work with small transactions. */
 const SLICE_BYTES = 64 * 1024;

@@ -3,7 +3,7 @@ import type { Address, Closeable, Millis, Network, RunLog, Stream, StreamHandler
 
 /** How the ports for other servers are opened. */
 export interface PeerPortSettings {
-  /** On all addresses of the machine, not only on those of the list (`quorumListenOnAllIPs`). Default: false. */
+  /** Whether to listen on all addresses, not only the listed ones (`quorumListenOnAllIPs`). Default: false. */
   readonly quorumListenOnAllIPs?: boolean;
   /** How often the election port is tried (`electionPortBindRetry`); 0: for ever. Default: 3. */
   readonly electionPortBindRetry?: number;
@@ -17,9 +17,9 @@ export interface PeerPortsOptions {
   readonly now: () => Millis;
   /** {@link PeerPorts.nextDeadline} may have changed. */
   readonly onDeadline: () => void;
-  /** Somebody has connected to the quorum port. */
+  /** Accepts a connection on the quorum port. */
   readonly onLearner: (stream: Stream) => StreamHandler | undefined;
-  /** Somebody has connected to the election port. */
+  /** Accepts a connection on the election port. */
   readonly onVoter: (stream: Stream) => StreamHandler | undefined;
 }
 
@@ -28,10 +28,10 @@ const RETRY_MS = 1000;
 const TRIES_MAX_DEFAULT = 3;
 
 /**
- * The two ports of this server for others (`QuorumCnxManager.Listener`, `Leader.createServerSocket`). One may not be free yet after a
- * restart, and the name of this server may not be in the DNS yet: so a port that can't be opened is tried again every second.
+ * Opens the quorum and election ports (`QuorumCnxManager.Listener`, `Leader.createServerSocket`). A failed bind is
+ * retried every second: the port may still be in use after a restart, or DNS may lack the server's name.
  *
- * Without an election port a server can't take part. Without a quorum port it can follow, and does.
+ * A server needs its election port to join the ensemble. Without its quorum port it can still follow.
  */
 export class PeerPorts {
   readonly #options: PeerPortsOptions;
@@ -48,11 +48,11 @@ export class PeerPorts {
       new Door('quorum', reachable(quorumAddress), Number.POSITIVE_INFINITY),
       new Door('election', reachable(electionAddress), triesMax),
     ]);
-    // Where all addresses are listened on, those of the list may be one.
+    // With `quorumListenOnAllIPs`, several listed addresses may map to the same one.
     this.#doors = doors.filter((door, index) => doors.findIndex(({ text }) => text === door.text) === index);
   }
 
-  /** @param opened called once: with null when others can connect, or with why the election port can't be had */
+  /** @param opened called once: with null when peers can connect, or with the election port's bind error */
   open(opened: (error: Error | null) => void): void {
     this.#opened = opened;
     for (const door of [...this.#doors]) this.#try(door);
@@ -95,7 +95,7 @@ export class PeerPorts {
       if (!this.#doors.some(({ port }) => port === 'election')) this.#tell(error);
       return;
     }
-    // The same problem again is no news.
+    // Don't log the same error again.
     if (door.problem !== error.message) {
       runLog.warn(`${door.text} can't be opened, and is tried again every second: ${error.message}`);
     }
@@ -105,7 +105,7 @@ export class PeerPorts {
     this.#tellIfOpen();
   }
 
-  /** A quorum port that was tried is not waited for. */
+  /** Reports success once an election port is open and every quorum port has been tried. */
   #tellIfOpen(): void {
     const isTried = ({ port, isOpen, problem }: Door): boolean =>
       port === 'election' || isOpen || problem !== undefined;
@@ -122,7 +122,7 @@ export class PeerPorts {
 
 const ANY_HOST = '::';
 
-/** One address of a port. */
+/** The bind state of one address of a port. */
 class Door {
   readonly port: 'quorum' | 'election';
   readonly address: Address;

@@ -29,35 +29,35 @@ import { Reachability } from './reachability.ts';
 import { whyNotWith } from './reconfiguration.ts';
 import type { StoredHistory } from './stored-history.ts';
 
-/** What agreement decides, for the server to carry out. */
+/** The callbacks through which the server acts on the decisions of `QuorumPeer`. */
 export interface QuorumDriverUser {
-  /** Committed: apply it. */
+  /** The proposal is committed and must be applied. */
   onDeliver(proposal: Proposal): void;
-  /** It will be in the log; whether it is agreed on is another matter. */
+  /** The proposal was appended to the log. It may not be durable or committed yet. */
   onAppended(proposal: Proposal): void;
-  /** @param id of the leader's own sync; a learner's are answered in their order */
+  /** @param id identifies a sync on the leader; a learner's syncs complete in order */
   onSyncCompleted(id: number): void;
-  /** Serve as this, or stop serving. */
+  /** The server must serve in this role, or stop serving if the role is undefined. */
   onRoleChanged(role: Role | undefined, reason: string): void;
-  /** Something is to be written, to the log or to a server: flush at the end of the turn. */
+  /** Requests a turn, which ends by flushing the log and the peer streams. */
   askForTurn(): void;
   onSecret(link: LinkId, message: SecretMessage): void;
-  /** The leader's part. */
+  /** Callbacks on the leader. */
   onLearnersChanged(): void;
   onAsked(link: LinkId, request: ForwardedRequest): void;
   onTouched(sessions: readonly TouchedSession[]): void;
   isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis): boolean;
-  /** A learner's part. */
+  /** Callbacks on a learner. */
   onRevalidated(sessionId: SessionId, isValid: boolean): void;
   takeTouched(): TouchedSession[];
-  /** The disk or an invariant: the server stops. */
+  /** The disk failed or an invariant is broken. The server must stop. */
   onFailure(error: Error): void;
 }
 
-/** A port for the other servers can't be had; `cause` is the system's word on it. */
+/** A peer port can't be opened. `cause` is the system error. */
 export class PeerPortError extends Error {
   override readonly name = 'PeerPortError';
-  /** Whose line in the list of servers names the port. */
+  /** The id of the `server.N` line that names the port. */
   readonly server: ServerId;
 
   constructor(server: ServerId, cause: Error) {
@@ -91,8 +91,8 @@ const NO_ID = -1;
 const EPOCH_FILES: Readonly<Record<EpochKind, EpochFile>> = { accepted: 'acceptedEpoch', current: 'currentEpoch' };
 
 /**
- * Agreement on this machine: hands what happens to the state machine of `quorum-peer.ts`, and does what that answers, in order:
- * log, epoch files, streams to the other servers. It decides nothing.
+ * Connects the state machine of `quorum-peer.ts` to the log, the epoch files and the peers. The driver passes events in
+ * and performs the outputs in order. It makes no protocol decisions.
  */
 export class QuorumDriver implements QuorumStreamOwner {
   readonly frameBytesMax: number;
@@ -105,9 +105,9 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** The server at the other end of each link, once it is known. */
   readonly #servers = new Map<LinkId, ServerId>();
   readonly #handshakes: HandshakeDeadlines<LinkId>;
-  /** What learners are sent who were behind. */
+  /** The history feeds of learners that had to catch up. */
   readonly #feeds = new Map<LinkId, HistoryFeed>();
-  /** The one that was dialled last. */
+  /** The latest connection to a leader. */
   #toLeader: QuorumStream | undefined;
   /** Streams with something to flush at the end of the turn. */
   readonly #written = new Set<QuorumStream>();
@@ -115,7 +115,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   #ports: PeerPorts | undefined;
   readonly #reachability: Reachability;
   #receiving: { readonly link: LinkId; readonly snapshot: ReceivedSnapshot } | undefined;
-  /** Inputs that came while outputs are carried out: they have their turn behind them. */
+  /** Inputs that arrived while outputs were being performed. They are processed afterwards. */
   readonly #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
@@ -143,7 +143,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     });
   }
 
-  /** The state of agreement, to read. */
+  /** A read-only view of the state machine. */
   get peer(): Pick<QuorumPeer, 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign'> {
     return this.#peer;
   }
@@ -178,7 +178,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     return this.#history.log;
   }
 
-  /** @param started called once: other servers can connect, or why they can't */
+  /** @param started called once: with null when peers can connect, or with the error */
   start(started: (error: Error | null) => void): void {
     const { self, ensemble, network, now, ports: settings = {} } = this.#options;
     const elections = this.#elections;
@@ -186,7 +186,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     const begin = (): void => {
       started(null);
       this.#perform(this.#peer.start(now()));
-      // It has a deadline from here on, whether anybody else is heard or not.
+      // The election now has a deadline, which must fire even if no peer responds.
       this.#user.askForTurn();
     };
     if (elections === undefined || member === undefined) return begin();
@@ -207,7 +207,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#drain();
   }
 
-  /** Sends the leader what this server's clients want of it. */
+  /** Sends a message to the leader on behalf of this server's clients. */
   toLeader(message: QuorumMessage): void {
     this.#perform(this.#peer.toLeader(message));
   }
@@ -233,14 +233,14 @@ export class QuorumDriver implements QuorumStreamOwner {
     return this.#written.size > 0;
   }
 
-  /** Writes what this turn has made. */
+  /** Flushes this turn's output to the log and the peers. */
   flush(): void {
     if (this.#history.isOpen) this.#history.log.flush();
     this.flushLinks();
     this.#regulate();
   }
 
-  /** Sends the other servers what was written for them so far. */
+  /** Sends the buffered messages to the peers. */
   flushLinks(): void {
     for (const stream of this.#written) stream.flush();
     this.#written.clear();
@@ -303,7 +303,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.step({ kind: 'historySent', link });
   }
 
-  /** Reads no more from the leader while there is enough on its way to the disk. */
+  /** Pauses reading from the leader while too much data waits for the disk. */
   #regulate(): void {
     const received = this.#receiving?.snapshot.queuedBytes ?? 0;
     if (this.#history.isBusy || received > RECEIVED_BYTES_MAX) this.#toLeader?.pause();
@@ -329,7 +329,7 @@ export class QuorumDriver implements QuorumStreamOwner {
         if (changesLearners(next)) this.#user.onLearnersChanged();
       }
     } catch (error) {
-      // A broken invariant stops the server: worse to answer wrongly than not at all.
+      // A broken invariant stops the server, because a wrong answer is worse than none.
       this.#user.onFailure(toError(error));
     } finally {
       this.#isStepping = false;
@@ -397,7 +397,10 @@ export class QuorumDriver implements QuorumStreamOwner {
     }
   }
 
-  /** Splits an answer that has too many sessions for one message. Only the last part names the ping: it completes the report. */
+  /**
+   * Splits an answer that has too many sessions for one message. Only the last part names the ping: it completes the
+   * report.
+   */
   #answerPing(link: LinkId, zxid: Zxid): void {
     const touched = this.#user.takeTouched();
     const countMax = Math.max(1, Math.floor(this.frameBytesMax / TOUCHED_SESSION_BYTES));
@@ -484,7 +487,7 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   #truncate(after: Zxid): void {
     if (!this.#history.goesBackTo(after)) {
-      // Better to come again, when the leader sends a snapshot or others have the longer history, than to be left with nothing.
+      // Reconnect rather than lose all data. Next time the leader may send a snapshot, or have a longer history.
       this.step({ kind: 'snapshotLost' });
       return this.#toLeader?.close(
         `the history can't be cut behind ${toHex(after)}: that is not a part of it, or only of a snapshot`,
@@ -523,5 +526,5 @@ export class QuorumDriver implements QuorumStreamOwner {
 const changesLearners = (input: Input): boolean =>
   input.kind === 'linkClosed' || (input.kind === 'message' && input.message.kind === 'learnerInfo');
 
-/** So much of a snapshot may wait for the disk at a time. */
+/** Limit for received snapshot bytes that wait for the disk. */
 const RECEIVED_BYTES_MAX = 4 * 1024 * 1024;

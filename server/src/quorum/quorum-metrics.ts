@@ -7,8 +7,9 @@ import type { QuorumMessage } from '../zab/messages.ts';
 import type { Proposal } from '../zab/proposal.ts';
 
 /**
- * Measures elections, synchronization and broadcast from the inputs and outputs of `QuorumPeer`, which itself counts nothing.
- * As in the original, latencies start at the time in the transaction, so those of learners include the offset between the clocks.
+ * Measures elections, synchronization and broadcast from the inputs and outputs of `QuorumPeer`, which itself counts
+ * nothing. As in Apache ZooKeeper, latencies start at the time in the transaction, so those of learners include the
+ * offset between the clocks.
  */
 export class QuorumMetrics {
   readonly #metrics: ServerMetrics;
