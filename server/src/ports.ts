@@ -1,13 +1,18 @@
 /**
- * The machine, as the server sees it: four small ports. `node/` implements them on a real machine, the simulator on a
- * virtual one, and the server runs unchanged on both. Callbacks, not promises: the order of completions is explicit, and a
- * simulated step is synchronous. A port never calls back before the call that asked for it has returned.
+ * The interfaces (ports) through which the server uses the machine. `node/` implements them on a real machine and the
+ * simulator on a virtual one. The server runs unchanged on both.
+ *
+ * Ports use callbacks instead of promises, so the order of completions is explicit and a simulated step is synchronous.
+ * A port never calls back before the requesting call has returned.
  */
 
 /** Milliseconds: a point on the monotonic clock, or a duration. */
 export type Millis = number;
 
-/** How much faster one machine's clock may run than another's: each may be off by 5 %. Waits for another machine allow for it. */
+/**
+ * How much faster one machine's clock may run than another's: each may be off by 5 %. Waits for another machine allow
+ * for it.
+ */
 export const CLOCK_RATIO_MAX = 1.11;
 
 export interface Clock {
@@ -17,7 +22,7 @@ export interface Clock {
   wallTime(): Millis;
   /** Calls `wake` once when `now()` has reached `at`; replaces the alarm set before. */
   setAlarm(at: Millis, wake: () => void): void;
-  /** Calls `run` after the present event and those that are ready with it. */
+  /** Calls `run` after the current event and the other events that are ready. */
   soon(run: () => void): void;
 }
 
@@ -33,7 +38,9 @@ export interface Network {
    * first; `onStream` for each connection from then on, until the listener is closed.
    */
   listen(address: Address, handler: ListenHandler): Closeable;
-  /** Makes a connection. A host name is resolved anew each time. Exactly one function of the handler is called, once. */
+  /**
+   * Makes a connection. A host name is resolved anew each time. Exactly one function of the handler is called, once.
+   */
   dial(address: Address, handler: DialHandler): void;
 }
 
@@ -51,11 +58,11 @@ export interface ListenHandler {
 }
 
 export interface Closeable {
-  /** Stops it; established streams go on. May be called twice. */
+  /** Stops listening. Established streams stay open. May be called twice. */
   close(): void;
 }
 
-/** Ordered bytes in both directions, as TCP has them. Chunks may be cut and joined anywhere. */
+/** An ordered byte stream in both directions, like TCP. Chunks may be split and joined anywhere. */
 export interface Stream {
   readonly remote: Address;
   /** Bytes written that have not left this process. */
@@ -72,7 +79,7 @@ export interface Stream {
 }
 
 export interface StreamHandler {
-  /** The bytes are the receiver's from now on. A small part kept for long should be copied: it holds the whole chunk. */
+  /** The receiver owns the bytes. Copy a small part before keeping it for long: it retains the whole chunk. */
   onBytes(bytes: Uint8Array): void;
   /** All that was written has left this process. */
   onDrain(): void;
@@ -80,14 +87,14 @@ export interface StreamHandler {
   onClose(error: Error | undefined): void;
 }
 
-/** Called with null when it is done, or with why it failed. */
+/** Called with null on success, or with the error. */
 export type Done = (error: Error | null) => void;
 
 /** One folder. Names are plain file names. */
 export interface Disk {
-  /** What the folder is called in messages. */
+  /** The folder's name in messages. */
   readonly name: string;
-  /** Names of the files in it, sorted. At start-up, and now and then. */
+  /** Returns the sorted file names. Called at start-up and occasionally afterwards. */
   list(): string[];
   /** Opens a file for reading and writing, and creates it if it is missing. @throws when that is refused */
   open(name: string): DiskFile;
@@ -100,8 +107,9 @@ export interface Disk {
 export interface DiskFile {
   readonly size: number;
   /**
-   * Waits for the disk: for start-up and recovery, and in small pieces for a learner that lacks a part of the log. Fewer bytes than asked
-   * for at the end of the file. @throws when reading fails
+   * Reads synchronously: at start-up, in recovery, and in small pieces for a learner that lacks part of the log.
+   * Returns fewer bytes at the end of the file.
+   * @throws when reading fails
    */
   readAt(offset: number, length: number): Uint8Array;
   /** One write in flight per file. The bytes must not be changed until it is done. */
@@ -125,18 +133,21 @@ export interface Hash {
   sha1(bytes: Uint8Array): Uint8Array;
 }
 
-/** The run log that an operator reads: one line an event. */
+/** The log that operators read, with one line per event. */
 export interface RunLog {
   info(line: string): void;
   warn(line: string): void;
   error(line: string): void;
-  /** Receives the lines that have fields, in place of the three methods. The client's `pinoLogger` and `winstonLogger` have it. */
+  /**
+   * Receives the lines that have fields, in place of the three methods. The client's `pinoLogger` and `winstonLogger`
+   * have it.
+   */
   logWithFields?(level: RunLogLevel, line: string, fields: RunLogFields): void;
 }
 
 export type RunLogLevel = 'info' | 'warn' | 'error';
 
-/** What a line is about, as values for JSON: `session` (in hex), `client`, `server` (a member's number), `state`, `path`. */
+/** Structured fields of a log line: `session` (in hex), `client`, `server` (a server id), `state`, `path`. */
 export type RunLogFields = Readonly<Record<string, string | number | undefined>>;
 
 /** Writes a line with fields. The line must be complete without them: a log of text never receives them. */
@@ -145,18 +156,18 @@ export function log(runLog: RunLog, level: RunLogLevel, line: string, fields: Ru
   else runLog.logWithFields(level, line, fields);
 }
 
-/** What an administrator is told about the machine and this process; nothing is decided by it. */
+/** Details of the machine and this process for admin commands. The server bases no decision on them. */
 export interface Machine {
   /** Name and value, in the order to be shown: `os.name`, `user.dir`, … */
   environment(): readonly (readonly [name: string, value: string])[];
-  /** Files and sockets that the process has open, and may have; -1 where the system doesn't tell. */
+  /** The number of open files and sockets, and its limit; -1 if the system doesn't report it. */
   openFiles(): { readonly now: number; readonly max: number };
-  /** Of the whole process. */
+  /** Resource usage of the whole process. */
   usage(): { readonly residentBytes: number; readonly cpuSeconds: number; readonly startedAtSeconds: number };
   /** The JavaScript heap. The process ends when it reaches the limit. */
   heap?(): { readonly usedBytes: number; readonly limitBytes: number };
   /** Bytes of the files directly in a folder; 0 for a missing one. */
   folderBytes(folder: string): number;
-  /** A wall-clock time as the original writes it: `Mon Nov 23 03:35:05 UTC 2026`. */
+  /** A wall-clock time as Apache ZooKeeper writes it: `Mon Nov 23 03:35:05 UTC 2026`. */
   formatTime(wallTime: Millis): string;
 }

@@ -53,7 +53,7 @@ import type { ForwardedRequest, SecretMessage, TouchedSession } from './zab/mess
 import type { Proposal } from './zab/proposal.ts';
 
 export interface ServerOptions {
-  /** What is left out has its default. */
+  /** Omitted settings take their defaults. */
   readonly config: ServerConfigOptions;
   readonly clock: Clock;
   readonly network: Network;
@@ -62,20 +62,20 @@ export interface ServerOptions {
   /** The folder of the snapshots, `version-2` below `dataDir`. Default: that of the log. */
   readonly snapshotDisk?: Disk;
   /**
-   * `dataDir` itself. It holds the session secret, and a note that there is a log, in case the log's disk is not mounted.
-   * Default: the secret lies with the snapshots, and there is no note.
+   * `dataDir` itself. It holds the session secret and a note that a log exists, which reveals an unmounted log disk.
+   * Default: the secret is stored with the snapshots, and there is no note.
    */
   readonly noteDisk?: Disk;
-  /** For snapshots that are compressed. Without it they can't be read, nor written. */
+  /** Required to read or write gzip-compressed snapshots. */
   readonly gzip?: Gzip;
   readonly random: Random;
   readonly hash: Hash;
   readonly runLog: RunLog;
   /** For tests: an epoch ends with the transaction of this number. Default: 2^32 - 2. */
   readonly counterMax?: number;
-  /** What an administrator is told about the machine. Default: nothing. */
+  /** Supplies the machine details that admin commands report. Default: none. */
   readonly machine?: Machine;
-  /** The server can't go on, and has stopped serving: its log can't be written, or an invariant is broken. Called once. */
+  /** Called once if the server stops because it can't write its log or an invariant is broken. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -91,14 +91,14 @@ type Status =
     }
   | { readonly kind: 'stopped' };
 
-/** Called once: with the address that the server listens on, or with why it can't start. */
+/** Called once, with the listening address or the error that prevented the start. */
 type Started = (outcome: { readonly address: Address } | { readonly error: Error }) => void;
 
 /**
- * A server: its life from recovery to the end, its connections, and its turns. It takes everything that arrived, one turn at a
- * time, through the pipeline (`pipeline/pipeline.ts`), and ends the turn with one write to the log and one to each connection.
+ * A server's lifecycle and connections. The server works in turns. Each turn passes the received requests through
+ * `pipeline/pipeline.ts`, and ends with one write to the log and one to each connection.
  *
- * What must hold: nothing is answered before recovery is durable; a server that has failed does and says nothing more.
+ * Invariants: the server answers nothing before recovery is durable. A failed server does and sends nothing more.
  */
 export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly #options: ServerOptions;
@@ -116,22 +116,22 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly metrics = new ServerMetrics();
   readonly #startedAt: Millis;
   #servesSince: Millis = 0;
-  /** Where it listens. */
+  /** The bound client port. */
   #clientPort = 0;
 
   #status: Status = { kind: 'new' };
-  /** How long the first snapshot of an empty folder took, until somebody is told. */
+  /** How long the first snapshot of an empty folder took. Cleared once `Maintenance` has recorded it. */
   #firstSnapshotMs: Millis | undefined;
   /** Transactions that recovery has replayed, until there is a snapshot of them. */
   #replayed = 0;
   /** Connections with something to flush at the end of the turn. */
   readonly #written = new Set<ClientConnection>();
   #turnAsked = false;
-  /** A turn is under way: what it makes is sent at its end. */
+  /** True during a turn. The turn sends its output when it ends. */
   #isWorking = false;
-  /** When the alarm is set to ring; the clock is asked again only for an earlier one. */
+  /** When the alarm fires. Only an earlier deadline resets it. */
   #alarmAt: Millis = Number.POSITIVE_INFINITY;
-  /** How long this server was away itself, frozen or without a processor. Other servers are not given up for that. */
+  /** Total time that this server was frozen or starved of CPU. It doesn't count toward the timeouts of peers. */
   #awayMs: Millis = 0;
 
   constructor(options: ServerOptions) {
@@ -149,7 +149,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#refusals = new RateLimitedLog(this.#runLog);
   }
 
-  /** All that an administrator may see of it, as it is now. */
+  /** The current state, for admin commands and metrics. */
   view(): ServerView {
     const serving = this.#serving;
     const watches = this.#watches;
@@ -188,12 +188,12 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     return this.#status.kind === 'running' ? this.#status.serving : undefined;
   }
 
-  /** The replicated state, to look at. */
+  /** The replicated state. Callers must not change it. */
   get database(): Database {
     return this.#history.database;
   }
 
-  // --- from the start to the end ------------------------------------------------------------------------------------
+  // --- lifecycle ---
 
   /** Recovers from snapshot and log, then listens. */
   start(started: Started): void {
@@ -210,7 +210,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       const tookMs = this.#clock.now() - start;
       this.metrics.summaries.dbinittime.record(tookMs);
       this.metrics.summaries.startup_txns_loaded.record(outcome.transactions);
-      // An empty folder has got its first snapshot, and nothing else was to be done.
+      // The folder was empty, so recovery only wrote the first snapshot.
       if (outcome.snapshot === undefined && outcome.transactions === 0) this.#firstSnapshotMs = tookMs;
       this.#replayed = outcome.transactions;
       this.#secretFile.open({ isAlone: this.#config.ensemble?.isAlone ?? true }, (error) => {
@@ -270,7 +270,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   #failToStart(error: Error, started: Started): void {
     const status = this.#status;
-    // Several ports may be refused: the first one says why.
+    // Several ports may fail to bind. Report only the first error.
     if (status.kind === 'stopped') return;
     this.#status = { kind: 'stopped' };
     if (status.kind === 'running') {
@@ -294,7 +294,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     });
   }
 
-  // --- what agreement asks for --------------------------------------------------------------------------------------
+  // --- callbacks of the quorum driver ---
 
   onRoleChanged(role: Role | undefined, reason: string): void {
     if (this.#status.kind !== 'running') return;
@@ -333,7 +333,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     if (role !== 'standalone') log(this.#runLog, 'info', `this server is ${role}: ${reason}`, { state: role });
     if (this.#firstSnapshotMs !== undefined) maintenance.onSnapshotTaken(this.#firstSnapshotMs);
     this.#firstSnapshotMs = undefined;
-    // What was replayed need not be replayed again. Not before: what is not agreed on is no part of a snapshot.
+    // A snapshot saves the next start this replay. It has to wait until now: it may hold only committed transactions.
     if (this.#replayed > 0) maintenance.takeSnapshot();
     this.#replayed = 0;
     this.#setAlarm();
@@ -342,7 +342,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   onDeliver(proposal: Proposal): void {
     const serving = this.#serving;
     if (serving !== undefined) return serving.pipeline.deliver(proposal);
-    // Nobody is served, and nobody is to be told.
+    // The server has no clients yet, so there are no replies or watch events.
     this.#history.database.apply(txnCodec.read(new JuteReader(proposal.bytes)));
   }
 
@@ -408,7 +408,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     );
   }
 
-  /** Stops: nothing more is accepted, what was proposed is made durable, connections are ended. */
+  /** Stops accepting requests, closes the connections and syncs the proposed transactions. */
   close(closed: (error: Error | null) => void): void {
     const status = this.#status;
     this.#status = { kind: 'stopped' };
@@ -424,7 +424,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#history.close((error) => this.#secretFile.close(() => closed(error)));
   }
 
-  /** A broken invariant stops the server: worse to answer wrongly than not at all. */
+  /** A broken invariant stops the server, because a wrong answer is worse than none. */
   #guard(run: () => void): void {
     if (this.#status.kind !== 'running') return;
     try {
@@ -434,7 +434,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     }
   }
 
-  /** The server can't go on. */
+  /** Stops the server after a fatal error. */
   onFailure(error: Error): void {
     const status = this.#status;
     if (status.kind === 'stopped') return;
@@ -451,7 +451,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#options.onFailure(error);
   }
 
-  // --- what arrives -------------------------------------------------------------------------------------------------
+  // --- client connections ---
 
   #onStream(stream: Stream): ClientConnection | undefined {
     if (this.#status.kind !== 'running') return undefined;
@@ -519,7 +519,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.askForTurn();
   }
 
-  /** A client that is answered may ask another server next: what was committed leaves for that one first. */
+  /** Sends commits to the peers before a reply leaves, because the client may ask another server next. */
   onSending(): void {
     if (this.#status.kind === 'running') this.#status.agreement.flushLinks();
   }
@@ -552,7 +552,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#work((agreement) => agreement.step({ kind: 'synced', zxid }));
   }
 
-  /** Does what is to be done now, and sends what that has made; what comes of the sending is for the next turn. */
+  /** Calls `run` and flushes its output. Work that the flush causes waits for the next turn. */
   #work(run: (agreement: QuorumDriver) => void): void {
     if (this.#status.kind !== 'running') return;
     const { agreement } = this.#status;
@@ -579,7 +579,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   }
 
   #flush(): void {
-    // A connection that is written to during its own flush comes again, behind the others.
+    // A connection that is written to during its own flush is flushed again after the others.
     for (const connection of this.#written) {
       this.#written.delete(connection);
       connection.flush();
@@ -598,7 +598,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#clock.setAlarm(at, () => this.#guard(() => this.#wake()));
   }
 
-  /** The time without that in which this server was away itself. */
+  /** Monotonic time, minus the time that this server was frozen. */
   #presentMs(): Millis {
     return this.#clock.now() - this.#awayMs;
   }
@@ -611,7 +611,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#alarmAt = Number.POSITIVE_INFINITY;
     if (lateMs > this.#config.tickTimeMs) this.#awayMs += lateMs;
     agreement.wake(this.#presentMs());
-    // Its role may have ended by that: then it is not the one who lets sessions expire.
+    // That step may have ended this server's role. It must then not expire sessions.
     this.#serving?.sessions.wake(now, lateMs);
     this.#serving?.maintenance.wake(now);
     this.#serving?.secrets.wake();
@@ -628,7 +628,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   }
 
   /**
-   * For testing servers: gives it another tree, in one transaction, without asking for permissions.
+   * For testing servers: replaces the tree in one transaction, without checking ACLs.
    * @returns the zxid of the transaction; undefined if this server doesn't lead
    * @throws TxnTooLargeError
    */
@@ -643,7 +643,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
 shareClasses({ Server });
 
-/** For a server whose machine nobody asks about. */
+/** The default for `ServerOptions.machine`. */
 const UNKNOWN_MACHINE: Machine = {
   environment: () => [],
   openFiles: () => ({ now: -1, max: -1 }),
