@@ -11,7 +11,7 @@ interface NextList {
   children: readonly string[];
 }
 
-/** By path, while a request is under way: the list for those who have asked since. */
+/** By path, while a request is under way: the list for the callers that arrived after it was sent. */
 const nextLists = new WeakMap<CuratorFramework, Map<string, NextList>>();
 const newList = (): NextList => ({ waiters: new Waiters(), children: [] });
 

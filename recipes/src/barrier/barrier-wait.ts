@@ -1,9 +1,10 @@
 /**
- * How barriers are waited for: something wakes, and the znodes are looked at again. What both barriers have in common.
+ * The wait loop of both barriers: sleep until an event arrives, then read the znodes again.
  *
  * What must always hold:
- * - A wake-up opens nothing: watch events and events of the connection only make us look (CURATOR-233, 536, #1290).
- * - Nothing is looked at without a connection, or on a server that is cut off from its quorum. Outages are waited out.
+ * - A wake-up never opens the barrier: watch and connection events only cause another read (CURATOR-233, 536, #1290).
+ * - The loop sends no reads while the client is disconnected or its server has no quorum. It waits for the outage to
+ *   end.
  * - When the wait is over, however it ends, no timer, listener or watch is left.
  */
 import {
@@ -19,27 +20,28 @@ import {
 import { type AcquireOptions, AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { WakeUp } from '../wake-up.ts';
 
-/** What a look has to itself. */
+/** The context of one check of the barrier. */
 export interface BarrierLook {
   readonly signal: AbortSignal;
-  /** Tells that the read of `path` leaves a watch, and gives the watcher for it. */
+  /** Records that the read of `path` sets a watch, and returns the watcher for it. */
   readonly watcherFor: (path: string) => Watcher;
 }
 
-/** `again` when what was seen is out of date already. */
+/** The result of a check. `again` means that the result is already outdated. */
 export type Seen = 'pass' | 'wait' | 'again';
 
 interface BarrierWait {
   readonly client: CuratorFramework;
-  /** Of the barrier, for errors. */
+  /** The barrier's path, for error messages. */
   readonly path: string;
-  /** Told what could not be cleaned up. */
+  /** Receives cleanup errors. */
   readonly report: (error: unknown) => void;
 }
 
 /**
- * Resolves when `look` has seen that the way is free. With `timeoutMs` 0 it looks until it has seen something, and doesn't wait.
- * @throws AcquireTimeoutError, `signal.reason`, ClientClosedError, what `look` throws and isn't worth another try
+ * Resolves when `look` returns `pass`. With `timeoutMs` 0 it checks until it has a result, and does not wait for a
+ * change.
+ * @throws AcquireTimeoutError, `signal.reason`, ClientClosedError, and non-retryable errors of `look`
  */
 export function waitAtBarrier(
   { client, path, report }: BarrierWait,
@@ -49,18 +51,18 @@ export function waitAtBarrier(
   checkAcquireOptions('wait', options);
   const { timeoutMs, signal } = options;
   const isPatient = timeoutMs !== 0;
-  // Passing takes nothing that would have to be given back.
+  // Passing a barrier acquires nothing, so there is nothing to undo.
   const limit = { client, path, signal, timeoutMs, undo: () => undefined };
   return withinTime(limit, async (signal) => {
     const wakeUp = new WakeUp(client.clock);
     const watched = new Set<string>();
     const onEvent = (event: WatchedEvent): void => {
-      // What happens to the connection doesn't use up a watch.
+      // A connection event does not use up a watch.
       if (event.type !== EventType.None) watched.delete(event.path);
       wakeUp.call();
     };
     const watcherFor = (at: string): Watcher => {
-      // Before the request, so that an event that overtakes its answer isn't forgotten.
+      // Record the watch before the request: its event may arrive before the reply.
       watched.add(at);
       return onEvent;
     };
@@ -79,7 +81,7 @@ export function waitAtBarrier(
       for (const each of stop) each();
       for (const at of watched) {
         client.removeWatches(at, { watcher: onEvent, quietly: true }).catch((error: unknown) => {
-          // Without a connection there is no watch on the server, and with the session it goes.
+          // The server drops the watch when the connection or the session ends.
           if (!isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED')) report(error);
         });
       }

@@ -1,6 +1,6 @@
 /**
- * A gate that all wait at until somebody opens it (Curator's `DistributedBarrier`, compatible with it, and with kazoo's `Barrier`, on the
- * same path). It is closed while there is a znode.
+ * A barrier that blocks all waiters until a client removes it (Curator's `DistributedBarrier`, compatible with it, and
+ * with kazoo's `Barrier`, on the same path). It is closed while its znode exists.
  */
 import { type CuratorFramework, checkSignalOption, hasCode, shareClasses } from 'zookeeper-client-ts';
 import type { AcquireOptions } from '../acquire-timeout.ts';
@@ -25,7 +25,7 @@ export class DistributedBarrier {
     this.path = path;
   }
 
-  /** Closes it. Nothing happens if it is closed. */
+  /** Closes the barrier. Does nothing if it is already closed. */
   async setBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
     const signal = checkSignalOption('setBarrier(options)', options);
     try {
@@ -35,23 +35,23 @@ export class DistributedBarrier {
     }
   }
 
-  /** Opens it. Nothing happens if it is open. */
+  /** Opens the barrier. Does nothing if it is already open. */
   async removeBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
     const signal = checkSignalOption('removeBarrier(options)', options);
     await this.#client.delete(this.path, { quietly: true, signal });
   }
 
   /**
-   * Resolves as soon as it is seen open. Waits for the client to be started and connected, and over lost connections and sessions. (Curator
-   * resolves to false when the time is up: here nobody passes by forgetting to look.)
-   * @throws AcquireTimeoutError, ClientClosedError, and what the server refuses
+   * Resolves when the barrier is open. Waits for the client to start and connect, and survives lost connections and
+   * sessions. A timeout rejects, so a caller cannot pass by accident. (Curator returns false.)
+   * @throws AcquireTimeoutError, ClientClosedError, and server errors
    */
   waitOnBarrier(options: AcquireOptions = {}): Promise<void> {
     const { path } = this;
     const report = (error: unknown) => this.#client.reportError(error);
     return waitAtBarrier({ client: this.#client, path, report }, options, async ({ signal, watcherFor }) => {
       try {
-        // By getData, which leaves no watch where there is no znode.
+        // Unlike exists, getData sets no watch on a missing znode.
         await this.#client.getData(path, { watcher: watcherFor(path), signal, decompressed: false });
         return 'wait';
       } catch (error) {

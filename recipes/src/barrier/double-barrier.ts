@@ -1,21 +1,22 @@
 /**
- * A room that everybody enters together and leaves together (ZooKeeper recipes, "Double Barriers"; Curator's `DistributedDoubleBarrier`,
- * compatible with it on the same path):
+ * A barrier that all members enter together and leave together (ZooKeeper recipes, "Double Barriers"; Curator's
+ * `DistributedDoubleBarrier`, compatible with it on the same path):
  *
  *     <path>/<uuid>     ephemeral: a member, one for each object
  *     <path>/ready      persistent: the room is open. Made by who sees enough members, deleted by who leaves last
  *
  * What must always hold:
- * - Nobody gets in before `memberQty` members have been there at one time. Whoever waits looks at both, the members and `ready`, each time:
- *   when it looks, the quick ones may be leaving already, and only `ready` is left to tell.
- * - A `ready` that was there before us lets us in only if a member is there that is older: the room is open, we are one more than needed.
- *   Otherwise it is what a round left behind in which all crashed. Who opens the room then replaces it, so that it is younger than all members.
- * - Nobody gets out before all have left. Who comes late writes to `ready`, and who leaves last deletes it by its version, in one transaction
- *   with its own znode: so the two can't miss each other. When the `ready` of a round is gone, the round is over, and members who are
- *   younger wait for the next.
- * - Who gives up entering leaves no member behind (CURATOR-318), which the others would count.
- * - A member is known by its name, so that it is never there twice: the name stays when the session is lost, and who has left over a znode
- *   of an earlier session waits until that is gone. It also stays from round to round: who leaves waits for a znode, not for a name.
+ * - No member enters before `memberQty` members have been present at the same time. Each check reads both the members
+ *   and `ready`: fast members may be leaving already, and then only `ready` shows that the barrier opened.
+ * - A `ready` that is older than our znode admits us only if a still older member exists: we are late for an open
+ *   round. Otherwise it is left over from a round whose members all crashed. The member that opens the barrier replaces
+ *   it, so that it is younger than all members.
+ * - No `leave` resolves before all members have left. A late member writes to `ready`. The last member deletes `ready`
+ *   by version, in one transaction with its own znode, so the two cannot miss each other. The round ends when its
+ *   `ready` is gone. Younger members wait for the next round.
+ * - A member that gives up entering deletes its znode, because the others would count it (CURATOR-318).
+ * - A member keeps its name across sessions, so it never counts twice: it waits until the znode of its earlier session
+ *   is gone. It also keeps the name across rounds, so `leave` identifies a znode by its czxid.
  */
 import {
   type CuratorFramework,
@@ -43,15 +44,15 @@ import { reportUnknownChildren } from '../unknown-children.ts';
 import { sharedChildrenOf } from './barrier-listing.ts';
 import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
 
-/** A member who waits, or is in. */
+/** A member that is waiting or has entered. */
 interface Member {
   readonly znode: OwnedZnode;
   readonly czxid: Zxid;
-  /** The `ready` that was there before us, and opens nothing. */
+  /** The czxid of a `ready` left over from an earlier round. It does not open the barrier. */
   readonly stale: Zxid | undefined;
 }
 
-/** Anybody's znode, as it was seen: its name comes back in later rounds. */
+/** A member's znode. The czxid identifies it, because later rounds reuse the name. */
 interface SeenMember {
   readonly name: string;
   readonly czxid: Zxid;
@@ -62,17 +63,17 @@ type Place =
   /** `opened` is the czxid of the `ready` that let us in. */
   | { readonly kind: 'inside'; readonly member: Member; readonly held: Ownership; readonly opened: Zxid };
 
-/** What a member has seen who wants to enter. */
+/** The result of one check during `enter`. */
 type Look =
   | { readonly kind: 'open'; readonly opened: Zxid }
   | { readonly kind: 'closed' }
-  /** Something has changed meanwhile, perhaps by us. */
+  /** The znodes changed during the check, possibly through our own write. */
   | { readonly kind: 'changed' }
   /** Our znode isn't there any more. */
   | { readonly kind: 'gone' };
 
 /**
- * One member for each object.
+ * Each object is one member of the barrier.
  *
  * ```ts
  * const barrier = new DistributedDoubleBarrier(client, '/barriers/step', 3);
@@ -90,7 +91,7 @@ export class DistributedDoubleBarrier {
   readonly #readyPath: string;
   #place: Place = { kind: 'outside' };
 
-  /** @param memberQty how many it takes to open it; more may enter */
+  /** @param memberQty the number of members that opens the barrier; more may enter */
   constructor(client: CuratorFramework, path: string, memberQty: number) {
     if (!(Number.isSafeInteger(memberQty) && memberQty > 0)) {
       throw new InvalidArgumentError('memberQty', `must be a whole number from 1 on, not ${memberQty}`);
@@ -105,12 +106,13 @@ export class DistributedDoubleBarrier {
   }
 
   /**
-   * Waits until enough have come. Waits for the client to be started and connected, and over lost connections and sessions. Whatever it
-   * rejects with, no member is left behind.
+   * Waits until `memberQty` members are present. Waits for the client to start and connect, and survives lost
+   * connections and sessions. A call that rejects leaves no member behind.
    *
-   * Resolves to what we are in by: its signal fires when our znode is gone, and with it what keeps the others from leaving without us.
-   * Releasing it gives up our place at once, without waiting for anybody: then we are outside, and may enter again.
-   * @throws AcquireTimeoutError, ClientClosedError, what the server refuses; RecipeStateError if this member is not outside
+   * Resolves to the ownership of the member's znode. Its signal fires when the znode is gone; the others can then leave
+   * without this member. Releasing it leaves the barrier without waiting for the others, and the member may enter
+   * again.
+   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is not outside
    */
   async enter(options: AcquireOptions = {}): Promise<Ownership> {
     const place = this.#place;
@@ -136,7 +138,7 @@ export class DistributedDoubleBarrier {
       this.#place = { kind: 'inside', member, held, opened };
       return held;
     } catch (error) {
-      // Its name is ours alone: also where it is not known whether there is one.
+      // Only this member uses the name, so deleting is safe even if the outcome of the create is unknown.
       if (hasAsked) {
         const deleted = member?.znode.delete() ?? deleteNowOrLater(this.#client, this.#memberPath);
         const cleanUp = deleted.catch(this.#report);
@@ -150,11 +152,12 @@ export class DistributedDoubleBarrier {
   }
 
   /**
-   * Waits until all have left, also if our own place was released before. It may be called again when it has rejected. Whoever is in and loses its session counts as left.
-   * @throws AcquireTimeoutError, ClientClosedError, what the server refuses; RecipeStateError if this member is not inside
+   * Waits until all members have left, even if this member has released its ownership. You may call it again after it
+   * rejects. A member that loses its session counts as having left.
+   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is not inside
    */
   async leave(options: AcquireOptions = {}): Promise<void> {
-    // Before anything ends: a refused call leaves the member inside.
+    // Validate first: an invalid call leaves the member inside.
     checkAcquireOptions('leave', options);
     checkTimeout(options.timeoutMs);
     const place = this.#place;
@@ -174,7 +177,7 @@ export class DistributedDoubleBarrier {
 
   // Entering.
 
-  /** Makes our member. Undefined if one of an earlier session was in its place. */
+  /** Creates the member's znode. Returns undefined if a znode of an earlier session had the name. */
   async #join(signal: AbortSignal): Promise<Member | undefined> {
     const client = this.#client;
     const stale = await this.#staleReady(signal);
@@ -194,7 +197,7 @@ export class DistributedDoubleBarrier {
     }
   }
 
-  /** The `ready` that is there although nobody is who could have seen it made. */
+  /** Returns the czxid of `ready` if it is left over, which means that no member is older than it. */
   async #staleReady(signal: AbortSignal): Promise<Zxid | undefined> {
     const ready = await this.#client.checkExists(this.#readyPath, { signal });
     if (ready === undefined) return undefined;
@@ -210,7 +213,7 @@ export class DistributedDoubleBarrier {
     if (!members.includes(this.#name)) return { kind: 'gone' };
     if (ready !== undefined && ready.czxid !== member.stale) {
       const open = { kind: 'open', opened: ready.czxid } as const;
-      // If it was open before we came, who is about to leave last must see us.
+      // We are late for an open round: write to `ready`, so that the last member to leave notices us.
       const isIn =
         ready.czxid > member.czxid || (await this.#apply([this.#client.op.setData(this.#readyPath)], signal));
       return isIn ? open : changed;
@@ -219,11 +222,11 @@ export class DistributedDoubleBarrier {
     const { op } = this.#client;
     const opening = ready === undefined ? [] : [op.delete(this.#readyPath)];
     await this.#apply([...opening, op.create(this.#readyPath)], signal);
-    // The next look shows it, whoever it was.
+    // The next check finds `ready`, whichever member created it.
     return changed;
   }
 
-  /** Only while our member is there. False, and nothing has happened, if somebody was quicker. */
+  /** Applies the operations if our znode exists. Returns false, with nothing changed, on a conflict. */
   async #apply(ops: readonly TransactionOp[], signal: AbortSignal): Promise<boolean> {
     try {
       await this.#client.transaction([this.#client.op.check(this.#memberPath), ...ops], { signal });
@@ -239,9 +242,9 @@ export class DistributedDoubleBarrier {
 
   async #lookToLeave({ member, opened }: Place & { kind: 'inside' }, attempt: BarrierLook): Promise<Seen> {
     const { signal } = attempt;
-    // Before the members: who comes late afterwards changes its version.
+    // Read `ready` before the members: a member that arrives later changes its version.
     const ready = await this.#client.checkExists(this.#readyPath, { signal });
-    // Of this round are those who were there when the room opened, and those who have written to `ready` since.
+    // The round consists of the members present when the barrier opened, and those that wrote to `ready` since.
     const joined = ready?.czxid === opened ? ready.mzxid : opened;
     const names = (await this.#members(signal)).toSorted();
     const lowest = await this.#firstOlderThan(joined, names, signal);
@@ -257,13 +260,13 @@ export class DistributedDoubleBarrier {
     return (await this.#apply(leaving, signal)) ? 'pass' : 'again';
   }
 
-  /** Sees to it that we are woken when a member goes. */
+  /** Watches for the deletion of a member's znode. */
   async #watch({ name, czxid }: SeenMember, { signal, watcherFor }: BarrierLook): Promise<Seen> {
     const path = joinPath(this.path, name);
     try {
-      // By getData, which leaves no watch where there is no znode.
+      // Unlike exists, getData sets no watch on a missing znode.
       const { stat } = await this.#client.getData(path, { watcher: watcherFor(path), signal, decompressed: false });
-      // Or it has left meanwhile, and waits for us in the next round.
+      // Another czxid means that the member has left and is waiting in the next round.
       return stat.czxid === czxid ? 'wait' : 'again';
     } catch (error) {
       if (hasCode(error, 'NO_NODE')) return 'again';
@@ -281,8 +284,8 @@ export class DistributedDoubleBarrier {
   }
 
   /**
-   * The first of these members that is older. As a rule the very first one is there, and is; if not, the next round may have begun, and then all
-   * others are asked for at once.
+   * Returns the first of these members that is older than `zxid`. Usually that is the first name. If not, the next
+   * round may have begun, and all other members are read in parallel.
    */
   async #firstOlderThan(zxid: Zxid, names: readonly string[], signal: AbortSignal): Promise<SeenMember | undefined> {
     const [first, ...others] = names;
@@ -327,5 +330,5 @@ const toSeen = { open: 'pass', closed: 'wait', changed: 'again', gone: 'again' }
 
 const READY = 'ready';
 
-/** Curator's and ours; kazoo's have no dashes. */
+/** Member names are UUIDs. Curator's and ours have dashes; kazoo's do not. */
 const MEMBER = /^(?:[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})$/i;

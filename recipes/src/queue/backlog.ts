@@ -8,7 +8,7 @@ import { bySequence, readListing } from './item/item-names.ts';
 import { namesIn } from './item/listing.ts';
 import { UnreadableItems } from './item/unreadable-items.ts';
 
-/** What waits in a queue, for health checks. */
+/** The items that wait in a queue, for health checks. */
 export interface QueueBacklog {
   /** How many items no consumer holds. */
   readonly waiting: number;
@@ -47,7 +47,7 @@ interface MeasuredQueue {
 const INTERVAL_MS = 5_000;
 /** A long queue is measured less often, so that its lists take the same bytes per second. */
 const INTERVAL_MS_PER_ITEM = 1;
-/** A queue without consumers is measured for so long after its last use: programs may never close it. */
+/** A queue without consumers is measured for this long after its last use: programs may never close it. */
 const UNUSED_MS_MAX = 600_000;
 
 /** Publishes the backlog at intervals, while the queue is in use and somebody subscribes. */

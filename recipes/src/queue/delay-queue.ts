@@ -1,9 +1,9 @@
 /**
- * A queue whose items are due at a time, and not consumed before it, by the wall clock of its client (Curator's `DistributedDelayQueue`,
- * compatible with it on the same path). The earliest comes first; two of the same millisecond come in the order in which they were put.
- * While others are due, a consumer looks once a second for earlier ones.
+ * A queue that delivers no item before its due time, by the client's wall clock (Curator's `DistributedDelayQueue`,
+ * compatible with it on the same path). The earliest comes first; two of the same millisecond come in the order in
+ * which they were put. While items are due, a consumer looks once a second for earlier ones.
  *
- * An item that is put again keeps its time. (Curator's requeue drops it: the item then comes before all others.)
+ * A requeued item keeps its time. (Curator's requeue drops it: the item then comes before all others.)
  */
 import {
   type CuratorFramework,
@@ -24,10 +24,10 @@ import type { PutOptions } from './producer/producer.ts';
 import { createdPath, findStored } from './producer/stored-items.ts';
 import { ItemNotWaitingError, takeOut, type WaitingItem } from './producer/waiting-item.ts';
 
-/** Not after so many items: each list has all that are not due yet, which may be many. */
+/** Refresh by time, not by item count: each list includes all future items, which may be many. */
 const MS_BEFORE_REFRESH = 1000;
 
-/** See the file's comment. */
+/** A queue that delivers each item when it is due, earliest first. */
 export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
   readonly #client: CuratorFramework;
 
@@ -48,21 +48,23 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
     return this.putMulti([value], dueAt, options);
   }
 
-  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], dueAt: Date | number, options: PutOptions = {}): Promise<void> {
     await this.store(toLabel(dueAt), values, options);
   }
 
-  /** {@link put}, for what may change: resolves to the path of the item, by which every process can {@link cancel} or {@link reschedule} it. */
+  /**
+   * Like {@link put}, but resolves to the item's path. Any process can pass it to {@link cancel} or {@link reschedule}.
+   */
   async schedule(value: T, dueAt: Date | number, options: PutOptions = {}): Promise<string> {
     const label = toLabel(dueAt);
     return (await this.storeAndFind(label, [value], options)) ?? this.#pathOfNone(label);
   }
 
   /**
-   * Deletes the item, due or not, unless a consumer has it in hand.
+   * Deletes the item, due or not, unless a consumer holds it.
    * @param path what {@link schedule} or {@link reschedule} resolved to, or `message.path`
-   * @throws ItemNotWaitingError if a consumer has it in hand, or it is gone: its `reason` says which
+   * @throws ItemNotWaitingError if a consumer holds the item, or the item is gone: its `reason` says which
    */
   async cancel(path: string): Promise<void> {
     const item = this.#itemAt(path);
@@ -90,7 +92,7 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
 
   async #read(path: string): Promise<ZnodeData> {
     try {
-      // Whoever has stored it may have done so through a server that is ahead of ours.
+      // The producer may have used a server that is ahead of ours.
       await this.#client.sync(this.path);
       return await this.#client.getData(path);
     } catch (error) {
@@ -107,7 +109,7 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
     }
   }
 
-  /** Of an item that was gone before its path was known: no znode can have it, for it lacks the number. */
+  /** A placeholder for an item that was gone before its path was known. It has no number, so no item matches it. */
   #pathOfNone(label: string): string {
     return joinPath(this.path, `${ITEM_PREFIX}${label}`);
   }

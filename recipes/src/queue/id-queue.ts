@@ -1,6 +1,6 @@
 /**
- * A queue whose items have ids, by which they can be taken out again (Curator's `DistributedIdQueue`, compatible with it on the same
- * path). Several may have the same id, unless `uniqueIds` is set; ids don't change the order.
+ * A queue whose items have ids, by which they can be removed (Curator's `DistributedIdQueue`, compatible with it on the
+ * same path). Several items may have the same id, unless `uniqueIds` is set; ids don't change the order.
  */
 import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, shareClasses } from 'zookeeper-client-ts';
 import type { OptionsFor } from '../serializer.ts';
@@ -11,16 +11,16 @@ import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';
 import { type ItemNotWaitingError, takeOut } from './producer/waiting-item.ts';
 
-/** What a queue with ids is like. */
+/** Options of a {@link DistributedIdQueue}. */
 export interface IdQueueOptions<T> extends QueueOptions<T> {
   /**
-   * Whether `put` refuses an id that is in the queue: one whose item waits, or is in the hands of a consumer. It holds among all who put with this
-   * option. With delivery `at-most-once` an item is not in the queue any more when a consumer has it.
+   * Whether `put` refuses an id whose item is waiting or held by a consumer. This applies among all producers that set
+   * the option. With `at-most-once`, an item leaves the queue when a consumer receives it.
    */
   readonly uniqueIds?: boolean | undefined;
 }
 
-/** See the file's comment. `/` and `|` in an id count as `_`. */
+/** A queue whose items can be removed by id. `/` and `|` in an id count as `_`. */
 export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
   readonly #client: CuratorFramework;
   readonly #user: ViewUser = { needsEveryChange: true };
@@ -41,14 +41,14 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
     return this.putMulti([value], id, options);
   }
 
-  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], id: string, options: PutOptions = {}): Promise<void> {
     await this.store(toLabel(id), values, options);
   }
 
   /**
-   * Deletes the items with that id which nobody has in hand. Resolves to how many there were; rejects with the first failure, when those
-   * before it are deleted.
+   * Deletes the items with this id that no consumer holds, and resolves to their number. Rejects at the first failure;
+   * earlier deletions stay in effect.
    */
   async remove(id: string): Promise<number> {
     const items = await this.#find(toLabel(id));

@@ -1,6 +1,6 @@
 /**
- * What all queues of items have in common: where things are, how they are consumed, what becomes of errors. The queues differ in the names
- * that they give, and in the order that they read from them.
+ * The base class of the queues: paths, consumers and error handling. Subclasses define the names and the order of
+ * items.
  *
  *     <path>/queue-<label><sequence>      persistent: the items
  *     <lockPath>/<name of the item>       ephemeral: who has it in hand, with delivery `at-least-once`
@@ -39,17 +39,17 @@ import type { QueueMessage, ReadItem } from './item/message.ts';
 import { type StartSpan, type TracingSerializer, withSpans } from './item/trace.ts';
 import { type PutOptions, QueueProducer } from './producer/producer.ts';
 
-/** What a queue is like. Those who share a path must agree on the serializer, on the delivery, and on `lockPath`. */
+/** Options of a queue. All clients of one path must agree on the serializer, on the delivery, and on `lockPath`. */
 export interface QueueOptions<T> {
-  /** What the items are. By default bytes. */
+  /** Converts values to and from bytes. By default the values are bytes. */
   readonly serializer?: Serializer<T> | undefined;
-  /** Whoever puts waits while the queue has so many. By default it has no bound. */
+  /** `put` waits while the queue has this many items. By default there is no limit. */
   readonly maxItems?: number | undefined;
   /** Where consumers lock items, with delivery `at-least-once`: `<path>-locks` by default. */
   readonly lockPath?: string | undefined;
   /**
-   * Where items go that can't be read, or were rejected: bytes as they are, names as in the queue. Without it those that can't be read stay
-   * in the queue, and each consumer passes over them.
+   * The path that receives unreadable and rejected items, with their data and labels unchanged. Without it, unreadable
+   * items stay in the queue and consumers skip them.
    */
   readonly errorPath?: string | undefined;
 }
@@ -73,21 +73,22 @@ export interface ConsumeOptions {
   /** What happens to a message when its consumer crashes. `at-least-once` by default. */
   readonly delivery?: Delivery | undefined;
   /**
-   * How many znodes may be on their way or in hand, and not settled. 1 by default: an item is fetched when the one before is settled. Of many, the
-   * next ones are fetched together when half of them have been handed out. With `at-most-once` they are only read ahead, and stay in the queue.
+   * How many unsettled znodes the consumer may request or hold. With the default of 1, it fetches an item when the
+   * previous one is settled. With more, it fetches a batch when half have been delivered. With `at-most-once` the items
+   * are only read ahead, and stay in the queue.
    */
   readonly prefetch?: number | undefined;
   /**
-   * How often a message is tried, by all consumers together, that fails: whose callback throws, or which is settled by `requeue()`. It keeps its
-   * place, waits for `retryPauseMs`, twice as long each time, and goes to `errorPath` in the end. What was interrupted, or given back by
-   * `held.release()`, has not failed. By default there is no limit.
+   * The most attempts per message, across all consumers. An attempt fails when the callback throws or `requeue()` is
+   * called. The message keeps its place and waits for `retryPauseMs`, doubled each time. After the last attempt it goes
+   * to `errorPath`. Interruptions and `held.release()` do not count. By default there is no limit.
    */
   readonly maxAttempts?: number | undefined;
-  /** The pause after the first attempt that has failed: 1,000 by default. None is longer than an hour. */
+  /** The pause after the first failed attempt: 1,000 by default. No pause exceeds an hour. */
   readonly retryPauseMs?: number | undefined;
   /**
-   * Aborting ends the loop with the signal's reason. What was not handed out is given back at once; what was stays with whoever has it, until it
-   * is settled.
+   * Aborting ends the loop with the signal's reason. Undelivered messages return to the queue at once. Delivered
+   * messages stay with the caller until they are settled.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -123,8 +124,8 @@ const ON_MESSAGE_OPTIONS = optionNames<keyof OnMessageOptions>({
 /** How to close a queue. */
 export interface CloseQueueOptions {
   /**
-   * How long callbacks that are under way get. Then `held.signal` fires, their messages are given back, and `close` resolves. By default it waits
-   * until they are over.
+   * The time limit for running callbacks. Then `held.signal` fires, their messages are given back, and `close`
+   * resolves. By default it waits until they are over.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -145,7 +146,7 @@ export interface QueueEvents extends Record<string, readonly unknown[]> {
 /** How long `close` waits for the servers after its time limit. */
 const CLOSE_GRACE_MS = 500;
 
-/** A child of a queue's path was found that is no item. It is ignored. Reported once. */
+/** The queue's path has a child that is not an item. The queue ignores the child and reports it once. */
 export class UnknownItemError extends ZooKeeperError {
   override readonly name = 'UnknownItemError';
   override readonly code = 'UNKNOWN_ITEM';
@@ -163,14 +164,14 @@ interface QueueKind {
   /** Its name in logs and metrics. `DistributedQueue` by default. */
   readonly recipe?: string;
   readonly order: QueueOrder;
-  /** When a consumer looks for items that come before those it knows: after so many, or so long. Never by default. */
+  /** A consumer checks for more urgent items after this many items, or after `msBeforeRefresh`. Never by default. */
   readonly itemsBeforeRefresh?: number | undefined;
   readonly msBeforeRefresh?: number | undefined;
-  /** Whether a label may be there once. */
+  /** Whether labels must be unique. */
   readonly hasUniqueIds?: boolean | undefined;
 }
 
-/** See `DistributedQueue`, which is the plain one. */
+/** The base class of the queues. `DistributedQueue` is the simplest one. */
 export class ItemQueue<T> implements AsyncDisposable {
   readonly path: string;
   readonly lockPath: string;
@@ -205,7 +206,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     this.lockPath = lockPath;
     this.errorPath = errorPath;
     this.#client = client;
-    // Without a serializer T is what it is by default.
+    // Without a serializer, T is its default, Uint8Array.
     this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
     const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
     this.#recipe = recipe;
@@ -225,17 +226,18 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * `error`: an error that no caller receives, with queue and item as the second argument. A callback threw, an item can't be read, or
-   * a child is no item. Without a listener it goes to the client's `error` listeners. Returns a function that removes the listener.
+   * `error`: an error that no caller receives, with queue and item as the second argument. A callback threw, an item
+   * can't be read, or a child is not an item. Without a listener it goes to the client's `error` listeners. Returns a
+   * function that removes the listener.
    */
   on<Name extends keyof QueueEvents>(name: Name, listener: (...args: QueueEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 
   /**
-   * The messages, in their order, as they come: a loop over them never ends by itself. Each loop is a consumer of its own, and begins with its
-   * first step. Leaving it gives back what is not settled. It ends with the signal's reason, `ClientClosedError`, or what the servers refuse;
-   * closing the queue just ends it.
+   * Yields the messages in order, and waits when the queue is empty. Each loop is a separate consumer, which starts
+   * with the first iteration. Leaving the loop returns unsettled messages to the queue. The loop throws the signal's
+   * reason, `ClientClosedError`, or a server error. Closing the queue ends it normally.
    */
   consume(options: ConsumeOptions = {}): AsyncIterable<QueueMessage<T>, undefined> {
     checkOptions('consume(options)', options, CONSUME_OPTIONS);
@@ -243,9 +245,10 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * Calls `consumer` for one message after the other, or for `concurrency` at a time, as long as the queue is open: each is settled when its call
-   * is over, by `errorMode` if it has thrown. What it throws is an `error` event. Returns what stops that: it resolves when the calls that are
-   * under way are over, and what was not handed out has been given back.
+   * Calls `consumer` for each message until the queue closes, with up to `concurrency` calls at a time. A call that
+   * returns acknowledges its message. A call that throws causes an `error` event, and `errorMode` settles the message.
+   * Returns a function that stops the consumer: it waits for running calls and returns undelivered messages to the
+   * queue.
    */
   onMessage(consumer: CallbackConsumer<T>, options: OnMessageOptions = {}): () => Promise<void> {
     checkOptions('onMessage(consumer, options)', options, ON_MESSAGE_OPTIONS);
@@ -270,8 +273,9 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * How many items wait, and since when the oldest has. Values that were put together are one item. Neither what consumers have locked nor what they
-   * could not read counts; in a `DistributedDelayQueue`, what is not due yet does. An item that was requeued is a new one.
+   * Reads the number of waiting items and the creation time of the oldest. Values that were put together are one item.
+   * Locked and unreadable items do not count; items of a `DistributedDelayQueue` that are not due yet do. A requeued
+   * item counts as new.
    */
   async backlog(): Promise<QueueBacklog> {
     this.#gauge.onUse();
@@ -279,8 +283,8 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all that was put before is stored; rejects with the first failure among it, or with `signal.reason`. (Curator's tells only
-   * whether it has ended in time.)
+   * Resolves when all earlier puts are stored. Rejects with the first failure among them, or with `signal.reason`.
+   * (Curator only reports whether they finished in time.)
    */
   async flushPuts(options: PutOptions = {}): Promise<void> {
     checkSignalOption('flushPuts(options)', options);
@@ -288,10 +292,10 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * Ends the consumers, and gives back what is not settled, when callbacks that are under way are over; refuses puts that have not been sent.
-   * Resolves when that is done; without a connection, as soon as nothing is left that could be done without one. May be called again, also to set
-   * a `timeoutMs`. Callbacks with delivery `at-most-once` have no signal, and go on after that limit. Called from a callback, it does not
-   * wait for the calls of that `onMessage`; their messages are settled when they return.
+   * Rejects unsent puts, waits for running callbacks, ends the consumers, and returns unsettled messages to the queue.
+   * While disconnected, it does not wait for steps that need the server. May be called again, also to set a
+   * `timeoutMs`. Callbacks with delivery `at-most-once` have no signal, and go on after that limit. Called from a
+   * callback, it does not wait for the calls of that `onMessage`; their messages are settled when they return.
    */
   close(options: CloseQueueOptions = {}): Promise<void> {
     // Events and timers pass signal names, exit codes, errors and events: only a plain object holds options.
@@ -317,7 +321,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     return this.close();
   }
 
-  /** For the queues: stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
+  /** Stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
   protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
     checkSignalOption('put(…, options)', options);
     this.#gauge.onUse();
@@ -331,12 +335,12 @@ export class ItemQueue<T> implements AsyncDisposable {
     return this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
   }
 
-  /** For the queues. */
+  /** Reports an error that no caller receives. */
   protected get report(): (error: unknown) => void {
     return this.#report;
   }
 
-  /** For the queues: removes their own watches when the queue closes. Never rejects. */
+  /** Lets a subclass remove its own watches when the queue closes. Never rejects. */
   protected async onClose(): Promise<void> {}
 
   /** The item exists only in memory. So this outlasts an outage, and the queue's `close`. */
@@ -355,7 +359,7 @@ export class ItemQueue<T> implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#gauge.close();
-    // What a callback waits for may be room in this queue: that ends first.
+    // Close the producer first: a callback may be waiting for room in this queue.
     const refused = this.#producer.close();
     const loops = [...this.#loops];
     await Promise.all(loops.map((loop) => loop.end()));
@@ -393,7 +397,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     return { maxAttempts, retryPauseMs: retryPauseMs ?? RETRY_PAUSE_MS };
   }
 
-  /** The items of a znode, each as bytes and as what they mean. */
+  /** Converts a znode's data to its items, each with payload and value. */
   readonly #items: Serializer<readonly ReadItem<T>[]> = {
     serialize: (items) => encodeItems(items.map(({ payload }) => payload)),
     deserialize: (data) =>
@@ -429,7 +433,7 @@ const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 /** A callback may throw anything, even an object without `toString`. */
 const textOf = (error: unknown): string => (typeof error?.toString === 'function' ? String(error) : typeof error);
 
-/** What is kept in one of them must not turn up in another. */
+/** The paths must differ, or items, locks and rejected items would mix. */
 function checkPaths(paths: Readonly<Record<'path' | 'lockPath', string> & { errorPath: string | undefined }>): void {
   const seen = new Set<string>();
   for (const [argument, path] of Object.entries(paths)) {

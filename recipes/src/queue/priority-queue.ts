@@ -1,8 +1,8 @@
 /**
- * A queue whose items have priorities: lower numbers come first, and of equal ones those that were put first (Curator's
- * `DistributedPriorityQueue`, compatible with it on the same path).
+ * A queue whose items have priorities: lower numbers come first, and items of equal priority keep their order
+ * (Curator's `DistributedPriorityQueue`, compatible with it on the same path).
  *
- * An item that is put again keeps its priority. (Curator's requeue loses it: the item then comes before all others that aren't
+ * A requeued item keeps its priority. (Curator's requeue loses it: the item then comes before all others that aren't
  * negative.)
  */
 import { type CuratorFramework, InvalidArgumentError, shareClasses } from 'zookeeper-client-ts';
@@ -11,16 +11,16 @@ import { byName, priorityLabel } from './item/item-names.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';
 
-/** What a queue with priorities is like. */
+/** Options of a {@link DistributedPriorityQueue}. */
 export interface PriorityQueueOptions<T> extends QueueOptions<T> {
   /**
-   * How many items a consumer takes before it looks whether there are more urgent ones: 16 by default. What it has taken, up to its `prefetch`,
-   * comes first in any case.
+   * How many items a consumer takes before it checks for more urgent ones: 16 by default. Items that it has already
+   * prefetched are delivered first.
    */
   readonly minItemsBeforeRefresh?: number | undefined;
 }
 
-/** See the file's comment. */
+/** A queue that delivers the item with the lowest priority number first. */
 export class DistributedPriorityQueue<T = Uint8Array> extends ItemQueue<T> {
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PriorityQueueOptions<T>>) {
     const { minItemsBeforeRefresh = 16 } = options;
@@ -44,7 +44,7 @@ export class DistributedPriorityQueue<T = Uint8Array> extends ItemQueue<T> {
     return this.putMulti([value], priority, options);
   }
 
-  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], priority: number, options: PutOptions = {}): Promise<void> {
     if (typeof priority !== 'number' || (priority | 0) !== priority)
       throw new InvalidArgumentError('priority', `${String(priority)} is not a 32-bit integer`);

@@ -1,9 +1,9 @@
 /**
- * A queue: what is put goes to one of those who consume, in the order in which the servers got it (Curator's `DistributedQueue`,
- * compatible with it on the same path).
+ * A queue that delivers each item to one consumer, in the order in which the servers received the items (Curator's
+ * `DistributedQueue`, compatible with it on the same path).
  *
- * ZooKeeper keeps all of it in memory and writes all of it to a log: a queue is for thousands of small items, not for millions or large
- * ones: the servers refuse requests of 1 MiB.
+ * ZooKeeper keeps all items in memory and writes them to its log. A queue suits thousands of small items, not millions
+ * or large ones. The servers refuse requests of 1 MiB.
  */
 import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
 import type { OptionsFor } from '../serializer.ts';
@@ -27,15 +27,16 @@ export class DistributedQueue<T = Uint8Array> extends ItemQueue<T> {
   }
 
   /**
-   * Resolves when it is stored; waits while the queue is full. Puts that don't wait for each other share a transaction, and keep their order.
-   * @throws RecipeStateError if the queue is closed, or closed first; ConnectionLossError if nobody can say whether it is stored; what the
-   *   serializer throws, and what the servers refuse
+   * Resolves when the value is stored; waits while the queue is full. Concurrent puts share a transaction, and keep
+   * their order.
+   * @throws RecipeStateError if the queue closes before the value is sent; ConnectionLossError if the outcome is
+   *   unknown; serializer errors and server errors
    */
   put(value: T, options: PutOptions = {}): Promise<void> {
     return this.store('', [value], options);
   }
 
-  /** {@link put}, for several that go into one znode, and are taken by one consumer. */
+  /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   putMulti(values: readonly T[], options: PutOptions = {}): Promise<void> {
     return this.store('', values, options);
   }

@@ -5,9 +5,9 @@
  *     <path>/qn-<sequence>       persistent: the items
  *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
  *
- * What must always hold: an item is handed to one taker, who has deleted it. If nobody can say who has, the take rejects, and the item may
- * be lost: whoever needs more takes a {@link DistributedQueue}. Waiting for an item survives that the server deletes the empty container
- * (CURATOR-308).
+ * What must always hold: only the caller that deleted an item receives it. If the outcome of the deletion is unknown,
+ * the call rejects and the item may be lost. {@link DistributedQueue} has stronger guarantees. A waiting call survives
+ * the server's deletion of the empty container (CURATOR-308).
  */
 import {
   ConnectionLossError,
@@ -45,7 +45,9 @@ interface Taker {
   readonly reject: (error: unknown) => void;
 }
 
-/** Java's `element` and `remove` are {@link peek} and {@link poll} that throw: here undefined says that there is nothing. */
+/**
+ * Curator's `element` and `remove` throw on an empty queue. Use {@link peek} and {@link poll}, which return undefined.
+ */
 export class SimpleDistributedQueue implements AsyncDisposable {
   readonly path: string;
   readonly #client: CuratorFramework;
@@ -133,8 +135,9 @@ export class SimpleDistributedQueue implements AsyncDisposable {
 
   /**
    * Takes the first item, as soon as there is one.
-   * @throws AcquireTimeoutError when the time is up; ConnectionLossError if nobody can say who has taken an item, or there was no connection
-   *   within the client's retry policy; ClientClosedError; RecipeStateError if the queue is closed
+   * @throws AcquireTimeoutError when the time is up; ConnectionLossError if the outcome of a deletion is unknown, or
+   *   there was no connection within the client's retry policy; ClientClosedError; RecipeStateError if the queue is
+   *   closed
    */
   async take(options: AcquireOptions = {}): Promise<Buffer> {
     checkAcquireOptions('take', options);
@@ -144,7 +147,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     return (await withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, wait)) as Buffer;
   }
 
-  /** Refuses what waits. Resolves when what is under way has settled; without a connection at once. May be called again. */
+  /** Rejects waiting calls. While connected, waits for requests in progress. May be called again. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#gauge.close();

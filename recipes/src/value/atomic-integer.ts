@@ -1,10 +1,10 @@
-/** A counter of 32 bits that many change at once (Curator's `DistributedAtomicInteger`: 4 bytes, the highest first). */
+/** A 32-bit counter for concurrent writers (Curator's `DistributedAtomicInteger`: 4 bytes, big-endian). */
 import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
 import { type Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
 import type { AtomicOptions } from './atomic-znode.ts';
 import { int32 } from './big-endian.ts';
 
-/** As `DistributedAtomicLong`, with numbers that JavaScript computes with. */
+/** Like `DistributedAtomicLong`, but with `number` values of 32 bits. */
 export class DistributedAtomicInteger extends DistributedAtomicNumber<number> {
   constructor(client: CuratorFramework, path: string, options: AtomicOptions = {}) {
     super(client, path, numbers, options);

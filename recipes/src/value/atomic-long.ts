@@ -1,4 +1,4 @@
-/** A counter of 64 bits that many change at once (Curator's `DistributedAtomicLong`: 8 bytes, the highest first). */
+/** A 64-bit counter for concurrent writers (Curator's `DistributedAtomicLong`: 8 bytes, big-endian). */
 import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
 import { type Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
 import type { AtomicOptions } from './atomic-znode.ts';

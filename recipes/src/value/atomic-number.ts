@@ -1,6 +1,6 @@
 /**
- * What the atomic numbers have in common (Curator's `DistributedAtomicNumber`). Where there is no znode, or one without data, the number
- * is 0; a sum that doesn't fit is refused (Curator's wraps around).
+ * The base class of the atomic numbers (Curator's `DistributedAtomicNumber`). A missing or empty znode counts as 0. A
+ * change that overflows is rejected. (In Curator it wraps around.)
  */
 import { type CuratorFramework, InvalidArgumentError, nameOfKind } from 'zookeeper-client-ts';
 import type { Serializer } from '../serializer.ts';

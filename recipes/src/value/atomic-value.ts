@@ -1,10 +1,13 @@
-/** A value that is changed by one at a time, without a lock (Curator's `DistributedAtomicValue`, compatible with it on the same path). */
+/**
+ * A value that clients change atomically, without a lock (Curator's `DistributedAtomicValue`, compatible with it on the
+ * same path).
+ */
 import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
 import { type AtomicOptions, AtomicZnode } from './atomic-znode.ts';
 
 export interface AtomicValueOptions<T = Uint8Array> extends AtomicOptions {
-  /** What the data of the znode mean. The bytes themselves by default. */
+  /** Converts the value to and from the znode's data. By default the value is bytes. */
   readonly serializer?: Serializer<T> | undefined;
 }
 
@@ -23,7 +26,7 @@ export class DistributedAtomicValue<T = Uint8Array> extends AtomicZnode<T, undef
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, AtomicValueOptions<T>>) {
     checkOptions('new DistributedAtomicValue(client, path, options)', options, OPTIONS);
     const { serializer, ...atomicOptions } = options;
-    // Without a serializer T is what it is by default.
+    // Without a serializer, T is its default, Uint8Array.
     const given = serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
     super(client, path, { serializer: given, missing: undefined, options: atomicOptions });
   }

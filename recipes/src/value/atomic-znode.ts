@@ -1,13 +1,14 @@
 /**
- * A value in one znode that many change at once without losing a change (Curator's `DistributedAtomicValue`, with its `TrialResult`s and
- * `PromotedToLock`): read it, compute, write it if nobody else has meanwhile; if somebody has, again. What the atomic values and
- * numbers have in common.
+ * The base class of atomic values and numbers (Curator's `DistributedAtomicValue` and `PromotedToLock`). A change reads
+ * the znode, computes the new value, and writes it if the znode is unchanged. It retries after a conflict, so no update
+ * is lost.
  *
  * What must always hold:
- * - A change that is told as succeeded was applied exactly once; one that is told as not succeeded was not applied. If that can't be
- *   known, the call rejects (`ConnectionLossError`), and then it was applied once at most: `conditional-write.ts`.
- * - The changes of one client to one znode take turns, whichever objects they are made with, so that they don't get in each other's way.
- *   Those of other clients do. Nobody waits for a lock while it has the turn: whoever holds that lock may be waiting for the turn.
+ * - A change with `succeeded: true` was applied exactly once; one with `succeeded: false` was not applied. If the
+ *   outcome is unknown, the call rejects with `ConnectionLossError`, and the change was applied at most once
+ *   (`conditional-write.ts`).
+ * - One client's changes to one znode take turns, even through different objects, so only different clients conflict. A
+ *   change never waits for a lock during its turn: the lock's holder may be waiting for that turn.
  */
 import {
   BadVersionError,
@@ -30,9 +31,9 @@ import { deserialize, type Serializer } from '../serializer.ts';
 import { WakeUp } from '../wake-up.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
-/** What to do when too many others write: try under a lock. It keeps out those alone who take the same lock. */
+/** After too many conflicts, retry under a lock. The lock excludes only writers that use the same lock. */
 export interface PromotedToLock {
-  /** Of an `InterProcessMutex`; not that of the value. */
+  /** The path of an `InterProcessMutex`. It must differ from the value's path. */
   readonly path: string;
   /** How long to wait for the lock. Without it, as long as it takes. */
   readonly timeoutMs?: number | undefined;
@@ -42,11 +43,11 @@ export interface PromotedToLock {
 
 export interface AtomicOptions {
   /**
-   * How often to try when others were quicker. By default 100 times, with pauses that grow to a second. The client's policy for lost
-   * connections is another one.
+   * The retry policy for conflicts: by default 100 attempts, with pauses that grow to a second. The client's own policy
+   * handles lost connections.
    */
   readonly retry?: RetryPolicy | undefined;
-  /** What to do after that. By default nothing: the result says that it has not succeeded. */
+  /** The lock to use when `retry` gives up. Without it, the result has `succeeded: false`. */
   readonly promotedToLock?: PromotedToLock | undefined;
 }
 
@@ -60,10 +61,10 @@ export interface AtomicStats {
   readonly promotedTimeMs: number;
 }
 
-/** What became of a change. Look at `succeeded` before anything else. */
+/** The result of a change. Check `succeeded` first. */
 export type AtomicResult<T> =
   | { readonly succeeded: true; readonly preValue: T; readonly postValue: T; readonly stats: AtomicStats }
-  /** It was not applied. `preValue` is what was found last. */
+  /** The change was not applied. `preValue` is the last value read. */
   | { readonly succeeded: false; readonly preValue: T; readonly postValue: undefined; readonly stats: AtomicStats };
 
 export interface AtomicCallOptions {
@@ -73,22 +74,22 @@ export interface AtomicCallOptions {
 
 interface AtomicParts<T, Missing> {
   readonly serializer: Serializer<T>;
-  /** What is told when there is no znode. */
+  /** The value of a missing znode. */
   readonly missing: Missing;
   readonly options: AtomicOptions;
 }
 
-/** The new value for what was found; undefined to leave it. */
+/** Computes the new value from the current one. Returns undefined to leave it unchanged. */
 type Change<T, Missing> = (found: T | Missing, isThere: boolean) => { readonly value: T } | undefined;
 
 type Trial<T, Missing> =
   | { readonly kind: 'written'; readonly found: T | Missing; readonly written: T }
   /** There was nothing to write. */
   | { readonly kind: 'left'; readonly found: T | Missing }
-  /** Somebody else was quicker. */
+  /** Another client wrote first. */
   | { readonly kind: 'overtaken'; readonly found: T | Missing };
 
-/** @typeParam Missing what a znode that isn't there is told as */
+/** @typeParam Missing the value of a missing znode */
 export class AtomicZnode<T, Missing> {
   readonly path: string;
   readonly #client: CuratorFramework;
@@ -110,12 +111,12 @@ export class AtomicZnode<T, Missing> {
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
   }
 
-  /** Writes the value, whatever there was, and makes the znode if there is none. */
+  /** Overwrites the value. Creates the znode if it is missing. */
   async forceSet(value: T, options: AtomicCallOptions = {}): Promise<void> {
     const signal = checkSignalOption('forceSet(value, options)', options);
     await this.#inTurn(signal, async () => {
       const { random } = this.#client;
-      // Each time that it doesn't work, somebody else's write did.
+      // An attempt fails only when another client's write succeeds.
       for (let tries = 1; ; tries++) {
         const { kind } = await this.#tryOnce(() => ({ value }), { signal, isForced: true });
         if (kind === 'written') return;
@@ -132,24 +133,24 @@ export class AtomicZnode<T, Missing> {
     const { serializer } = this.#parts;
     const wanted = Buffer.from(serializer.serialize(expected));
     return this.change((found, isThere) => {
-      // What is there is a T.
+      // The value of an existing znode is a T.
       const isExpected = isThere && wanted.equals(serializer.serialize(found as T));
       return isExpected ? { value } : undefined;
     }, options);
   }
 
-  /** Writes the value over what is read just before, and so tells what it has replaced. Makes the znode if there is none. */
+  /** Replaces the value, and returns the old one as `preValue`. Creates the znode if it is missing. */
   trySet(value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
     return this.change(() => ({ value }), options);
   }
 
-  /** Makes the znode. False if there is one. */
+  /** Creates the znode. Resolves to false if it exists. */
   async initialize(value: T, options: AtomicCallOptions = {}): Promise<boolean> {
     const { succeeded } = await this.change((_found, isThere) => (isThere ? undefined : { value }), options);
     return succeeded;
   }
 
-  /** For the numbers: computes the new value from the present one, and writes it unless somebody else was quicker, again and again. */
+  /** Computes the new value from the current one and writes it. Retries after conflicts. */
   protected async change(
     change: Change<T, Missing>,
     options: AtomicCallOptions = {},
@@ -168,7 +169,7 @@ export class AtomicZnode<T, Missing> {
     return toResult(promoted?.trial ?? optimistic.trial, stats);
   }
 
-  /** Undefined if the lock could not be had in time. */
+  /** Returns undefined if the wait for the lock times out. */
   async #tryLocked({ path, timeoutMs, retry = new RetryNTimes(0, 0) }: PromotedToLock, wish: Wish<T, Missing>) {
     const mutex = new InterProcessMutex(this.#client, path);
     let held: Ownership;
@@ -179,7 +180,7 @@ export class AtomicZnode<T, Missing> {
       throw error;
     }
     try {
-      // Should it be lost meanwhile: it keeps others from trying, and it is the version that keeps the value.
+      // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
       return await this.#tryUnder(retry, wish);
     } finally {
       await held.release().catch((error: unknown) => this.#client.reportError(error));
@@ -218,7 +219,7 @@ export class AtomicZnode<T, Missing> {
       : { kind: 'overtaken', found };
   }
 
-  /** @param isForced what is there doesn't matter, and may be damaged */
+  /** @param isForced skips deserialization, so that damaged data can be overwritten */
   async #read(
     signal: AbortSignal | undefined,
     { isForced = false } = {},
@@ -247,10 +248,16 @@ export class AtomicZnode<T, Missing> {
   }
 }
 
-/** By connection, which all views of a client share, and by path on the server: settled, and never rejected, when the last turn is over. */
+/**
+ * The end of the last queued turn, by connection and server path. All views of a client share the connection. These
+ * promises never reject.
+ */
 const lastTurns = new WeakMap<object, Map<string, Promise<void>>>();
 
-/** Programs make an object for each call: what takes turns is what is done to the znode. */
+/**
+ * Runs one client's work on one znode in sequence. Turns belong to the znode, because programs may create an object per
+ * call.
+ */
 export async function takeTurn<Result>(
   client: CuratorFramework,
   path: string,
@@ -258,7 +265,7 @@ export async function takeTurn<Result>(
   signal?: AbortSignal,
 ): Promise<Result> {
   signal?.throwIfAborted();
-  // Clients that tests make up have none.
+  // Test doubles of the client have no `watchScope`.
   const scope: CuratorFramework['watchScope'] | undefined = client.watchScope;
   const connection = scope?.connection ?? client;
   const turns = lastTurns.get(connection) ?? new Map<string, Promise<void>>();
@@ -286,10 +293,12 @@ interface Wish<T, Missing> extends AtomicCallOptions {
 
 const FORCED_PAUSE_MS_MAX = 100;
 
-/** With ten clients that all count without a pause, nine of ten tries may be in vain. */
+/** When ten clients increment continuously, nine of ten attempts may conflict. */
 const DEFAULT_TRIES = 100;
 
-/** For one change. Its pauses grow with the time that a try takes, and so with the number of writers. */
+/**
+ * The retry policy for one change. Its pauses grow with the time that a try takes, and so with the number of writers.
+ */
 function defaultRetry(client: CuratorFramework): RetryPolicy {
   const backoff = new Backoff(client);
   let triedAt: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * Whole numbers as Java writes them: two's complement, the highest byte first. Curator's `SharedCount` and
- * `DistributedAtomicInteger` have 4 bytes, its `DistributedAtomicLong` has 8. No data at all is 0, as there.
+ * Whole numbers as Java writes them: two's complement, big-endian. Curator's `SharedCount` and
+ * `DistributedAtomicInteger` have 4 bytes, its `DistributedAtomicLong` has 8. Empty data is 0, as in Curator.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import type { Serializer } from '../serializer.ts';

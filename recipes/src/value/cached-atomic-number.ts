@@ -1,9 +1,9 @@
 /**
- * Numbers that are each given out once, at the price of gaps (Curator's `CachedAtomicLong` and `CachedAtomicInteger`): a block of them is
- * taken from an atomic number at a time, and handed out from memory.
+ * Unique numbers, possibly with gaps (Curator's `CachedAtomicLong` and `CachedAtomicInteger`). Each object reserves a
+ * block from an atomic number and serves it from memory.
  *
- * What must always hold: no number is handed out twice, here or elsewhere. If it is unknown whether a block was taken, it is not used:
- * then, and when the process ends, what is left of a block is a gap.
+ * What must always hold: no number is returned twice, in any process. A block whose reservation has an unknown outcome
+ * is not used. It becomes a gap, like the rest of a block when the process ends.
  */
 import { InvalidArgumentError, shareClasses, withJson } from 'zookeeper-client-ts';
 import type { DistributedAtomicInteger } from './atomic-integer.ts';
@@ -15,7 +15,7 @@ class CachedAtomicNumber<T extends number | bigint> {
   readonly #number: DistributedAtomicNumber<T>;
   readonly #blockSize: number;
   readonly #arithmetic: Pick<Arithmetic<T>, 'one' | 'add'> & { readonly from: (count: number) => T };
-  /** The block in hand, `left` numbers from `next` on. */
+  /** The current block: `left` numbers, starting at `next`. */
   #next: T | undefined;
   #left = 0;
   /** Present while a block is being taken. */
@@ -35,8 +35,8 @@ class CachedAtomicNumber<T extends number | bigint> {
   }
 
   /**
-   * The next number is `preValue`, and is nobody else's; `postValue` is the one after it. Not succeeded if others were quicker each time
-   * that a block was to be taken.
+   * Returns the next unique number as `preValue`; `postValue` is one higher. `succeeded` is false if every attempt to
+   * reserve a block met a conflict.
    * @throws ConnectionLossError if it is unknown whether a block was taken. The next call takes another one.
    */
   async next(): Promise<AtomicResult<T>> {

@@ -1,19 +1,19 @@
 /**
- * A write that is applied only while the znode is as it was read, and of which it is known afterwards whether it was: the ground of
- * atomic values and of `SharedValue.trySetValue`.
+ * A write that applies only if the znode is unchanged, and whose outcome is known even after a lost reply. Atomic
+ * values and `SharedValue.trySetValue` use it.
  *
- * A version alone is not enough. The write is applied, its answer is lost, the client sends it again, and the server refuses the second
- * one because of the first. Who takes that for somebody else's write adds twice (Curator's `DistributedAtomicLong` does); and that the
- * znode has our data at the next version says nothing either: somebody else may have written the same. So each write makes, in one
- * transaction with it, a mark with a name of its own:
+ * A version alone is not enough. After a lost reply the client resends the write, which then conflicts with its own
+ * first attempt. A client that blames another writer adds twice, as Curator's `DistributedAtomicLong` does. Finding our
+ * data at the next version proves nothing: another client may have written the same data. So the transaction of each
+ * write also creates a uniquely named mark:
  *
  *     <path>/_c_<uuid>-write      ephemeral, empty; deleted as soon as the outcome is known
  *
- * Whoever writes so must be permitted to create and delete below the znode, which for the time of a write can't be deleted.
+ * The writer needs permission to create and delete children of the znode. The znode cannot be deleted during a write.
  *
- * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is refused because of
- * the mark, it was applied before. The outcome is unknown only if the retry policy ends before there is an answer, or the session, with
- * which the mark goes; also then it is applied once at most, because of the version.
+ * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is
+ * refused because of the mark, it was applied before. The outcome is unknown only if the retry policy ends before a
+ * reply, or the session ends and takes the mark with it. Even then, the version prevents a second write.
  */
 import {
   ConnectionLossError,
@@ -31,15 +31,15 @@ import { deleteNowOrLater } from '../ownership/owned-znode.ts';
 
 export interface ConditionalWrite {
   readonly data: Uint8Array;
-  /** As it was read; undefined where there was no znode, and one is to be made. */
+  /** The version that was read. Undefined if the znode was missing and must be created. */
   readonly version: number | undefined;
-  /** Aborting rejects with its reason. What was sent may be applied. */
+  /** Aborting rejects with its reason. A write that was sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * The version of the znode is −1, which a write takes for "any version": it can't be made conditional. The version before that was
- * −2; it takes one unconditional write to get past it.
+ * The znode's version has wrapped to −1, which means "any version", so a conditional write is impossible. One
+ * unconditional write moves the version past −1.
  */
 export class IllegalTrySetVersionError extends ZooKeeperError {
   override readonly name = 'IllegalTrySetVersionError';
@@ -61,9 +61,9 @@ const ANY_VERSION = -1;
 const CREATE_ATTEMPTS = 10;
 
 /**
- * True if it was applied, false if it was refused because the znode has changed, has come or gone. To be called right after the znode
- * was read. Version −1 is any version.
- * @throws ConnectionLossError if it is unknown; what else the servers refuse: nothing happened
+ * Returns true if the write was applied, and false if the znode was changed, created or deleted first. Call it right
+ * after reading the znode. Version −1 matches any version.
+ * @throws ConnectionLossError if the outcome is unknown; other server errors, after which nothing was written
  */
 export async function writeIfUnchanged(
   client: CuratorFramework,
@@ -76,7 +76,7 @@ export async function writeIfUnchanged(
   let mayBeThere = true;
   try {
     if (await isApplied()) return true;
-    // With the session the mark would be gone: that it isn't there says nothing then.
+    // The mark expires with its session, so its absence proves nothing in a new session.
     if (client.sessionId !== sessionId) throw unknownOutcome(path);
     mayBeThere = false;
     return false;
@@ -84,7 +84,7 @@ export async function writeIfUnchanged(
     mayBeThere &&= !isRefused(error);
     throw error;
   } finally {
-    // Not waited for: whatever this client asks for next comes behind it.
+    // No need to wait: this client's later requests run after the deletion.
     if (mayBeThere) void cleanUp(client, mark);
   }
 
@@ -108,13 +108,13 @@ export async function writeIfUnchanged(
       return true;
     } catch (error) {
       if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;
-      // The refusal was put in order like any other transaction: a read behind it shows what was applied before it.
+      // The server orders a refused transaction like any other, so this read sees all earlier writes.
       return (await client.checkExists(mark, { signal })) !== undefined;
     }
   }
 }
 
-/** Somebody has written, or we have. */
+/** A conflict with another writer, or with our own first attempt. */
 const hasChanged = (error: unknown): boolean => hasCode(error, 'BAD_VERSION', 'NODE_EXISTS', 'NO_NODE');
 
 /** Neither an unknown outcome nor the caller's signal. */

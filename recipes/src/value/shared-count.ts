@@ -1,6 +1,6 @@
 /**
- * A number that all share, such as the limit of a semaphore (Curator's `SharedCount`, and kazoo's `Counter` with `support_curator`: 4 bytes,
- * the highest first). To count with, take a `DistributedAtomicInteger`: this one is for being set.
+ * A shared number, such as the limit of a semaphore (Curator's `SharedCount`, and kazoo's `Counter` with
+ * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
 import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
 import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
@@ -27,7 +27,7 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
   readonly #seed: number;
   readonly #events: EventSource<SharedCountEvents>;
 
-  /** @param seed what is written if nobody has stored a number yet: a whole number of 32 bits */
+  /** @param seed the 32-bit integer to store if the znode has no value yet */
   constructor(client: CuratorFramework, path: string, seed: number) {
     int32.serialize(seed);
     this.#seed = seed;

@@ -1,13 +1,15 @@
 /**
- * A value that all share: kept here as it is on the servers, so that reading it costs nothing and never waits (Curator's `SharedValue`,
- * compatible with it on the same path).
+ * A shared value with a local copy, so that reads need no request and never wait (Curator's `SharedValue`, compatible
+ * with it on the same path).
  *
  * What must always hold:
- * - What is known is replaced by what is newer alone, by the zxid of the write: versions begin again with another znode, and wrap
- *   (CURATOR-329, 688). Zxids are compared within one session: in the next one the servers may have lost their data, or have others.
- * - After every outage the znode is read again (CURATOR-311). Listeners are told of what has changed, once each time, and of nothing
- *   else. While there is no connection the value is the last one that is known (CURATOR-344); so also if the znode is deleted.
- * - A znode without data has no value, unless that is one (text, bytes): it was made as somebody's parent, and the seed belongs there.
+ * - Only a write with a higher zxid replaces the local copy. Versions cannot decide this: they wrap, and restart when
+ *   the znode is recreated (CURATOR-329, 688). Zxids are compared only within one session, because the servers may have
+ *   different data in the next.
+ * - After every outage the znode is read again (CURATOR-311). Listeners are notified once per change, and only of
+ *   changes. The last known value stays while the client is disconnected (CURATOR-344) or the znode is deleted.
+ * - An empty znode has no value, unless the serializer writes empty data (text, bytes). Such a znode was created as a
+ *   parent, and receives the seed.
  */
 import {
   type CuratorFramework,
@@ -38,7 +40,7 @@ import { takeTurn } from './atomic-znode.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
 export interface SharedValueOptions<T = Uint8Array> {
-  /** What the data of the znode mean. The bytes themselves by default. */
+  /** Converts the value to and from the znode's data. By default the value is bytes. */
   readonly serializer?: Serializer<T> | undefined;
 }
 
@@ -47,9 +49,9 @@ const OPTIONS = optionNames<keyof SharedValueOptions>({ serializer: true });
 /** A value as it was at some moment. */
 export interface VersionedValue<T> {
   readonly value: T;
-  /** Of the znode's data; −1 for the seed. A signed 32-bit counter that wraps. */
+  /** The version of the znode's data; −1 for the seed. A signed 32-bit counter that wraps. */
   readonly version: number;
-  /** Of the write that made it so, its mzxid; 0 for the seed. Later values have a higher one. */
+  /** The zxid of the write that stored the value (mzxid); 0 for the seed. Later values have a higher one. */
   readonly zxid: Zxid;
 }
 
@@ -59,7 +61,7 @@ export interface SharedValueEvents<T> extends ErrorEvents {
 }
 
 export interface SharedValueCallOptions {
-  /** Aborting rejects with its reason. What was sent may be applied. */
+  /** Aborting rejects with its reason. A write that was sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -78,12 +80,12 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   readonly #cache: NodeCache;
   readonly #events: EventSource<SharedValueEvents<T>>;
   #current: VersionedValue<T>;
-  /** Of the znode, when it was adopted, and in which session that was. */
+  /** The stat of the current value, and the session in which it was read or written. */
   #adopted: { readonly stat: Stat; readonly sessionId: SessionId } | undefined;
-  /** The first value is what one begins with, not a change. */
+  /** The initial value causes no `change` event. */
   #isStarted = false;
 
-  /** @param seed what is written if nobody has stored a value yet */
+  /** @param seed the value to store if the znode has none yet */
   constructor(
     client: CuratorFramework,
     path: string,
@@ -95,7 +97,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     this.#events = eventsOf(client, ['change']);
     this.#client = client;
     this.path = path;
-    // Without a serializer T is what it is by default.
+    // Without a serializer, T is its default, Uint8Array.
     this.#serializer = storedBy(serializer ?? (bytes as Serializer<unknown> as Serializer<T>));
     this.#current = withJson({ value: seed, version: -1, zxid: toZxid(0n) });
     this.#cache = new NodeCache(client, path);
@@ -107,21 +109,22 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     return this.#cache.state;
   }
 
-  /** The value as it is known here; the seed before `start` has resolved. Not to be modified. */
+  /** Returns the local copy, or the seed before `start` has resolved. Do not modify it. */
   getValue(): T {
     warnUnlessStarted(this, 'SharedValue');
     return this.#current.value;
   }
 
-  /** The value with what {@link trySetValue} compares. */
+  /** Returns the value with the version that {@link trySetValue} compares. */
   getVersionedValue(): VersionedValue<T> {
     warnUnlessStarted(this, 'SharedValue');
     return this.#current;
   }
 
   /**
-   * `change`: there is a new value, written here or elsewhere. `error`: the data of the znode can't be read, and the value stays what it
-   * was; or the servers refuse to let it be read, and that is tried again every 5 seconds. Returns what removes the listener.
+   * `change`: there is a new value, written here or elsewhere. `error`: the data cannot be deserialized, and the old
+   * value stays; or the server refuses the read, which is retried every 5 seconds. Returns a function that removes the
+   * listener.
    */
   on<Name extends keyof SharedValueEvents<T>>(
     name: Name,
@@ -131,16 +134,16 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the value is known; the seed is written if there is none. Waits until the client is started and connected.
-   * Rejects, and closes it, with what the servers refuse, with a `DeserializationError`, with `signal.reason`, and when the client or this
-   * is closed; with {@link RecipeStateError} when it was started or closed before.
+   * Resolves when the value is known; the seed is written if there is none. Waits until the client is started and
+   * connected. A server error, a `DeserializationError`, an abort, or closing the client or this object rejects the
+   * call and closes the object. Rejects with {@link RecipeStateError} if the object was already started or closed.
    */
   start(options: SharedValueCallOptions = {}): Promise<this> {
     return mayBeIgnored(this.#start({ signal: options?.signal }));
   }
 
   /**
-   * Writes the value, whatever there was. After a lost answer it is written again, and may then replace what somebody else wrote meanwhile.
+   * Overwrites the value. After a lost reply the write is resent, and may then replace another client's newer value.
    * @throws NoNodeError if somebody has deleted the znode
    */
   async setValue(value: T, options: SharedValueCallOptions = {}): Promise<void> {
@@ -150,11 +153,12 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Writes the value if nobody has written since `previous`; false, with nothing written, if somebody has. Then what they wrote is known
-   * here. If there is no value to go on from, it throws: trying again would be in vain, and {@link setValue} or `create` helps.
+   * Writes the value if the znode is unchanged since `previous`. Otherwise resolves to false, and the local copy has
+   * the newer value. Throws if the znode is missing or unreadable, because a retry cannot succeed: repair it with
+   * {@link setValue} or `create`.
    * @param previous from {@link getVersionedValue}
-   * @throws NoNodeError if somebody has deleted the znode; DeserializationError if what they wrote can't be read; ConnectionLossError if it
-   *   is unknown; IllegalTrySetVersionError if the version has wrapped to −1
+   * @throws NoNodeError if somebody has deleted the znode; DeserializationError if the newer value can't be read;
+   *   ConnectionLossError if the outcome is unknown; IllegalTrySetVersionError if the version has wrapped to −1
    */
   async trySetValue(previous: VersionedValue<T>, value: T, options: SharedValueCallOptions = {}): Promise<boolean> {
     const signal = checkSignalOption('trySetValue(previous, value, options)', options);
@@ -168,16 +172,16 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
       await this.#read(signal);
     } catch (error) {
       if (!isWritten && !isRetryable(error)) throw error;
-      // What became of it is known; if the value can't be read now, the watch brings it.
+      // The write's outcome is known. If this read fails, the watch delivers the value later.
       this.#report(error);
     }
     return isWritten;
   }
 
   /**
-   * Writes what `change` makes of the value. If somebody else was quicker, `change` is called again, with theirs. Resolves to what was written.
+   * Writes the result of `change`, and resolves to it. After a conflict, calls `change` again with the newer value.
    * Calls of one client take turns.
-   * @throws what {@link trySetValue} throws, and what `change` does: then nothing was written
+   * @throws the errors of {@link trySetValue}; errors of `change`, after which nothing was written
    */
   async update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
     this.#assertStarted();
@@ -202,7 +206,10 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     );
   }
 
-  /** Ends it. The value stays what it was. Resolves when its watch is gone; without a connection at once. May be called again. */
+  /**
+   * Stops following the znode and keeps the last value. While connected, waits until the watch is removed. May be
+   * called again.
+   */
   close(): Promise<void> {
     return this.#cache.close();
   }
@@ -225,7 +232,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** There was no znode, or none with data, or its data can't be read, which the last read tells. */
+  /** Stores the seed if the znode is missing or empty. The final read throws if the data is unreadable. */
   async #seed(signal: AbortSignal | undefined): Promise<void> {
     const data = this.#serializer.serialize(this.#current.value);
     for (;;) {
@@ -251,7 +258,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** Whoever else fills it at the same time has the same right to. */
+  /** Writes the seed to an empty znode. If several clients try, the first one wins. */
   async #fill(seed: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     const { data, stat } = await this.#client.getData(this.path, { signal });
     if (isValue(this.#serializer, data)) return;
@@ -301,7 +308,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
 
 shareClasses({ SharedValue });
 
-/** Empty data are a value only of a serializer that writes such. */
+/** Empty data counts as a value only if the serializer itself writes empty data. */
 function isValue(serializer: Serializer<unknown>, data: Uint8Array): boolean {
   if (data.length > 0) return true;
   try {

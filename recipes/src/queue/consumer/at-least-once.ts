@@ -4,14 +4,16 @@
  *     <lockPath>/<name of the item>      ephemeral: somebody has the item in hand
  *
  * What must always hold:
- * - An item is delivered only when the server has shown our lock on it, made in this session; and it is locked only if it is still there,
- *   which the server checks in the same transaction. Java's consumer makes locks of items that are gone, and deletes them again.
- * - What becomes of an item is one transaction: our lock is deleted, and with it the item, or neither (CURATOR-605). It is sent in the
- *   session of the lock alone. While that session lives, nobody else can have made a lock of the same name.
- * - An item that is tried again stays under its name, and may be locked by others as soon as ours is gone: from then on, only a lock with
- *   our czxid is deleted.
- * - A lock that isn't needed is deleted in its session or goes with it; never later, when the name may be somebody else's.
- * - Bytes that nobody can read are not lost: they go to `errorPath`, or stay. (Curator's consumer deletes them.)
+ * - An item is delivered only after the server has shown our lock on it, created in this session. The transaction that
+ *   creates the lock checks that the item exists. (Curator's consumer also locks deleted items, then removes those
+ *   locks.)
+ * - One transaction deletes both lock and item (CURATOR-605). It is sent only in the lock's session. While that session
+ *   lives, no other consumer can have created a lock of the same name.
+ * - A retried item keeps its name, and others may lock it as soon as our lock is gone. From then on, we delete a lock
+ *   only if it has our czxid.
+ * - An unneeded lock is deleted in its session or expires with it. In a later session the name may belong to another
+ *   consumer.
+ * - Unreadable items are not lost: they go to `errorPath`, or stay. (Curator's consumer deletes them.)
  */
 import {
   type CuratorFramework,
@@ -34,19 +36,19 @@ import type { Settlement } from '../item/message.ts';
 import { type DeliveryScope, type ItemTaker, storeAgain, storeItem, type Taken } from './delivery.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
-/** Why an ownership may have ended although our lock may be there: the session decides. */
+/** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
 const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED']);
 
-/** Before another attempt to delete a lock without a connection, ms. */
+/** The pause between attempts to delete a lock while disconnected, in ms. */
 const PAUSE_MS = 1_000;
 
 export class AtLeastOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
-  /** In the data of our locks: an answer that was lost can't be mistaken for the lock of somebody else. */
+  /** The data of our locks. After a lost reply it distinguishes our lock from another consumer's. */
   readonly #id: string;
   readonly #locking: TransactionBatches;
   readonly #ending: TransactionBatches;
-  /** Settled when there is a folder for locks. Absent until one is needed, and when there may be none. */
+  /** Resolves when the locks' parent exists. Undefined before the first lock, and when the parent may be gone. */
   #folder: Promise<void> | undefined;
 
   constructor(scope: DeliveryScope<T>) {
@@ -71,10 +73,10 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
   }
 
   close(): void {
-    // Locks are given back by those who have them in hand.
+    // The holder of each lock releases it.
   }
 
-  /** Undefined if it has to be tried again. */
+  /** Returns undefined if the caller must try again. */
   async #take(lock: ItemLock<T>): Promise<Taken<T> | undefined> {
     const { client, lockPath, view } = this.#scope;
     const { itemPath } = lock;
@@ -108,7 +110,8 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
       if (isOthers && view?.isTaken(lock.item.name)) return { kind: 'locked', onFreed: (run) => run() };
     }
     let [looking, reading] = await (reads ?? read());
-    // Sent again, behind what was read: that was nothing yet, or the lock of somebody before us, whose end has used up the watch.
+    // The transaction was resent after the reads. They saw no lock, or an earlier consumer's lock whose deletion used
+    // up the watch.
     if (locking.status === 'fulfilled' && !(looking.status === 'fulfilled' && this.#isOurs(looking.value))) {
       lock.forgetEvents();
       [looking, reading] = await read();
@@ -136,7 +139,7 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
     return this.#deliver(lock, held, reading.value);
   }
 
-  /** After an unknown outcome: there may be a lock of ours, which nobody knows of. */
+  /** Deletes the lock that a request with an unknown outcome may have created. */
   async #clear({ path }: ItemLock<T>): Promise<void> {
     const { client } = this.#scope;
     for (;;) {
@@ -189,10 +192,10 @@ interface ReadState {
   readonly version: number;
 }
 
-/** What an item becomes that stays in its place. */
+/** The update of an item that keeps its place for another attempt. */
 interface Retry {
   readonly data: Uint8Array;
-  /** That it has before. */
+  /** The item's version before the update. */
   readonly version: number;
   readonly retryAt: number;
 }
@@ -205,18 +208,18 @@ class ItemLock<T> {
   readonly #scope: DeliveryScope<T>;
   readonly #ending: TransactionBatches;
   #held: Ownership | undefined;
-  /** Present when it is somebody else's. */
+  /** Set when another consumer holds the lock. */
   #onFreed: (() => void) | undefined;
-  /** Its watch has fired. */
+  /** The event that fired the lock's watch. */
   #fired: EventType | undefined;
-  /** We are about to delete it. */
+  /** We are about to delete the lock. */
   #isEnding = false;
   /** Present while lock and item are being deleted. */
   #underWay: Promise<void> | undefined;
   /** Lock and item are gone. */
   #isOver = false;
   #retryAt: number | undefined;
-  /** The lock of that name, since the item may have been given to others by us. */
+  /** We may have released the item for a retry, so a lock of this name may belong to another consumer. */
   #mayBeOthers = false;
 
   constructor(scope: DeliveryScope<T>, item: ItemName, ending: TransactionBatches) {
@@ -233,18 +236,18 @@ class ItemLock<T> {
     this.#onFired();
   };
 
-  /** They were those of another lock. */
+  /** Discards the events of an earlier lock of the same name. */
   forgetEvents(): void {
     this.#fired = undefined;
   }
 
-  /** It is somebody else's. */
+  /** Calls `run` when another consumer's lock changes or is deleted. */
   awaitFreed(run: () => void): void {
     this.#onFreed = run;
     this.#onFired();
   }
 
-  /** It is ours. */
+  /** Takes ownership of a lock that the server has shown to be ours. */
   hold({ stat }: ZnodeData): Ownership {
     const { client, sessionId } = this.#scope;
     this.#held = new Ownership({
@@ -261,7 +264,7 @@ class ItemLock<T> {
 
   #onFired(): void {
     if (this.#fired === undefined) return;
-    // Whoever has written to it: it is watched no more, and what comes of it will show.
+    // A write also uses up the watch. The next attempt finds out whether the lock still exists.
     if (this.#onFreed !== undefined) return this.#onFreed();
     if (this.#isEnding || this.#held === undefined) return;
     const isDeleted = this.#fired === EventType.NodeDeleted;
@@ -269,7 +272,7 @@ class ItemLock<T> {
     if (isDeleted) this.#scope.onLeft(this.item.name);
   }
 
-  /** The item stays for others, and for us: until then, if that is said, nobody wants it. */
+  /** Releases the lock and leaves the item in the queue. With `retryAt`, the item is not tried before that time. */
   async giveBack(retryAt?: number): Promise<void> {
     this.#retryAt = retryAt;
     await this.#held?.release();
@@ -284,7 +287,7 @@ class ItemLock<T> {
     return this.end(storing, { data, version, retryAt: attempts.retryAt });
   }
 
-  /** Deletes the lock, and the item unless it is to be tried again, and stores what is left of it elsewhere, in one transaction. */
+  /** In one transaction: deletes the lock, deletes the item (or updates it for a retry), and applies `storing`. */
   async end(storing: readonly TransactionOp[], retry?: Retry): Promise<void> {
     const reason: unknown = this.#held?.signal.reason;
     if (hasCode<OwnershipLostError>(reason, 'OWNERSHIP_LOST') && !doubts.has(reason.reason)) throw reason;
@@ -313,22 +316,22 @@ class ItemLock<T> {
     for (;;) {
       try {
         const ops = [op.delete(this.path), change, ...storing];
-        // What has to be stored may be as large as a request can be.
+        // A transaction with data is not batched: it may be as large as the request limit.
         if (storing.length > 0 || retry !== undefined) await client.transaction(ops);
         else await this.#ending.transaction(ops);
         return;
       } catch (error) {
-        // We have done it, and the answer was lost; or somebody has given it other data meanwhile, which have not been tried.
+        // Either our write succeeded and its reply was lost, or another client wrote new data, which is still untried.
         if (hasCode(error, 'BAD_VERSION')) return await this.#deleteOurs();
         if (!hasCode(error, 'NO_NODE')) throw error;
         const refused = refusedAt(error);
         if (refused === 0) {
-          // We have done it, and the answer was lost; or somebody has deleted our lock.
+          // Either our transaction succeeded and its reply was lost, or another client deleted our lock.
           const stat = await client.checkExists(this.itemPath);
           if (stat === undefined || (retry !== undefined && stat.version !== retry.version)) return;
           throw new OwnershipLostError(this.path, 'NODE_DELETED');
         }
-        // Somebody has deleted the item, who cares for no locks: that was its end.
+        // A client that ignores locks has deleted the item. Only the lock is left to delete.
         if (refused === 1) return await client.delete(this.path, { quietly: true });
         await client.createContainers(errorPath ?? this.#scope.path);
       }
@@ -339,16 +342,16 @@ class ItemLock<T> {
     const { client, onLeft, report } = this.#scope;
     this.#isEnding = true;
     const deleted = this.#deleteUnlessOver(client)
-      // It has gone with its session, or stays for as long as that lives: nobody else can do anything about it.
+      // The lock has expired with its session, or stays until it does. We can only report the error.
       .catch((error: unknown) => (isSessionOver(error) ? undefined : report(error, this.itemPath)))
       .then(() => onLeft(this.item.name, this.#retryAt));
     await doneUnlessOffline(client, deleted);
   }
 
   async #deleteUnlessOver(client: CuratorFramework): Promise<void> {
-    // Whoever has settled it hears what comes of that.
+    // The caller that settled the message receives this error.
     await this.#underWay?.catch(() => undefined);
-    // Of that name there may be somebody else's.
+    // Once our lock is gone, a lock of that name may belong to another consumer.
     if (!this.#isOver && this.#fired !== EventType.NodeDeleted) await this.#deleteInSession(client);
   }
 

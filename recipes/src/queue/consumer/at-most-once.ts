@@ -1,12 +1,12 @@
 /**
- * Delivery `at-most-once` (Curator's queues without a `lockPath`, compatible with them on the same path): an item is read, then deleted,
- * and then delivered to whoever deleted it.
+ * Delivery `at-most-once` (Curator's queues without a `lockPath`, compatible with them on the same path): a consumer
+ * reads an item, deletes it, and then delivers it.
  *
  * What must always hold:
- * - Nobody delivers what somebody else may have deleted. So if the answer to the deletion is lost, and the item is gone afterwards, it is
- *   not delivered, and that is reported.
+ * - A consumer never delivers an item that another may have deleted. If the reply to the deletion is lost and the item
+ *   is gone, the consumer reports an error instead.
  * - Reading ahead changes nothing on the server. A watch discards the data when its znode changes.
- * - What can't be read is not deleted: it goes to `errorPath`, or stays. (Curator's consumer deletes it.)
+ * - An unreadable item is not deleted: it goes to `errorPath`, or stays. (Curator's consumer deletes it.)
  */
 import { ConnectionLossError, hasCode, joinPath, type WatchedEvent, type ZnodeData } from 'zookeeper-client-ts';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
@@ -22,9 +22,11 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
   readonly #deleting: TransactionBatches;
   readonly #stopListening: () => void;
-  /** How often the connection has changed: an answer may have been lost if it did. */
+  /** Counts connection state changes. A change during a request means that its reply may be lost. */
   #changes = 0;
-  /** By path. A read that has failed resolves to undefined: `take` repeats it, and handles the error. */
+  /**
+   * Items read ahead, by path. A read that has failed resolves to undefined: `take` repeats it, and handles the error.
+   */
   readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
   #isClosed = false;
 
@@ -102,7 +104,7 @@ export class AtMostOnce<T> implements ItemTaker<T> {
     this.#ahead.clear();
   }
 
-  /** Whether we have deleted it. */
+  /** Returns whether this call deleted the item. */
   async #delete(path: string, version: number): Promise<boolean> {
     const changes = this.#changes;
     try {
@@ -137,7 +139,7 @@ export class AtMostOnce<T> implements ItemTaker<T> {
     }
   }
 
-  /** Its znode is gone: another one is made. */
+  /** Stores requeued and rejected messages in new znodes, because the original is already deleted. */
   async #storeAgain({ label }: ItemName, settlement: Settlement, before: Attempts): Promise<void> {
     const { client, requeue, errorPath, limit } = this.#scope;
     const now = client.clock.wallTime();

@@ -9,7 +9,7 @@
  *   because those that are taken in one turn share a transaction.
  * - With `at-least-once`, no item is handed out whose lock is uncertain.
  * - With `at-most-once`, an item is deleted only for a caller that waits for it.
- * - A consumer that ends gives back what it has not handed out. No claim outlives the consumer or its session.
+ * - A consumer that ends returns its undelivered items to the queue. No claim outlives the consumer or its session.
  */
 import {
   ClientClosedError,
@@ -38,9 +38,9 @@ export interface ConsumedQueue<T>
   extends Pick<DeliveryScope<T>, 'path' | 'lockPath' | 'errorPath' | 'read' | 'requeue' | 'report'> {
   readonly client: CuratorFramework;
   readonly order: QueueOrder;
-  /** After so many items the children are listed again, if there are others. */
+  /** The consumer lists a changed queue again after this many items. */
   readonly itemsBeforeRefresh: number;
-  /** So long after the last list as well, ms. */
+  /** The consumer also lists a changed queue this long after the last list, in ms. */
   readonly msBeforeRefresh: number;
   readonly reportStrangers: (names: readonly string[]) => void;
 }
@@ -50,7 +50,7 @@ export interface ConsumerOptions {
   readonly prefetch: number;
   readonly limit?: AttemptLimit | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Called when it has ended, and nothing is in hand. */
+  /** Called when the consumer has ended and holds no item. */
   readonly onEnd: () => void;
 }
 
@@ -77,11 +77,11 @@ interface Slot<T> {
   isGone: boolean;
   /** Set when the taker holds the item no more. */
   left: { readonly retryAt: number | undefined } | undefined;
-  /** What keeps others from it, if anything does. */
+  /** The item's lock, with `at-least-once`. */
   held: Ownership | undefined;
-  /** Not handed out yet. Undefined until the servers have said what comes of it. */
+  /** Messages not delivered yet. Undefined until the server has replied. */
   messages: QueueMessage<T>[] | undefined;
-  /** Stores the last so many again, where the znode is deleted already. */
+  /** Stores the last `count` messages again. Used when the znode is already deleted. */
   storeAgain: (count: number) => Promise<void>[];
 }
 
@@ -90,10 +90,10 @@ interface Waiter<T> {
   readonly reject: (error: unknown) => void;
 }
 
-/** How it has ended: by its user, or by what can't be cured. */
+/** Why the consumer ended: its user closed it, or a permanent error occurred. */
 type End = { readonly kind: 'closed' } | { readonly kind: 'failed'; readonly error: unknown };
 
-/** Begins with the first call of `next`. */
+/** The consumer starts with the first call of `next`. */
 export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefined> {
   readonly #queue: ConsumedQueue<T>;
   readonly #options: ConsumerOptions;
@@ -101,7 +101,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   readonly #ending = new AbortController();
   #end: End | undefined;
   #stopListening: (() => void)[] = [];
-  /** What `return` waits for. None of it rejects. */
+  /** Background work that `return` waits for. These promises never reject. */
   readonly #work = new Set<Promise<void>>();
   #isStarted = false;
   #takenSinceList = 0;
@@ -112,9 +112,9 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   /** Items that this consumer can't read, and has reported. */
   readonly #unusable = new WeakSet<ItemName>();
   readonly #unreadable: UnreadableItems;
-  /** From when half of what we may have in hand was handed out, until all hands are full. */
+  /** True from when half of `prefetch` is delivered until `prefetch` is reached again. */
   #isFilling = true;
-  /** Wanted or there, and not handed out, in their order. */
+  /** Items that are requested or taken but not delivered, in delivery order. */
   readonly #line: Slot<T>[] = [];
   readonly #waiters: Waiter<T>[] = [];
 
@@ -125,7 +125,10 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#wakeUp = new WakeUp(queue.client.clock);
   }
 
-  /** Rejects, once, with the signal's reason, with ClientClosedError, or with what the servers refuse. Then it is done. */
+  /**
+   * Rejects, once, with the signal's reason, with ClientClosedError, or with a server error. After that the iterator is
+   * done.
+   */
   next(): Promise<IteratorResult<QueueMessage<T>, undefined>> {
     this.#start();
     return new Promise((resolve, reject) => {
@@ -135,7 +138,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     });
   }
 
-  /** Ends it, and gives back all that is not settled. Resolves when that is done; without a connection at once. */
+  /** Ends the consumer and returns all unsettled items to the queue. Waits for that only while connected. */
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.stop();
     for (const { held } of this.#slots.values()) this.#release(held);
@@ -146,7 +149,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     return { done: true, value: undefined };
   }
 
-  /** Ends it. What was handed out stays with those who have it, until it is settled. */
+  /** Ends the consumer. Delivered messages stay with their receivers until they are settled. */
   stop(): void {
     this.#finish({ kind: 'closed' });
   }
@@ -363,14 +366,14 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #onOurs(slot: Slot<T>, { items, ...of }: TakenItem<T>): void {
     const hasErrorPath = this.#queue.errorPath !== undefined;
     slot.held = of.held;
-    // What is deleted already needs no common end.
+    // The messages of a deleted znode can be settled independently.
     const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
     slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
     if (items.length > 0) return;
-    // A znode without items, which nobody waits for.
+    // The znode holds no messages, so no caller would settle it.
     this.#leaveLine(slot);
     const settling = of.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
     this.#track(settling.then(() => this.#vacate(slot)));
@@ -378,7 +381,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
 
   #onFailed(item: ItemName, error: unknown): void {
     if (isRetryable(error) || hasCode(error, 'NOT_READ_ONLY', 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
-    // Anything else would be said of every item.
+    // Any other error would occur for every item.
     const isItsOwn = hasCode(error, 'DATA_INCONSISTENCY', 'FRAME_TOO_LARGE');
     if (!isItsOwn) return this.#finish({ kind: 'failed', error });
     this.#unusable.add(item);
@@ -418,7 +421,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       const [slot] = this.#line;
       if (slot === undefined || slot.messages === undefined) break;
       if (slot.held?.signal.aborted) {
-        // In doubt, or lost, before anybody has seen it.
+        // The lock became uncertain or was lost before delivery.
         this.#shiftLine();
         this.#giveBack(slot);
         continue;
@@ -433,7 +436,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     if (this.#end !== undefined) this.#tellEnd(this.#end);
   }
 
-  /** There may be room for others then. */
+  /** Removes the first pending item, which may make room for others. */
   #shiftLine(): void {
     this.#line.shift();
     this.#wakeUp.call();
@@ -449,7 +452,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
 
   // Giving back.
 
-  /** What was not handed out. Of what was deleted already, another one is stored. */
+  /** Returns undelivered messages to the queue. If their znode is already deleted, stores them again. */
   #giveBack(slot: Slot<T>): void {
     const { item, held, messages = [], storeAgain } = slot;
     this.#release(held);

@@ -1,4 +1,4 @@
-/** Two ways to get an item out of a queue, for `QueueConsumer`: what they are given, and what may come of it. */
+/** The interface between `QueueConsumer` and the two delivery modes. */
 import { type CuratorFramework, joinPath, type SessionId, type TransactionOp } from 'zookeeper-client-ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
@@ -8,9 +8,10 @@ import type { ReadItem, Settlement } from '../item/message.ts';
 import type { QueueView } from '../item/view.ts';
 
 /**
- * - `at-least-once`: an item is locked, delivered, and deleted when it is acknowledged. Whoever crashes in between, or loses the session,
- *   leaves it to others, who get it again.
- * - `at-most-once`: an item is deleted, then delivered. Nobody gets it twice; what a consumer that crashes had in hand is lost.
+ * - `at-least-once`: an item is locked, delivered, and deleted when it is acknowledged. If the consumer crashes or
+ *   loses its session first, the item is delivered again.
+ * - `at-most-once`: an item is deleted, then delivered. It is never delivered twice. If the consumer crashes while
+ *   processing it, it is lost.
  */
 export type Delivery = 'at-least-once' | 'at-most-once';
 
@@ -30,7 +31,9 @@ export interface DeliveryScope<T> {
   readonly report: (error: unknown, item?: string) => void;
   /** How often items are tried, if there is a limit. */
   readonly limit?: AttemptLimit | undefined;
-  /** The consumer holds the item no more. With a time, the item is still there, and must not be tried before. */
+  /**
+   * Called when the consumer no longer holds the item. With `retryAt`, the item exists and must not be tried earlier.
+   */
   readonly onLeft: (name: string, retryAt?: number) => void;
   /** The consumer has deleted the item. Called before `onLeft`. */
   readonly onDeleted?: (name: string) => void;
@@ -38,7 +41,7 @@ export interface DeliveryScope<T> {
   readonly view?: Pick<QueueView, 'isContended' | 'isTaken'>;
 }
 
-/** It is ours. */
+/** An item that this consumer has taken. */
 export interface TakenItem<T> {
   readonly kind: 'taken';
   readonly path: string;
@@ -47,26 +50,26 @@ export interface TakenItem<T> {
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
 
-/** What came of the wish to have an item. */
+/** The result of an attempt to take an item. */
 export type Taken<T> =
   | TakenItem<T>
-  /** Somebody has had it, or `onLeft` was told when it may be tried. */
+  /** The item is deleted, or `onLeft` has received the time of its next attempt. */
   | { readonly kind: 'gone' }
-  /** Somebody else has it in hand. `onFreed` calls back once that may have changed, perhaps at once. */
+  /** Another consumer holds the item. `onFreed` calls back once that may have changed, perhaps at once. */
   | { readonly kind: 'locked'; readonly onFreed: (run: () => void) => void }
-  /** It can't be read, was reported, and stays where it is. */
+  /** The item is unreadable. It has been reported, and stays in the queue. */
   | { readonly kind: 'unusable' };
 
-/** Gets items, and sees to their end. */
+/** Takes and settles items in one delivery mode. */
 export interface ItemTaker<T> {
-  /** Rejects with what waiting may cure, and with SessionFailedError. */
+  /** May reject with a retryable error or with SessionFailedError. */
   take(item: ItemName): Promise<Taken<T>>;
   /** Reads items that will probably be taken next. They stay in the queue. */
   readAhead?(items: readonly ItemName[]): void;
   close(): void;
 }
 
-/** Stores again what a settlement leaves of an item. */
+/** Returns the operations that store the requeued and rejected messages of a settlement. */
 export function storeAgain(
   { client, path, errorPath }: Pick<DeliveryScope<unknown>, 'client' | 'path' | 'errorPath'>,
   { label }: ItemName,
@@ -80,7 +83,7 @@ export function storeAgain(
   ];
 }
 
-/** At the end of a queue, under the name that it had without its number (CURATOR-56, 224). */
+/** Returns the operation that appends an item to a queue, with its old label and a new number (CURATOR-56, 224). */
 export const storeItem = (
   { op }: CuratorFramework,
   path: string,

@@ -1,9 +1,9 @@
 /**
- * A consumer by callback (Curator's `QueueConsumer`): one call after the other, or `concurrency` lines of them, as long as it isn't stopped,
- * whatever goes wrong.
+ * A consumer that calls a callback (Curator's `QueueConsumer`), with up to `concurrency` calls at a time. It continues
+ * after errors until it is stopped.
  *
- * What must always hold: a message is settled by what its call came to. The next call doesn't wait for that, as far as `prefetch` lets it: messages
- * that are acknowledged meanwhile share a transaction. The end waits for all.
+ * What must always hold: the outcome of a call settles its message. If `prefetch` allows, the next call starts without
+ * waiting for that, so acknowledgements can share a transaction. Closing waits for all of them.
  */
 import { type Clock, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from '../../closing.ts';
@@ -15,7 +15,7 @@ import type { QueueMessage, Verdict } from '../item/message.ts';
 import type { StartSpan } from '../item/trace.ts';
 import type { QueueConsumer } from './consumer.ts';
 
-/** Its messages are settled by what the call comes to. */
+/** Processes one message. Returning acknowledges it; throwing settles it by `errorMode`. */
 export type CallbackConsumer<T> = (
   value: T,
   message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>,
@@ -28,7 +28,7 @@ export interface MessageLoopOptions<T> {
   /** Whether the consumer has a limit of attempts, and so a pause for each message that has failed. */
   readonly hasLimit?: boolean | undefined;
   readonly clock: Clock;
-  /** Without it, the end waits for a connection. */
+  /** Without the client, closing waits for a connection. */
   readonly client?: CuratorFramework | undefined;
   /** @param item the path of the item that the error is about */
   readonly report: (error: unknown, item?: string) => void;
@@ -37,7 +37,7 @@ export interface MessageLoopOptions<T> {
   readonly onEnd: () => void;
 }
 
-/** Before the servers are asked again for what they have refused, ms. */
+/** The pause before a retry after a server error, in ms. */
 const REFUSED_PAUSE_MS = 5_000;
 
 const verdictOf: Readonly<Record<MessageLoopOptions<unknown>['errorMode'], Verdict>> = {
@@ -51,12 +51,12 @@ export class MessageLoop<T> {
   readonly #options: MessageLoopOptions<T>;
   readonly #closing = new AbortController();
   #consumer: QueueConsumer<T>;
-  /** What its messages are settled by. None of it rejects. */
+  /** Settlements in progress. These promises never reject. */
   readonly #settling = new Set<Promise<boolean>>();
   #running: Promise<void> = Promise.resolve();
   /** The calls that are under way. */
   readonly #calls = new Set<Promise<unknown>>();
-  /** Resolves when what they had in hand has been given back without them. */
+  /** Resolves when the time limit has passed and the messages of running calls are back in the queue. */
   readonly #interrupted: Promise<void>;
   #onInterrupted: () => void = () => undefined;
   #onClosedByCall: () => void = () => undefined;
@@ -75,14 +75,13 @@ export class MessageLoop<T> {
     return this;
   }
 
-  /** It ends with the loop, which settles what is in hand. */
+  /** The current consumer. The loop settles its messages and ends it. */
   get consumer(): QueueConsumer<T> {
     return this.#consumer;
   }
 
   /**
-   * Resolves when the calls that are under way are over, and all messages are settled; without a connection, when the calls are over. From
-   * within a call it waits for none.
+   * Waits for running calls and, while connected, until all messages are settled. Inside a callback it does not wait.
    */
   async close(): Promise<void> {
     const ended = this.end();
@@ -98,8 +97,8 @@ export class MessageLoop<T> {
   }
 
   /**
-   * For one that is being closed: the calls get so long. Then their messages are given back, which fires `held.signal`, and {@link close}
-   * waits for the calls no more.
+   * Gives the running calls of a closing loop a time limit. Then their messages are given back, which fires
+   * `held.signal`, and {@link close} stops waiting.
    */
   interruptAfter(timeoutMs: number): void {
     const timer = this.#options.clock.after(timeoutMs, async () => {
@@ -123,7 +122,7 @@ export class MessageLoop<T> {
     const { signal } = this.#closing;
     for (;;) {
       const ends = await Promise.allSettled(Array.from({ length: concurrency }, () => this.#handleInTurn()));
-      // One of them is told why the consumer has ended, if it has failed.
+      // If the consumer fails, exactly one of the workers receives the error.
       const failure = ends.find((end) => end.status === 'rejected');
       if (failure === undefined || signal.aborted || hasCode(failure.reason, 'CLIENT_CLOSED')) break;
       report(failure.reason);
@@ -136,7 +135,7 @@ export class MessageLoop<T> {
     onEnd();
   }
 
-  /** One message after the other. Rejects with what ends the consumer. */
+  /** Processes messages one at a time. Rejects with the error that ends the consumer. */
   async #handleInTurn(): Promise<void> {
     const growingPause = new GrowingPause();
     for (let next = await this.#consumer.next(); !next.done; next = await this.#consumer.next()) {
@@ -145,7 +144,7 @@ export class MessageLoop<T> {
     }
   }
 
-  /** It gives back what is not settled. */
+  /** Ends the consumer, which returns unsettled messages to the queue. */
   async #endConsumer(): Promise<void> {
     await Promise.all(this.#settling);
     await this.#consumer.return();
@@ -168,7 +167,7 @@ export class MessageLoop<T> {
         span?.end({ error });
         this.#options.report(error, path);
       }
-      // It was interrupted, and has not failed: it is delivered again.
+      // An interrupted call does not count as failed: its message is delivered again.
       verdict = held?.signal.aborted ? 'release' : verdictOf[this.#options.errorMode];
     }
     span?.end();
@@ -176,12 +175,12 @@ export class MessageLoop<T> {
     const settling = this.#settle(message, verdict).finally(() => this.#settling.delete(settling));
     this.#settling.add(settling);
     if (verdict === 'requeue' && this.#options.hasLimit) return await settling;
-    // Its znode is gone: what is to be stored again is nowhere else.
+    // The znode is deleted, so a requeued message exists only in memory until it is stored.
     if (message.held === undefined) await settling;
     return isDone;
   }
 
-  /** Never rejects. False if it could not be done. */
+  /** Never rejects. Returns false if the message could not be settled. */
   async #settle(message: QueueMessage<T>, verdict: Verdict | 'release'): Promise<boolean> {
     try {
       if (verdict === 'release') await message.held?.release();
@@ -189,7 +188,7 @@ export class MessageLoop<T> {
       return true;
     } catch (error) {
       this.#options.report(error, message.path);
-      // It may still be locked, for nobody.
+      // Otherwise the item might stay locked with no call processing it.
       await message.held?.release();
       return false;
     }

@@ -1,13 +1,14 @@
 /**
- * Small transactions that are asked for in the same turn, sent as one: they cost the servers one entry of their log instead of many. If that one is
- * refused, each is sent alone, and comes to what it would have come to by itself.
+ * Combines the small transactions of one event loop turn, so that they cost the servers one log entry. If the server
+ * refuses the batch, each transaction is sent alone and gets its own result.
  *
- * What must always hold: nobody gets the result of another's operations. After a lost answer a joint one may be refused because of itself;
- * then each is, too, and must know how to see that, as every transaction that is sent twice.
+ * What must always hold: no caller gets the result of another caller's operations. After a lost reply, a resent batch
+ * may conflict with its own first attempt. Each of its transactions is then refused too. Callers must detect that, as
+ * for any resent transaction.
  */
 import { type CuratorFramework, isRetryable, isZooKeeperError, type TransactionOp } from 'zookeeper-client-ts';
 
-/** How many are sent as one at most. */
+/** The most transactions in one batch. */
 const JOINED_MAX = 64;
 
 interface Member {
@@ -20,18 +21,18 @@ interface Member {
 export class TransactionBatches {
   readonly #client: CuratorFramework;
   #waiting: Member[] = [];
-  /** How many are sent as one: fewer after a refusal, for where others interfere the next one will be refused as well. */
+  /** The current batch size. It shrinks after a refusal, because under contention the next batch would fail too. */
   #joined = JOINED_MAX;
 
-  /** @param client that sends them, in its session if it is bound to one */
+  /** @param client sends the transactions, in its session if it is bound to one */
   constructor(client: CuratorFramework) {
     this.#client = client;
   }
 
   /**
    * Applies the operations, or none.
-   * @param onSent called when they have been sent, perhaps together with others: what is sent from then on is executed behind them, unless
-   *   they had to be sent again
+   * @param onSent called when the operations have been sent. Later requests run after them, unless they have to be
+   *   resent
    */
   transaction(ops: readonly TransactionOp[], onSent: () => void = () => undefined): Promise<void> {
     return new Promise((resolve, reject) => {

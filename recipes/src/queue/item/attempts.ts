@@ -1,10 +1,11 @@
 /**
- * How often a message is tried whose consumer fails, and when. What has failed so far stands behind the items, in the data of their znode
- * (`item-format.ts`): so it holds for all consumers that have a limit, over crashes and hand-overs, and those of Curator pass over it.
+ * The limit and the pauses for retries of failed messages. The znode stores the count of failures after its items
+ * (`item-format.ts`). So all consumers with a limit share the count, and it survives crashes. Curator's consumers
+ * ignore it.
  */
 import type { Settlement } from './message.ts';
 
-/** Of a znode's items. */
+/** The attempts to process a znode's items. */
 export interface Attempts {
   /** How many have failed. */
   readonly failed: number;
@@ -16,18 +17,21 @@ export const NO_ATTEMPTS: Attempts = { failed: 0, retryAt: 0 };
 
 export interface AttemptLimit {
   readonly maxAttempts: number;
-  /** After the first attempt; twice as long after each other one. */
+  /** The pause after the first attempt. It doubles after each further attempt. */
   readonly retryPauseMs: number;
 }
 
-/** However many have failed: ms. */
+/** The longest pause, in ms. */
 export const RETRY_PAUSE_MS_MAX = 3_600_000;
 
-/** When the items may be tried, if that is later than now. A time that no pause can reach is that of a wrong clock, and doesn't count. */
+/**
+ * Returns the time of the next attempt if it is in the future. A time beyond the longest pause comes from a wrong
+ * clock, and is ignored.
+ */
 export const retryTimeOf = ({ retryAt }: Attempts, now: number): number | undefined =>
   retryAt > now && retryAt <= now + RETRY_PAUSE_MS_MAX ? retryAt : undefined;
 
-/** What a settlement comes to: with a limit, what is put again has failed. */
+/** Applies the attempt limit to a settlement. With a limit, a requeue counts as a failed attempt. */
 export function countAttempt(
   settlement: Settlement,
   { before, limit, now }: { readonly before: Attempts; readonly limit: AttemptLimit | undefined; readonly now: number },

@@ -2,7 +2,7 @@ import { type CuratorFramework, hasCode, type Watcher, WatcherType } from 'zooke
 
 interface Removal {
   readonly watcher: Watcher;
-  /** Receives what the servers refuse. */
+  /** Receives server errors. */
   readonly report: (error: unknown) => void;
 }
 
@@ -21,7 +21,7 @@ export async function removeWatcher(
   try {
     await client.removeWatches(path, { watcher, type, quietly: true });
   } catch (error) {
-    // It has gone with the session.
+    // The watch has ended with the session.
     if (!hasCode(error, 'CLIENT_CLOSED', 'SESSION_EXPIRED')) report(error);
   }
 }

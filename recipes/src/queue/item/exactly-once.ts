@@ -1,15 +1,15 @@
 /**
- * Transactions that are applied once, although a request whose answer was lost is sent again. A sequential create can't be made
- * idempotent by its name where the name is Curator's; so each transaction writes, besides what it is for, to a znode of our own:
+ * Applies a transaction exactly once, even if it is resent after a lost reply. Curator fixes the names of items, so a
+ * name cannot make a sequential create idempotent. Instead, each transaction also writes to a znode of our own, the
+ * mark:
  *
  *     <queue>-producers/<uuid>      ephemeral, empty; its version is the number of transactions that were applied
  *     <queue>/producer-<uuid>       the same, where nothing may be created beside the queue
  *
- * and demands the version that this client knows. If that is refused, the transaction before this one, with the same version, was
- * ours, and was applied.
+ * The write requires the version that this client knows. A version conflict proves that an earlier attempt was applied.
  *
- * What must always hold: one transaction at a time; none is sent in another session than that of the znode. So the outcome stays
- * unknown only if the session ends, or the retry policy does, before the answer is there; then the znode is given up as well.
+ * What must always hold: transactions run one at a time, and only in the mark's session. The outcome is unknown only if
+ * the session or the retry policy ends before a reply arrives. The mark is then abandoned.
  */
 import {
   ConnectionLossError,
@@ -25,7 +25,7 @@ import {
 } from 'zookeeper-client-ts';
 import { deleteNowOrLater } from '../../ownership/owned-znode.ts';
 
-/** Of a mark among the items, which is none. */
+/** The prefix of a mark that is stored among the items. It is not an item. */
 export const MARK_PREFIX = 'producer-';
 
 /** The parent of the marks. */
@@ -45,7 +45,7 @@ export class ExactlyOnce {
   readonly #report: (error: unknown) => void;
   #mark: Mark | undefined;
 
-  /** @param report told what can't be cleaned up */
+  /** @param report receives cleanup errors */
   constructor(client: CuratorFramework, queuePath: string, report: (error: unknown) => void) {
     this.#client = client;
     this.#queuePath = queuePath;
@@ -53,9 +53,10 @@ export class ExactlyOnce {
   }
 
   /**
-   * Applies the operations, or none. Resolves to the result of each, or to none if only their answer was lost; waits for a connection as
-   * the client's retry policy does. Not to be called again before it has settled.
-   * @throws what the servers refuse, with `operationCodes` whose first one is not the caller's; ConnectionLossError if the outcome is unknown
+   * Applies all operations or none. Resolves to their results, or to an empty list if they were applied but the reply
+   * was lost. The client's retry policy limits the wait for a connection. Calls must not overlap.
+   * @throws server errors, whose first entry in `operationCodes` belongs to the mark; ConnectionLossError if the
+   *   outcome is unknown
    */
   async transaction(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
     for (;;) {
@@ -80,7 +81,7 @@ export class ExactlyOnce {
   }
 
   /**
-   * That of the last transaction, which is the czxid of what it has created: for whoever got no results.
+   * Returns the zxid of the last transaction. After a lost reply, it identifies the created znodes by their czxid.
    * @throws ConnectionLossError if the session has ended since
    */
   async lastZxid(): Promise<Zxid> {
@@ -89,7 +90,7 @@ export class ExactlyOnce {
     return stat.mzxid;
   }
 
-  /** Takes the znode away. Resolves when it is gone; without a connection at once. */
+  /** Deletes the mark. Waits for that only while connected. */
   async close(): Promise<void> {
     const mark = this.#mark;
     this.#mark = undefined;
@@ -136,11 +137,11 @@ export class ExactlyOnce {
       }
       if (hasCode(error, 'NO_NODE') && refusedAt(error) === 0) {
         this.#mark = undefined;
-        // Somebody has deleted it, and all that this says of an attempt whose answer was lost is lost with it.
+        // Another client deleted the mark, which was the only evidence of an attempt whose reply was lost.
         if (!isSentOnce) throw this.#unknown(error);
         return this.#apply(client, await this.#markIn(client, mark.sessionId), ops);
       }
-      // It may still be applied, after the next one: not if the znode is gone by then.
+      // Delete the mark, so that this transaction cannot be applied after the next one.
       if (isRetryable(error)) await this.close();
       throw error;
     } finally {
@@ -159,7 +160,7 @@ export class ExactlyOnce {
   }
 }
 
-/** Which operation of a transaction was refused; −1 if that is not said. */
+/** Returns the index of the refused operation of a transaction, or −1 if the error does not name one. */
 export const refusedAt = ({
   code,
   operationCodes = [],

@@ -1,5 +1,5 @@
 /**
- * What the data of a queue's znode look like (Curator's `ItemSerializer`, compatible with it to the byte):
+ * The data format of a queue's znodes (Curator's `ItemSerializer`, compatible with it to the byte):
  *
  *     00 01 00 01                              int32: version
  *     ( 01  length: int32  payload )*          one for each item; the length may be 0
@@ -41,13 +41,13 @@ export function encodeItems(payloads: readonly Uint8Array[], attempts: Attempts 
 }
 
 /**
- * The items that a znode's data hold: views of these data.
- * @throws RangeError that names the offset, if nobody can have written them
+ * Returns the items in a znode's data, as views without a copy.
+ * @throws RangeError that names the offset, if the data is malformed
  */
 export const decodeItems = (data: Uint8Array): Uint8Array[] => decode(data).payloads;
 
 /**
- * What follows the items, if it is ours: others may have written anything there, or nothing.
+ * Reads the attempt record after the items. Any other trailing bytes, or none, mean no attempts.
  * @throws RangeError as {@link decodeItems}
  */
 export function decodeAttempts(data: Uint8Array): Attempts {

@@ -1,5 +1,5 @@
 /**
- * The names of a queue's znodes, and the order that they give (Curator's, to the letter):
+ * The names of a queue's znodes and their order (the same as Curator's):
  *
  *     item     = "queue-" label sequence          ; sequence: 10 digits, or "-" and 9 or 10 digits
  *     label    = ""                               ; DistributedQueue
@@ -7,8 +7,8 @@
  *              | ( "0" | "1" ) 8 hex digits       ; DistributedPriorityQueue: "1" from 0 on, then the 32 bits; low ones first
  *              | "|" hex digits "|"               ; DistributedDelayQueue: when it is due, ms since 1970
  *
- * What must always hold: an item that is stored again gets the label that it had, and a new sequence number; never its whole name
- * with another number behind it (CURATOR-56, 224). So its id and its priority stay with it. (Curator's loses its priority.)
+ * What must always hold: a requeued item keeps its label and gets a new sequence number in place of the old one
+ * (CURATOR-56, 224). So it keeps its id and priority. (In Curator it loses its priority.)
  */
 import { sequenceOf, sequenceSuffix } from 'zookeeper-client-ts';
 import { MARK_PREFIX } from './exactly-once.ts';
@@ -16,7 +16,7 @@ import { MARK_PREFIX } from './exactly-once.ts';
 /** What all names of items begin with. */
 export const ITEM_PREFIX = 'queue-';
 
-/** A name, read. */
+/** A parsed item name. */
 export interface ItemName {
   readonly name: string;
   /** Between prefix and sequence number. */
@@ -24,11 +24,11 @@ export interface ItemName {
   readonly sequence: number;
   /** Lower ones come first. Those of one rank come in the order of their sequence numbers. */
   readonly rank: string | number;
-  /** ms since 1970; 0: always. */
+  /** The due time in ms since 1970. 0 means always due. */
   readonly dueAt: number;
 }
 
-/** What a kind of queue makes of labels. */
+/** How a kind of queue interprets labels. */
 export interface QueueOrder {
   /** What the names begin with. {@link ITEM_PREFIX} by default. */
   readonly prefix?: string;
@@ -44,7 +44,7 @@ export const byName: QueueOrder = { rankOf: (label) => label, dueAtOf: always };
 /** In the order in which they were put, whatever their ids. */
 export const bySequence: QueueOrder = { rankOf: always, dueAtOf: always };
 
-/** When they are due. Two of the same millisecond come in the order in which they were put. */
+/** By due time. Items of the same millisecond come in the order in which they were put. */
 export const byDueTime: QueueOrder = {
   rankOf: (label) => dueAtOf(label),
   dueAtOf: (label) => dueAtOf(label),
@@ -65,11 +65,11 @@ function dueAtOf(label: string): number {
   return hex === undefined ? 0 : Number.parseInt(hex, 16);
 }
 
-/** The children of a queue's path, told apart. */
+/** The children of a queue's path, split into items and others. */
 export interface QueueListing {
-  /** The next one to be consumed first. */
+  /** In delivery order. */
   readonly items: readonly ItemName[];
-  /** Names of children that are no items. */
+  /** Names of children that are not items. */
   readonly strangers: readonly string[];
 }
 
@@ -87,11 +87,11 @@ export function readListing(children: readonly string[], order: QueueOrder): Que
   return { items, strangers };
 }
 
-/** Which one is consumed first. */
+/** Compares items by delivery order. */
 export const compareItems = (a: ItemName, b: ItemName): number =>
   a.rank === b.rank ? (a.sequence - b.sequence) | 0 : a.rank < b.rank ? -1 : 1;
 
-/** Undefined if it is no item's. */
+/** Returns undefined if the name is not an item's name. */
 export function readItemName(name: string, order: QueueOrder): ItemName | undefined {
   const { prefix = ITEM_PREFIX } = order;
   if (!name.startsWith(prefix)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * What consumers get out of a queue, and what becomes of it. A znode may hold several messages, which were put together; it is in hand as
- * a whole, and goes as a whole, when the last of them is settled.
+ * The messages that consumers receive, and their settlement. A znode may hold several messages that were put together.
+ * One consumer holds the whole znode, and deletes it when its last message is settled.
  */
 
 import type { Ownership } from '../../ownership/ownership.ts';
@@ -9,7 +9,7 @@ import { RecipeStateError } from '../../recipe-state.ts';
 /** Trace headers, such as `traceparent`. */
 export type TraceHeaders = Readonly<Record<string, string>>;
 
-/** A message of a queue. Each has to be settled, by one of its methods: what isn't counts against `prefetch`. */
+/** A message of a queue. Settle it with one of its methods. Until then it counts against `prefetch`. */
 export interface QueueMessage<T> {
   readonly value: T;
   /** The znode that it came in. */
@@ -17,26 +17,28 @@ export interface QueueMessage<T> {
   /** The producer's trace headers, if the serializer carries them: see `withTrace`. */
   readonly trace?: TraceHeaders | undefined;
   /**
-   * With delivery `at-least-once`, what keeps others from it: an ephemeral lock, whose signal fires before anybody else can get it, and whose
-   * token is higher each time that it is delivered. `release()` gives it back as it is. Undefined with `at-most-once`: the znode is gone.
+   * With `at-least-once`, the item's ephemeral lock. Its signal fires before another consumer can get the item, and its
+   * token grows with each delivery. `release()` returns the item to the queue unchanged. Undefined with `at-most-once`,
+   * where the znode is already deleted.
    */
   readonly held: Ownership | undefined;
   /**
-   * It has been dealt with. Resolves when the znode is gone, deleted together with our lock in one transaction (CURATOR-605); of several
-   * messages in one znode, all but the last resolve at once, and if this process crashes before that one, all of them are delivered again.
-   * With `at-most-once` there is nothing to do.
+   * Acknowledges the message. Resolves when one transaction has deleted the znode and its lock (CURATOR-605). If the
+   * znode holds several messages, all but the last resolve at once. A crash before the last one redelivers them all.
+   * Does nothing with `at-most-once`.
    *
-   * @throws OwnershipLostError if it wasn't held any more: it is, or will be, delivered again; SessionFailedError or ConnectionLossError if
-   *   that is unknown
+   * @throws OwnershipLostError if the lock was lost, so that the message is delivered again; SessionFailedError or
+   *   ConnectionLossError if the outcome is unknown
    */
   ack(): Promise<void>;
   /**
-   * Puts it at the end of the queue (of its priority, of its due time), as {@link ack} does and with the same errors. Its znode is another one then.
-   * With `maxAttempts`: this attempt has failed. The message keeps its place, and is delivered again after a pause, or goes to `errorPath`.
+   * Moves the message to a new znode at the end of the queue, with the same priority or due time. Resolves and rejects
+   * like {@link ack}. With `maxAttempts` it counts a failed attempt instead: the message keeps its place and returns
+   * after a pause, or goes to `errorPath`.
    */
   requeue(): Promise<void>;
   /**
-   * Moves it to the queue's `errorPath`, as {@link ack} does and with the same errors.
+   * Moves the message to the queue's `errorPath`. Resolves and rejects like {@link ack}.
    * @throws RecipeStateError if the queue has none
    */
   reject(): Promise<void>;
@@ -45,15 +47,15 @@ export interface QueueMessage<T> {
 /** How a message is settled. */
 export type Verdict = 'ack' | 'requeue' | 'reject';
 
-/** Of a znode that is settled: the payloads that are to be stored again, and where. */
+/** The payloads of a settled znode that must be stored again, by destination. */
 export interface Settlement {
   readonly requeued: readonly Uint8Array[];
   readonly rejected: readonly Uint8Array[];
-  /** Nobody has seen them: they are just given back. */
+  /** The messages were never delivered, so no attempt is counted. */
   readonly isUntried?: boolean | undefined;
 }
 
-/** One of the items of a znode, as bytes and as what they mean. */
+/** One item of a znode, with its payload and its deserialized value. */
 export interface ReadItem<T> {
   readonly payload: Uint8Array;
   readonly value: T;
@@ -65,15 +67,15 @@ export interface ZnodeInHandOptions<T> {
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
   readonly hasErrorPath: boolean;
-  /** Called when all messages are settled; again if it has failed, and somebody settles again. */
+  /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
 
-/** A znode, and what was decided on its messages. */
+/** A taken znode and the verdicts on its messages. */
 export class ZnodeInHand<T> {
   readonly messages: readonly QueueMessage<T>[];
   readonly #options: ZnodeInHandOptions<T>;
-  /** By the place of the message. */
+  /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
   #settling: Promise<void> | undefined;
 

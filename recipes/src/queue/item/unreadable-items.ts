@@ -1,6 +1,6 @@
 /**
- * Items that a consumer could not read, and that stay in the queue for one who can. So that they take no room in a queue with a limit, whoever
- * meets one leaves a mark:
+ * Unreadable items stay in the queue for a consumer that can read them. They must not count against `maxItems`, so the
+ * consumer that finds one creates a mark:
  *
  *     <path>-unreadable/<name of the item>     persistent, empty; deleted by a producer that finds the item gone
  */
@@ -20,7 +20,8 @@ export class UnreadableItems {
     try {
       await this.#client.create(joinPath(this.#folder, name), { data: '', compressed: false, containers: true });
     } catch (error) {
-      // Somebody else has met it, too. Without the right to make a folder, it takes its room.
+      // Another consumer has marked the item, or we may not create the folder. An unmarked item counts against the
+      // limit.
       if (!hasCode(error, 'NODE_EXISTS', 'NO_AUTH')) throw error;
     }
   }

@@ -38,7 +38,7 @@ export interface ViewUser {
   /** Whether it needs new items before it has used up the known ones. */
   readonly needsEveryChange: boolean;
   readonly onChange?: () => void;
-  /** Receives the names of children that are no items. */
+  /** Receives the names of children that are not items. */
   readonly onStrangers?: (names: readonly string[]) => void;
 }
 

@@ -16,7 +16,7 @@ import { bySequence } from '../item/item-names.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 
-/** The most items of one transaction: other clients want to be served as well. */
+/** The most items in one transaction. Larger ones would delay other clients. */
 export const BATCH_ITEMS_MAX = 512;
 const SMALL_BATCH_ITEMS = 2;
 
@@ -57,7 +57,7 @@ export class QueueRoom {
     this.#user = { needsEveryChange: true, onChange: this.#wakeUp.call };
   }
 
-  /** Waits until there is room, or until nothing is wanted. */
+  /** Waits until there is room, or until no put is waiting. */
   async find(): Promise<Room> {
     const { maxItems, wanted } = this.#options;
     const folder = marksFolderOf(this.#path);
@@ -84,7 +84,7 @@ export class QueueRoom {
     return true;
   }
 
-  /** Fewer items are wanted. */
+  /** Called when waiting puts were withdrawn. */
   onWithdrawn(): void {
     this.#wakeUp.call();
   }

@@ -1,12 +1,12 @@
 /**
- * How items get into a queue. All that is put while a transaction is under way goes into the next one, so that a thousand puts cost a few
- * round trips and a few syncs of the server's log.
+ * Stores the items of a queue. All puts that arrive during a transaction share the next one. So a thousand puts cost a
+ * few round trips and a few syncs of the server's log.
  *
  * What must always hold:
  * - A put resolves when its item is stored, and not before; one that rejects with a refusal has stored nothing. An answer that was lost
  *   doesn't duplicate an item (`queue/item/exactly-once.ts`).
  * - Items are stored in the order in which they were put, also over lost connections.
- * - One item that is refused doesn't take others with it.
+ * - A refused item does not make other puts fail.
  * - With a limit, puts wait while the queue has that many items (`capacity.ts`).
  * - Every put settles: also when its signal fires, when the queue is closed, and when the client is.
  */
@@ -28,21 +28,21 @@ import { DuplicateIdError, type KnownIds, UniqueIds } from './unique-ids.ts';
 
 /** The limit of one transaction: a server refuses frames of 1 MiB. */
 const BATCH_BYTES_MAX = 256 * 1024;
-/** What an operation takes beside data and path, roughly. */
+/** The approximate size of an operation without its data and path. */
 const OPERATION_BYTES = 64;
 
 export interface QueueProducerOptions {
   /** How many children the queue may have. */
   readonly maxItems: number;
   readonly report: (error: unknown) => void;
-  /** Whether a name, without its number, may be there once. */
+  /** Whether names must be unique apart from their sequence numbers. */
   readonly hasUniqueIds?: boolean | undefined;
 }
 
 export interface PutOptions {
   /**
-   * Aborting rejects with the signal's reason. An item that waits for its turn is not stored; one whose transaction is under way may be,
-   * all the same.
+   * Aborting rejects with the signal's reason. An item that has not been sent is not stored. An item that has been sent
+   * may still be stored.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -51,7 +51,7 @@ export interface PutOptions {
 interface Put {
   readonly name: string;
   readonly data: Uint8Array;
-  /** Whether the item is looked for if the answer with its path was lost. */
+  /** Whether to search for the item's path after a lost reply. */
   readonly findsPath: boolean;
   readonly signal: AbortSignal | undefined;
   /** Its batch was refused, perhaps because of another item: it gets a transaction of its own. */
@@ -77,7 +77,7 @@ export class QueueProducer {
   readonly #room: QueueRoom | undefined;
   /** Not sent yet, oldest first. */
   #waiting: Put[] = [];
-  /** Those that have not settled. */
+  /** Puts that have not settled. */
   readonly #open = new Set<Promise<unknown>>();
   #running: Promise<void> | undefined;
   #isClosed = false;
@@ -94,12 +94,12 @@ export class QueueProducer {
 
   /**
    * Stores an item.
-   * @param name what the server's sequence number is put behind
-   * @throws RecipeStateError if the queue is closed first; ClientClosedError; ConnectionLossError if the outcome is unknown, or nothing was
-   *   sent within the client's retry policy; and what the servers refuse
+   * @param name the item's name without the sequence number
+   * @throws RecipeStateError if the queue is closed first; ClientClosedError; ConnectionLossError if the outcome is
+   *   unknown, or nothing was sent within the client's retry policy; and server errors
    */
   put(name: string, data: Uint8Array, options: PutOptions = {}): Promise<void> {
-    // Nobody may rely on the path: it is not looked for if the answer was lost.
+    // Hide the path from callers: it is missing after a lost reply.
     return this.#putOpen(name, data, { ...options, findsPath: false }) as Promise<unknown> as Promise<void>;
   }
 
@@ -116,7 +116,7 @@ export class QueueProducer {
     return stored;
   }
 
-  /** Resolves when all that was put before is stored; rejects with the first failure among it, or with `signal.reason`. */
+  /** Resolves when all earlier puts are stored. Rejects with the first failure among them, or with `signal.reason`. */
   async flush({ signal }: PutOptions = {}): Promise<void> {
     signal?.throwIfAborted();
     const all = Promise.all(this.#open);
@@ -127,7 +127,7 @@ export class QueueProducer {
     });
   }
 
-  /** What has not been sent is refused; what is under way settles as it will. Resolves when that is done. */
+  /** Rejects unsent puts. While connected, waits until the sent ones have settled. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#refuseWaiting(this.#closedError());
@@ -175,7 +175,7 @@ export class QueueProducer {
     for (const { reject } of this.#waiting.splice(0)) reject(reason);
   }
 
-  /** What is put in the same turn goes together. */
+  /** Puts of the same event loop turn share a transaction. */
   #start(): void {
     this.#running ??= new Promise((resolve) => {
       this.#client.clock.soon(() => this.#run().then(resolve));
@@ -196,7 +196,7 @@ export class QueueProducer {
         this.#refuseWaiting(error);
       }
     }
-    // In the same step as the last look: what is put from here on starts another run.
+    // No await since the loop's last check: any later put starts another run.
     this.#running = undefined;
   }
 
@@ -251,7 +251,7 @@ export class QueueProducer {
     else for (const [index, { resolve }] of batch.entries()) resolve(createdPath(results[index]));
   }
 
-  /** They are stored, whatever comes of looking for them: nothing is sent again. */
+  /** Finds the paths of a stored batch and settles its puts. The batch is not resent, even if the search fails. */
   async #tellFound(batch: readonly Put[]): Promise<void> {
     try {
       const zxid = await this.#once.lastZxid();

@@ -1,24 +1,23 @@
 /**
- * The paths of items whose answer was lost: the server chose their sequence numbers, and said them once.
+ * Finds the paths of stored items after a lost reply. Only that reply contained their sequence numbers.
  *
- * All that a transaction creates has its zxid. Of several with the same label and the same bytes nobody can tell which is which, and nobody
- * needs to.
+ * All znodes that a transaction creates have its zxid. Items with the same label and data are interchangeable.
  */
 import { type CuratorFramework, hasCode, joinPath, type MultiResult, type Zxid } from 'zookeeper-client-ts';
 import { bySequence, ITEM_PREFIX, readListing } from '../item/item-names.ts';
 import { namesIn } from '../item/listing.ts';
 
-/** What was stored: its name lacks the sequence number. */
+/** A stored item. Its name lacks the sequence number. */
 export interface StoredItem {
   readonly name: string;
   readonly data: Uint8Array;
 }
 
-/** Undefined if it has created nothing. */
+/** Returns undefined if the operation was not a create. */
 export const createdPath = (result: MultiResult | undefined): string | undefined =>
   result?.kind === 'create' ? result.path : undefined;
 
-/** The path of each, undefined for those that are gone again. @param zxid of the transaction that has stored them */
+/** Returns the path of each item that transaction `zxid` stored, or undefined for an item that is already gone. */
 export async function findStored(
   client: CuratorFramework,
   path: string,

@@ -1,10 +1,10 @@
 /**
- * Ids that may be in a queue once. Whoever puts looks for them among the items, and stores in a transaction that is refused if anybody else has
- * stored since it looked. What that is seen by:
+ * Keeps the ids of a queue unique. A producer checks the existing ids, then sends a transaction that fails if another
+ * producer has stored items since. This znode detects the conflict:
  *
  *     <path>-ids      persistent, empty: its version rises with each transaction that stores
  *
- * So nothing has to be deleted with an item, whoever consumes it, and a crash leaves nothing behind.
+ * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
 import { type CuratorFramework, hasCode, shareClasses, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { Backoff } from '../../conflict-backoff.ts';
@@ -12,7 +12,7 @@ import { refusedAt } from '../item/exactly-once.ts';
 import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 
-/** An item with that id is in the queue: it waits, or a consumer has it in hand. Nothing was stored. */
+/** An item with that id is in the queue: it waits, or a consumer holds it. Nothing was stored. */
 export class DuplicateIdError extends ZooKeeperError {
   override readonly name = 'DuplicateIdError';
   override readonly code = 'DUPLICATE_ID';
@@ -20,11 +20,11 @@ export class DuplicateIdError extends ZooKeeperError {
 
 shareClasses({ DuplicateIdError });
 
-/** What is in the queue. */
+/** The ids in the queue. */
 export interface KnownIds {
   /** Whether an item has this name, without its number. */
   readonly has: (name: string) => boolean;
-  /** To be the first operation of the transaction that stores others. */
+  /** Must be the first operation of the transaction that stores new items. */
   readonly unchanged: TransactionOp;
 }
 
@@ -51,10 +51,10 @@ export class UniqueIds {
     this.#lookedAt = client.clock.now();
     this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
     const view = this.#view;
-    // Or an item that was acknowledged through another server would still be there.
+    // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);
     const version = await this.#version();
-    // Behind the version: it has all that was stored before.
+    // Update the view after reading the version, so that it has all items stored up to that version.
     await view.catchUp();
     return {
       has: (name) => view.items.withLabel(name.slice(ITEM_PREFIX.length)).length > 0,

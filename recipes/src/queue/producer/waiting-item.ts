@@ -1,6 +1,6 @@
 /**
- * Taking an item out of its queue that no consumer has in hand: with the lock that consumers make, in the transaction that deletes it. So nobody
- * gets what was taken out, and nothing is taken out that somebody has.
+ * Removes an item that no consumer holds. The transaction that deletes the item also creates its consumer lock. So a
+ * removed item is never delivered, and a held item is never removed.
  */
 import {
   type CuratorFramework,
@@ -14,13 +14,15 @@ import {
 import { type ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
 
 /**
- * The item doesn't wait, and nothing was changed:
- * - `IN_HAND`: a consumer has locked it, perhaps ahead of time. If that one fails or gives it back, it is delivered again;
- * - `GONE`: there is no such item any more. It was dealt with, taken out, or stored again under another path (a requeue does that).
+ * Why an item is not waiting. In both cases nothing was changed:
+ * - `IN_HAND`: a consumer has locked it, perhaps by prefetching. If that consumer fails or gives it back, it is
+ *   delivered again;
+ * - `GONE`: there is no such item any more. It was consumed, removed, or stored again under another path (a requeue
+ *   does that).
  */
 export type NotWaitingReason = 'IN_HAND' | 'GONE';
 
-/** What was to be cancelled or rescheduled doesn't wait any more; its `reason` says why. */
+/** The item to cancel or reschedule is no longer waiting; `reason` says why. */
 export class ItemNotWaitingError extends ZooKeeperError {
   override readonly name = 'ItemNotWaitingError';
   override readonly code = 'ITEM_NOT_WAITING';
@@ -38,12 +40,13 @@ shareClasses({ ItemNotWaitingError });
 export interface WaitingItem {
   readonly path: string;
   readonly lock: string;
-  /** Any by default. */
+  /** The required version of the item. By default any version matches. */
   readonly version?: number | undefined;
 }
 
 /**
- * Deletes it, and applies what is to come in its place, or does nothing at all. Resolves to the results of that, or to none if only the answer was lost.
+ * Deletes the item and applies `instead` in one transaction. Resolves to the results of `instead`, or to an empty list
+ * if they were applied but the reply was lost.
  * @throws ItemNotWaitingError; BadVersionError if it has another version
  */
 export async function takeOut(
@@ -65,7 +68,7 @@ export async function takeOut(
     } catch (error) {
       if (hasCode(error, 'NODE_EXISTS')) throw new ItemNotWaitingError(path, 'IN_HAND');
       if (!hasCode(error, 'NO_NODE')) throw error;
-      // Behind the operation of `once` and the lock.
+      // Operations 0 and 1 are the mark of `once` and the lock.
       if (refusedAt(error) === 2) throw new ItemNotWaitingError(path, 'GONE');
       await client.createContainers(parentOf(lock));
     }
