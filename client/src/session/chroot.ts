@@ -1,7 +1,6 @@
 /**
- * The path below which all paths of a client lie, if its connect string has one. The prefix goes on exactly once on the way out and
- * comes off exactly once on the way back, so that the user never sees it. Results are only ever stripped at the end of a
- * component: `/app` is no prefix of `/application`.
+ * The path prefix from the connect string. It is added once to each request and removed once from each reply, so the
+ * user never sees it. Only whole components are removed: `/app` is not a prefix of `/application`.
  */
 export class Chroot {
   /** Empty for none. */
@@ -26,7 +25,7 @@ export class Chroot {
     return this.#prefix || '/';
   }
 
-  /** Whether the server's path is the client's at all. */
+  /** Whether a server path lies inside the chroot. */
   contains(path: string): boolean {
     return path === this.#prefix || path.startsWith(`${this.#prefix}/`);
   }

@@ -1,6 +1,7 @@
 /**
- * The connect string: `host[:port],host[:port],…[/chroot]`, as Apache ZooKeeper's clients read it (`ConnectStringParser`,
- * `NetUtils`). An IPv6 address stands in brackets. The chroot is a path below which all of the client's paths lie.
+ * The connect string: `host[:port],host[:port],…[/chroot]`, as Apache ZooKeeper's clients read it
+ * (`ConnectStringParser`, `NetUtils`). An IPv6 address needs brackets. The chroot is a path below which all of the
+ * client's paths lie.
  */
 import { type InvalidPathError, validatePath } from 'zookeeper-protocol-ts';
 import { InvalidConnectStringError } from '../errors.ts';

@@ -1,10 +1,10 @@
 /**
- * What has arrived and waits to reach the user: answers and events, in the order of arrival (the event thread of
- * ZooKeeper's Java client). Nothing of the user's runs while bytes are being parsed.
+ * Queues replies and events for the user, in order of arrival (the event thread of ZooKeeper's Java client). No user
+ * code runs while bytes are being parsed.
  *
- * Answers settle promises, and what awaits them runs only when the present event is over. So that an event never overtakes
- * an answer that came before it, an event behind an answer waits until that answer's promises have been dealt with. An
- * answer behind an event needs no such care: the event's listeners run at once.
+ * A reply settles a promise, whose continuations run later. An event that follows a reply waits for those
+ * continuations, so that it cannot overtake the reply. A reply that follows an event need not wait, because listeners
+ * run synchronously.
  */
 import type { Clock } from './transport.ts';
 
@@ -12,7 +12,7 @@ type Delivery = { readonly kind: 'answer' | 'event'; readonly run: () => void };
 
 export class Deliveries {
   readonly #clock: Clock;
-  /** In the order of arrival. As long as what the server sends: it holds nothing that was not received or asked for. */
+  /** In order of arrival. Its length is bounded by what was received or requested. */
   #waiting: Delivery[] = [];
 
   constructor(clock: Clock) {
@@ -28,14 +28,14 @@ export class Deliveries {
   #deliver(): void {
     let answered = false;
     let count = 0;
-    // Deliveries that are added meanwhile go behind and are delivered as well.
+    // Deliveries added during the loop are appended and delivered too.
     for (const { kind, run } of this.#waiting) {
       if (kind === 'event' && answered) break;
       answered = answered || kind === 'answer';
       run();
       count++;
     }
-    // Only now, so that `add` did not ask for a second turn.
+    // Trim the queue only after the loop, so that `add` does not schedule a second turn.
     this.#waiting = this.#waiting.slice(count);
     if (this.#waiting.length > 0) this.#clock.soon(() => this.#deliver());
   }

@@ -1,19 +1,23 @@
 /**
- * Connects to servers by name. A name may have several addresses, such as that of a headless Kubernetes service, and they change. So it is
- * looked up for each attempt, and the attempts go from one address to the next: the first one may belong to a server without a quorum.
+ * Connects to servers by name. A name may have several addresses, such as that of a headless Kubernetes service, and
+ * they change. So it is looked up for each attempt, and the attempts go from one address to the next: the first one may
+ * belong to a server without a quorum.
  */
 import { isError } from 'zookeeper-protocol-ts';
 import type { Connection, ConnectionHandler, HostAddress, Transport } from './transport.ts';
 
 export interface DialHandler extends ConnectionHandler {
-  /** The addresses of the host are known now: see {@link Dialer.addressCount}. Not called if the transport gets the name. */
+  /**
+   * The addresses of the host are known now: see {@link Dialer.addressCount}. Not called if the transport gets the
+   * name.
+   */
   onLookedUp?(): void;
 }
 
 export class Dialer {
   readonly #transport: Transport;
   readonly #random: () => number;
-  /** Host → its addresses when it was last looked up, and those of them that were tried since all of them had been. */
+  /** Host → the number of its addresses at the last lookup, and the addresses tried in the current round. */
   readonly #hosts = new Map<string, { count: number; tried: Set<string> }>();
 
   constructor({ transport, random }: { readonly transport: Transport; readonly random: () => number }) {
@@ -40,7 +44,7 @@ export class Dialer {
     return new Dial(this.#transport, address, handler, (addresses) => this.#choose(address.host, addresses));
   }
 
-  /** In the order in which they are to be tried: those that were not tried yet, shuffled. */
+  /** Returns a source of the untried addresses, in random order. */
   #choose(host: string, addresses: readonly string[]): { take(): string | undefined } {
     const tried = this.#hosts.get(host)?.tried ?? new Set();
     const known = { count: addresses.length, tried: new Set(addresses.filter((each) => tried.has(each))) };
@@ -120,7 +124,7 @@ class Dial implements Connection {
   }
 }
 
-/** What all addresses said, in one error. */
+/** Combines the failures of all addresses into one error. */
 function joined(failures: readonly Error[]): Error {
   const [first, ...others] = failures;
   if (first === undefined) return new Error('the name has no address');

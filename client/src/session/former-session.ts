@@ -1,6 +1,6 @@
 /**
- * A session that the client has given up, and that the servers may still keep with its ephemeral znodes. The next session closes it
- * first, on a connection of its own: a handshake with its id and password, then closeSession.
+ * A session that the client has given up, and that the servers may still keep with its ephemeral znodes. The next
+ * session closes it first, on a connection of its own: a handshake with its id and password, then closeSession.
  */
 import {
   connectResponse,

@@ -1,21 +1,22 @@
 /**
- * The servers of an ensemble, in the order in which this client tries them (ZooKeeper's `StaticHostProvider`): shuffled once, so
- * that the clients of an ensemble spread over it, then round robin.
+ * The servers of an ensemble, in the order in which this client tries them (ZooKeeper's `StaticHostProvider`): shuffled
+ * once, so that the clients of an ensemble spread over it, then round robin.
  *
- * When the list changes while the client runs, the clients must spread evenly over the new one without all of them moving.
- * Each draws for itself, with odds such that the expected load comes out even ("Dynamic reconfiguration", Rebalancing): when
- * servers were added, a client stays with probability old/new; when some were taken away, only those move whose server went.
- * A client that moves tries servers by those odds first, each once, and then goes round as usual.
+ * When the list changes, clients must spread evenly over the new list without all of them moving. Each client decides
+ * at random, so that the expected load is even ("Dynamic reconfiguration", Rebalancing). If servers were added, a
+ * client stays with probability old/new. If servers were removed, only their clients move. A moving client first tries
+ * each server once, using those probabilities, and then returns to round robin.
  *
- * Servers that the user named stay in use when the ensemble names others, which may be out of reach here, as behind a forwarded port.
- * Every other attempt goes to one of them: the first one does, and the first after such a server was lost.
+ * Servers that the user named stay in use, because the ensemble's own addresses may be unreachable, for example behind
+ * a forwarded port. Every second attempt goes to a named server. This includes the first attempt, and the first after a
+ * named server was lost.
  *
- * No clock: the pauses are the session's.
+ * This class has no clock. The session handles the pauses.
  */
 import { hostName } from './connect-string.ts';
 import type { HostAddress } from './transport.ts';
 
-/** A client that has to move: what it has not tried yet, and how likely it takes an old server. */
+/** The state of a moving client: the untried hosts, and the probability of choosing an old one. */
 interface Move {
   readonly oldHosts: HostAddress[];
   readonly newHosts: HostAddress[];
@@ -26,17 +27,17 @@ export class HostList {
   readonly #random: () => number;
   #hosts: readonly HostAddress[];
   #index = -1;
-  /** The host that served last, or the first one: coming round to it costs a pause. */
+  /** The index of the last connected host, or of the first host. Reaching it again causes a pause. */
   #lastIndex = -1;
   /** Servers that the user named and that are not in the list, in the order in which they are tried. */
   #named: HostAddress[] = [];
   #isNamedNext = false;
-  /** Present from a change of the list that this client has to move for until it has moved. */
+  /** Set while this client moves to another server after a change of the list. */
   #move: Move | undefined;
 
   /**
    * @param hosts at least one
-   * @param named by the user, where `hosts` come from the ensemble
+   * @param named the hosts that the user named, if `hosts` come from the ensemble
    */
   constructor(hosts: readonly HostAddress[], random: () => number, named: readonly HostAddress[] = []) {
     this.#random = random;
@@ -45,7 +46,7 @@ export class HostList {
     this.#isNamedNext = true;
   }
 
-  /** All that are tried. */
+  /** All hosts, including those that the user named. */
   get hosts(): readonly HostAddress[] {
     return [...this.#hosts, ...this.#named];
   }
@@ -62,7 +63,7 @@ export class HostList {
     return { address: this.#at(this.#index), isRound };
   }
 
-  /** The host that `next` gave out last, or that was named here, serves. */
+  /** Records a successful connection to the host. */
   onConnected(address: HostAddress): void {
     this.#isNamedNext = isIn(this.#named, address);
     this.#move = undefined;
@@ -75,7 +76,7 @@ export class HostList {
   }
 
   /**
-   * Another list from now on.
+   * Replaces the list.
    * @param current the host that this client is connected to, or is about to try
    * @returns whether it should leave that host, and connect to what `next` says
    */
@@ -98,7 +99,7 @@ export class HostList {
     return this.#move !== undefined;
   }
 
-  /** How likely a client that moves should take one of the servers that were there before; undefined for one that stays. */
+  /** The probability that a moving client chooses an old server. Undefined if the client stays. */
   #oldProbability(before: number, kept: number, isCurrentKept: boolean): number | undefined {
     const now = this.#hosts.length;
     if (now > before) {
@@ -145,7 +146,7 @@ export class HostList {
   }
 }
 
-/** By name: names are resolved at every attempt, so that addresses say nothing about who a server is. */
+/** Compares by name. Names are resolved for each attempt, so an address does not identify a server. */
 const isSame = (one: HostAddress, other: HostAddress): boolean => hostName(one) === hostName(other);
 
 const isIn = (list: readonly HostAddress[], host: HostAddress): boolean => list.some((each) => isSame(each, host));

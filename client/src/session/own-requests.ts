@@ -3,7 +3,7 @@ import { ErrorCode, OpCode, operations, type SetWatches2Request } from 'zookeepe
 import { errorFromCode } from '../errors.ts';
 import type { SessionRequest } from './session-request.ts';
 
-/** Leaves watches without a read: of what has changed since their zxid, the server tells at once. */
+/** Sets watches without a read. The server immediately reports what has changed since their zxid. */
 export function toWatchRequest(
   watches: SetWatches2Request,
   onPersistentAnswer: (code: number | undefined) => void,
@@ -27,13 +27,13 @@ export function toWatchRequest(
   };
 }
 
-/** The last one. */
+/** The last request of a session. */
 export const toCloseRequest = (onClosed: () => void): SessionRequest => ({
   opCode: OpCode.closeSession,
   path: undefined,
   settled: false,
   write: () => undefined,
   onReply: onClosed,
-  // The end of the connection is the end of closing: see Session.#drop.
+  // A lost connection completes the close. See Session.#drop.
   onFailure: () => undefined,
 });

@@ -1,14 +1,15 @@
 /**
- * Which servers take persistent watches. Those before ZooKeeper 3.6 refuse them and end the connection; those with `WatchManagerOptimized`
- * refuse them as unreadable. Asked once, a server is not asked again: each connection that ends costs what rests on it.
+ * Tracks which servers support persistent watches. Those before ZooKeeper 3.6 refuse them and end the connection; those
+ * with `WatchManagerOptimized` refuse them as unreadable. A server that has refused is not asked again, because each
+ * lost connection disrupts its users.
  */
 import { ErrorCode, shareClasses } from 'zookeeper-protocol-ts';
 import { UnimplementedError } from '../errors.ts';
 
-/** What the servers are to be taken for (Curator's `ZookeeperCompatibility`). */
+/** The server version to assume (Curator's `ZookeeperCompatibility`). */
 export type ZookeeperCompatibility = 'LATEST' | 'ZOOKEEPER_3_5';
 
-/** The end of the connection may overtake the refusal. So many in a row, with no answer between them, count as one. */
+/** The connection may close before the refusal arrives. This many consecutive losses count as a refusal. */
 const LOSSES_MAX = 4;
 
 export class PersistentWatchSupport {
@@ -16,20 +17,20 @@ export class PersistentWatchSupport {
   refused: boolean;
   /** `host:port`. */
   readonly #refusing = new Set<string>();
-  /** `host:port` → how many connections have ended over the question since the last answer. */
+  /** `host:port` → the connections lost during such a request since the last reply. */
   readonly #losses = new Map<string, number>();
 
   constructor(compatibility: ZookeeperCompatibility = 'LATEST') {
     this.refused = compatibility === 'ZOOKEEPER_3_5';
   }
 
-  /** Whether it is known that the server doesn't take them. */
+  /** Whether the server is known to refuse persistent watches. */
   isRefusedBy(server: string | undefined): boolean {
     return this.refused || (server !== undefined && this.#refusing.has(server));
   }
 
   /**
-   * Takes note of the code that a request with a persistent watch was answered with.
+   * Records the reply code of a request for a persistent watch.
    * @returns whether the server refuses such watches
    */
   onAnswer(server: string | undefined, code: number): boolean {
@@ -41,7 +42,7 @@ export class PersistentWatchSupport {
     return refuses;
   }
 
-  /** Takes note that the connection has ended before the answer. */
+  /** Records that the connection ended before the reply. */
   onLoss(server: string | undefined): void {
     if (server === undefined) return;
     const losses = (this.#losses.get(server) ?? 0) + 1;

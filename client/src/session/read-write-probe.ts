@@ -1,7 +1,7 @@
 /**
- * Looks for a server with a quorum while the client is connected to one without (`pingRwServer` of ZooKeeper's `ClientCnxn`):
- * asks one host after the other with the four-letter word `isro`, each at most a second, in intervals that double from 100 ms to a
- * minute. It holds one connection and one timer at the most, and none once it was stopped or has found one.
+ * Looks for a server with a quorum while the client is connected to one without (`pingRwServer` of ZooKeeper's
+ * `ClientCnxn`). Sends `isro` to each host in turn and waits up to a second for the reply. The interval doubles from
+ * 100 ms to a minute. The probe holds at most one connection and one timer, and none after it stops or succeeds.
  */
 import type { Dialer } from './dialer.ts';
 import type { Clock, Connection, HostAddress, Timer } from './transport.ts';

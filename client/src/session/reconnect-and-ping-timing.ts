@@ -1,8 +1,11 @@
-/** How long a session waits, and for what: the arithmetic of Java's `ClientCnxn` and `StaticHostProvider`. */
+/** The timeouts and pauses of a session, calculated as in Java's `ClientCnxn` and `StaticHostProvider`. */
 
 /** Pause after any attempt or connection that ended by itself, ms. */
 const CLEAN_UP_MS = 100;
-/** Once a server has been reached, a random pause below this one comes on top, so that the clients of a dead server spread out. */
+/**
+ * Upper bound of a random extra pause, used once a server has been reached. It spreads out the clients of a dead
+ * server.
+ */
 const RECONNECT_SPREAD_MS = 1000;
 /** Pause before the host that served last, or that was the first to be tried, is tried again. */
 const SAME_HOST_MS = 1000;
@@ -11,12 +14,13 @@ const PAUSE_MS_MAX = CLEAN_UP_MS + RECONNECT_SPREAD_MS + SAME_HOST_MS;
 /** A ping is sent after this time without sending, however long the session timeout. */
 const PING_INTERVAL_MS_MAX = 10_000;
 
-/** How long a server may be silent while a session waits for the answer to its end. */
+/** How long a closing session waits for a silent server. */
 export const CLOSING_SILENCE_MS_MAX = 2000;
 
 /**
- * Before the next host is tried. A short session would end meanwhile: then all pauses shrink alike, which keeps the clients spread out,
- * and the longest is a quarter of the session timeout. Java's client doesn't do that.
+ * The pause before the next host is tried. For a short session, all pauses shrink in proportion, to at most a quarter
+ * of the session timeout. The session can then survive them, and clients stay spread out. Java's client does not shrink
+ * them.
  */
 export function pauseBeforeMs({
   hasReachedServer,
@@ -25,7 +29,7 @@ export function pauseBeforeMs({
   random,
 }: {
   readonly hasReachedServer: boolean;
-  /** It served last, or was the first one. */
+  /** Whether the next host is the last connected one, or the first one again. */
   readonly isRound: boolean;
   readonly sessionTimeoutMs: number;
   readonly random: () => number;
@@ -38,7 +42,7 @@ export function pauseBeforeMs({
 /** How long a connection may be silent. */
 export const readTimeoutMs = (sessionTimeoutMs: number): number => Math.floor((sessionTimeoutMs * 2) / 3);
 
-/** Half of what a connection may be silent, and a second earlier where that leaves more than a second. */
+/** The idle time before a ping: half the read timeout, shortened by up to a second but not below one second. */
 export function pingAfterMs(sessionTimeoutMs: number): number {
   const half = readTimeoutMs(sessionTimeoutMs) / 2;
   const early = half > 1000 ? Math.max(1000, half - 1000) : half;
@@ -49,8 +53,8 @@ export function pingAfterMs(sessionTimeoutMs: number): number {
 export const STALL_MS_MIN = 50;
 
 /**
- * How long the server has to answer the ping after a stall. Half of the remaining lease is kept for reaching another server.
- * Not positive when the lease has ended.
+ * How long the server has to answer the ping after a stall. Half of the remaining lease is kept for reaching another
+ * server. Not positive when the lease has ended.
  */
 export const graceAfterStallMs = (stall: {
   stalledMs: number;

@@ -1,13 +1,13 @@
 /**
- * Cuts what a server sends into replies. A reply over the limit is passed over while it arrives: only its header is handed out, so
- * that the session can tell whose reply it was, and the replies behind it are read as usual.
+ * Splits the bytes from a server into replies. An oversized reply is skipped as it arrives. Only its header is
+ * returned, so that the session can identify the request. Later replies are read as usual.
  */
 import { FrameReader, JuteReader, MarshallingError } from 'zookeeper-protocol-ts';
 
-/** Of a ReplyHeader: xid, zxid, error code. */
+/** The size of a ReplyHeader: xid, zxid, error code. */
 const HEADER_BYTES = 16;
 
-/** The most that the length of a frame can say. */
+/** The largest value of a frame's length field. */
 export const LONGEST_REPLY_BYTES = 0x7fff_ffff;
 
 export class ReplyReader {
@@ -23,7 +23,7 @@ export class ReplyReader {
     this.#frames = new FrameReader({ frameBytesMax: LONGEST_REPLY_BYTES });
   }
 
-  /** How long the last reply is if it was over the limit: then only its header was handed out. 0 for one that is whole. */
+  /** The length of the last reply if it was oversized and only its header was returned. Otherwise 0. */
   get oversizedBytes(): number {
     return this.#oversizedBytes;
   }

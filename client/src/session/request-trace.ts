@@ -1,4 +1,4 @@
-/** What the wire knows of one request, for whoever traces it: the session fills it in as the request goes. */
+/** Wire details of one request, for tracing. The session fills them in as the request proceeds. */
 import type { SessionId, Xid, Zxid } from 'zookeeper-protocol-ts';
 
 export interface RequestTrace {
@@ -6,9 +6,9 @@ export interface RequestTrace {
   server: string | undefined;
   sessionId: SessionId | undefined;
   xid: Xid | undefined;
-  /** With its header, without the length in front. */
+  /** The size of the request, including its header but not the length prefix. */
   requestBytes: number | undefined;
-  /** Of the answer. Undefined, like the next two, as long as there is none. */
+  /** The zxid of the reply. This field and the next two are undefined until the reply arrives. */
   zxid: Zxid | undefined;
   responseBytes: number | undefined;
   /** `OK`, or the name of the code that the server refused with (`NO_NODE`); the number of an unknown one. */

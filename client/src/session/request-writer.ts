@@ -1,7 +1,7 @@
 /**
- * Requests on their way out: numbered, framed, and collected until they leave in one write.
+ * Numbers and frames outgoing requests, and buffers them for a single write.
  *
- * What must always hold: a request that can't be sent leaves no trace in the bytes, whatever has gone wrong in writing it.
+ * Invariant: a request that fails to serialize leaves no bytes in the buffer.
  */
 import {
   type Codec,
@@ -32,12 +32,12 @@ export class RequestWriter {
     return this.#writer.length;
   }
 
-  /** All that was written since the last time. The writer has no part in the bytes any more. */
+  /** Returns the bytes written since the last call. The caller owns them. */
   take(): Uint8Array {
     return this.#writer.take();
   }
 
-  /** Answers with the request's number, or with why it can't be sent. */
+  /** Returns the request's xid, or the error that prevents sending it. */
   writeRequest(request: SessionRequest): Xid | ZooKeeperError {
     const mark = this.#writer.length;
     const xid = this.#nextXid();
@@ -70,7 +70,7 @@ export class RequestWriter {
       request.write(this.#writer);
       this.#writer.endFrame(frame);
     } catch (cause) {
-      // Types promise more than callers keep. One request must not take the others of its tick with it.
+      // Callers can bypass the types. One invalid request must not fail the others of its tick.
       return new MarshallingFailedError(`the request ${describe(request)} can't be written`, { path, cause });
     }
     const length = this.#writer.length - mark - 4;

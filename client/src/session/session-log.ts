@@ -1,4 +1,4 @@
-/** What a session's log says of it: one line when an outage begins, with its reason, and one when it ends. */
+/** A session's log lines: one line when an outage begins, with its reason, and one when it ends. */
 import { KeeperState, keeperStateName, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { toReasons } from '../errors.ts';
 import { describeError, type Logger, log } from '../logger.ts';

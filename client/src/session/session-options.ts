@@ -1,17 +1,20 @@
-/** What a session is made of, and whom it tells. */
+/** The options and callbacks of a session. */
 import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
 import type { HostAddress, Ports } from './transport.ts';
 
-/** The machine's owner. */
+/** Callbacks to the owner of the session. */
 export interface SessionHandler {
-  /** Connection and session changes, each once: Disconnected comes once an outage, and after a first attempt that failed. */
+  /**
+   * Reports each change of connection or session once. Disconnected comes once per outage, and after a failed first
+   * attempt.
+   */
   onState(state: KeeperState): void;
   /** Every connection, and every attempt to make one, that has failed. */
   onConnectionFailure(address: HostAddress, error: Error): void;
   onEvent(event: WatcherEvent): void;
-  /** Asked on every new connection: sent before any waiting request. */
+  /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
-  /** What that server has answered to the persistent ones among them; undefined if the connection ended before. */
+  /** Reports the server's reply to restored persistent watches. `code` is undefined if the connection ended first. */
   onPersistentWatchesAnswered(server: string | undefined, code: number | undefined, watches: SetWatches2Request): void;
 }
 
@@ -24,19 +27,21 @@ export interface SessionKey {
 export interface SessionOptions {
   /** Tried in turn, in an order shuffled once. At least one. */
   readonly hosts: readonly HostAddress[];
-  /** What the user named, where `hosts` come from the ensemble: see `HostList`. */
+  /** The hosts that the user named, if `hosts` come from the ensemble. See `HostList`. */
   readonly namedHosts?: readonly HostAddress[] | undefined;
-  /** What to ask for, ms. */
+  /** The requested session timeout, ms. */
   readonly timeoutMs: number;
-  /** How long until the first connection should be there, ms: the hosts share the time. `timeoutMs` by default. */
+  /** The time allowed for the first connection, ms, divided among the hosts. `timeoutMs` by default. */
   readonly connectionTimeoutMs?: number | undefined;
-  /** A session to go on with. */
+  /** An existing session to resume. */
   readonly session?: SessionKey | undefined;
   /** A session to close on the servers before this one is opened. */
   readonly former?: SessionKey | undefined;
   /** The largest request sent, bytes. */
   readonly frameBytesMax?: number | undefined;
-  /** The largest reply accepted, bytes. By default `frameBytesMax`, and what a reply has around the data of a znode. */
+  /**
+   * The largest reply accepted, bytes. By default `frameBytesMax` plus the header, length and stat of a getData reply.
+   */
   readonly replyBytesMax?: number | undefined;
   /** A server without a quorum will do, until one with a quorum is found. False by default. */
   readonly canBeReadOnly?: boolean | undefined;

@@ -1,4 +1,4 @@
-/** What a session is doing, and what it knows only while it does that. */
+/** The phases of a session, each with its own state. */
 import type { Xid } from 'zookeeper-protocol-ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { ReplyReader } from './reply-reader.ts';
@@ -15,7 +15,7 @@ export interface Link {
 export interface InFlight {
   readonly xid: Xid;
   readonly request: SessionRequest;
-  /** When it was sent: the server heard of us no earlier. */
+  /** When the request was sent. The server cannot have received it earlier. */
   readonly sentAt: number;
 }
 
@@ -50,7 +50,7 @@ export type Phase =
   | Connected
   | { readonly kind: 'over'; readonly reason: EndReason };
 
-/** A server that ends a connection does not say why: what it means depends on when. */
+/** A server does not say why it closes a connection. The likely reason depends on the phase. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {
   closingFormer: 'closed by the server before it answered (it serves no clients now, or refuses more)',
   handshake: 'closed by the server before it answered (it serves no clients now, refuses more, or is behind)',

@@ -1,4 +1,4 @@
-/** What a session is asked: requests and credentials, and how they fail when the session is over. */
+/** The requests and credentials that a session sends, and their errors when it ends. */
 import { type JuteReader, type JuteWriter, KeeperState, type OpCode, opCodeName } from 'zookeeper-protocol-ts';
 import { AuthFailedError, ClientClosedError, SessionExpiredError, type ZooKeeperError } from '../errors.ts';
 import type { RequestTrace } from './request-trace.ts';
@@ -14,10 +14,10 @@ export interface SessionRequest {
   readonly replyBytesMax?: number | undefined;
   /** The caller has given up on it: it is not sent any more, and its reply is dropped. */
   readonly settled: boolean;
-  /** Writes the body. Called once for each attempt to send, which is at most one. */
+  /** Writes the body. Called at most once. */
   write(writer: JuteWriter): void;
   /**
-   * The answer, in its place among the events: `body` is empty unless `err` is 0, and a view of the received bytes.
+   * Receives the reply, in order with the events. `body` is a view of the received bytes, and empty unless `err` is 0.
    * @throws MarshallingError if the body can't be read. The connection is then dropped.
    */
   onReply(err: number, body: JuteReader): void;
@@ -37,14 +37,14 @@ export interface Credential {
 /** How a session ends. */
 export type EndReason = 'closed' | 'expired' | 'authFailed';
 
-/** As which state the end is told. */
+/** The state reported for each kind of end. */
 export const END_STATE: Readonly<Record<EndReason, KeeperState>> = {
   closed: KeeperState.Closed,
   expired: KeeperState.Expired,
   authFailed: KeeperState.AuthFailed,
 };
 
-/** What a request fails with that was not answered before the end, or was made behind it. */
+/** The error for a request that is pending when the session ends, or is made afterwards. */
 export function endError(reason: EndReason, request: Pick<SessionRequest, 'opCode' | 'path'>): ZooKeeperError {
   const details = { path: request.path };
   switch (reason) {
@@ -57,6 +57,6 @@ export function endError(reason: EndReason, request: Pick<SessionRequest, 'opCod
   }
 }
 
-/** A request, in messages. */
+/** Describes a request for an error message. */
 export const describe = ({ opCode, path }: Pick<SessionRequest, 'opCode' | 'path'>): string =>
   path === undefined ? opCodeName(opCode) : `${opCodeName(opCode)} ${path}`;

@@ -1,16 +1,17 @@
 /**
- * The session machine: one session with an ensemble, over one connection after the other (ZooKeeper's `ClientCnxn`). Callbacks
- * only: no promise, no clock or socket but the ports.
+ * The state machine of one session across successive connections (ZooKeeper's `ClientCnxn`). It uses callbacks instead
+ * of promises, and reaches the clock and sockets only through the ports.
  *
  * What must always hold:
  * - Every request is answered exactly once: by `onReply`, or by `onFailure`.
- * - Answers come in the order of the requests. One that doesn't is the end of the connection, never of another request.
- * - While connected, the server cannot have expired the session: whatever puts that in doubt ends the connection. Deadlines are
- *   compared with the clock when something arrives as well as when a timer fires, so a process that was frozen notices first.
- * - The handler and the requests are called back in the middle of things: they take note, and call nothing of the user's.
+ * - Replies arrive in request order. An out-of-order reply ends the connection and never settles another request.
+ * - While connected, the server cannot have expired the session. The connection is dropped once that is uncertain.
+ *   Deadlines are checked when bytes arrive and when a timer fires, so a frozen process notices before it reads a
+ *   reply.
+ * - Callbacks of the handler and the requests run in the middle of state changes. They must not call user code.
  *
- * A request that is made while there is no connection waits for the attempt that is under way, or for the next one. If that
- * fails it fails with CONNECTION_LOSS, like those in flight when a connection breaks: as in ZooKeeper's Java client.
+ * A request made without a connection waits for the current or next attempt. If that attempt fails, the request fails
+ * with CONNECTION_LOSS, like requests in flight on a broken connection. ZooKeeper's Java client does the same.
  */
 import {
   connectResponse,
@@ -61,8 +62,8 @@ import {
 import type { HostAddress, Ports, Timer } from './transport.ts';
 
 /**
- * What the session is doing. `NOT_CONNECTED`: it waits before the next attempt. `CLOSED`: closed, expired or abandoned. The last
- * two are final.
+ * What the session is doing. `NOT_CONNECTED`: it waits before the next attempt. `CLOSED`: closed, expired or abandoned.
+ * The last two are final.
  */
 export type SessionState =
   | 'NOT_CONNECTED'
@@ -75,7 +76,9 @@ export type SessionState =
 /** Requests of one tick leave in one write, unless they come to more than this. */
 const WRITE_BYTES_MAX = 1 << 20;
 
-/** Header, length and stat around the data of a znode: what could be written in one request can be read in one reply. */
+/**
+ * Header, length and stat around the data of a znode: what could be written in one request can be read in one reply.
+ */
 const REPLY_ENVELOPE_BYTES = 16 + 4 + 68;
 
 export class Session {
@@ -91,23 +94,23 @@ export class Session {
   #sessionId: SessionId;
   #password: Uint8Array;
   /**
-   * Whether the ensemble knows the session. One that a read-only server has made is known there alone: it is not shown to others,
-   * and the first server with a quorum makes a real one in its place.
+   * Whether the ensemble knows the session. A session from a read-only server exists only there and is not presented to
+   * others. The first server with a quorum replaces it.
    */
   #isEnsembleSession: boolean;
   /** A server has said that the session has expired. */
   #isKnownExpired = false;
   /** The session before this one, until it is known to be closed. */
   #former: SessionKey | undefined;
-  /** What was asked for, until a server has answered; then what it granted. */
+  /** The requested timeout, replaced by the granted one when a server answers. */
   #timeoutMs: number;
   readonly #requestedTimeoutMs: number;
   readonly #connectionTimeoutMs: number;
   #lastZxid: Zxid = ZERO_ZXID;
-  /** When the latest request that was answered had been sent. */
+  /** The send time of the latest answered request. */
   #lastContact = Number.NEGATIVE_INFINITY;
 
-  /** Requests not sent yet. As long as what the callers wait for; emptied by every attempt that fails. */
+  /** Requests that have not been sent, one per waiting call. Every failed connection attempt empties the queue. */
   #queue: SessionRequest[] = [];
   #flushAsked = false;
   readonly #credentials: Credential[] = [];
@@ -160,7 +163,10 @@ export class Session {
     return this.#password;
   }
 
-  /** The session that the servers may keep when this one is given up: itself, or the former one that it has not closed yet. */
+  /**
+   * The session that the servers may keep when this one is given up: itself, or the former one that it has not closed
+   * yet.
+   */
   get leftover(): SessionKey | undefined {
     if (!this.#isEnsembleSession) return this.#former;
     return this.#isKnownExpired ? undefined : { id: this.#sessionId, password: this.#password };
@@ -191,7 +197,7 @@ export class Session {
     return this.#failures;
   }
 
-  /** Sends it with all others of this tick, or when there is a connection. */
+  /** Sends the request together with the others of this tick, or once there is a connection. */
   submit(request: SessionRequest): void {
     const refusal = this.#refusal(request);
     if (refusal !== undefined) return request.onFailure(refusal);
@@ -199,7 +205,7 @@ export class Session {
     this.#askFlush();
   }
 
-  /** Leaves watches that belong to reads which were answered already. */
+  /** Sets watches for reads that were already answered. */
   leaveWatches(watches: readonly SetWatches2Request[]): void {
     for (const each of watches) this.submit(this.#toWatchRequest(each));
   }
@@ -209,7 +215,7 @@ export class Session {
     return toWatchRequest(watches, (code) => this.#handler.onPersistentWatchesAnswered(server, code, watches));
   }
 
-  /** Adds an identity to this connection and to all later ones. One that is refused is the end of the session. */
+  /** Adds an identity to this connection and to all later ones. A refused identity ends the session. */
   addCredential(credential: Credential): void {
     const refusal = this.#refusal({ opCode: OpCode.auth, path: undefined });
     if (refusal !== undefined) return credential.onFailure(refusal);
@@ -220,27 +226,27 @@ export class Session {
   }
 
   /**
-   * Ends the session on the server, behind all requests made so far, and calls back when it is over: once the server has been silent
-   * for 2 s, and after the session timeout at the latest. Without a connection, only an attempt under way is awaited.
+   * Closes the session on the server after all earlier requests, then calls `onClosed`. Gives up after 2 s of silence,
+   * and after the session timeout at the latest. Without a connection, waits only for an attempt in progress.
    */
   close(onClosed: () => void): void {
     if (this.#phase.kind === 'over') return onClosed();
     this.#closing = { since: this.#ports.clock.now(), onClosed };
-    // Nothing to end on a server, or nobody to tell: the server will expire it.
+    // There is no session to close, or no server to ask. The server expires any session by itself.
     if (this.#phase.kind === 'waiting' || this.#sessionId === NO_SESSION) return this.#end('closed');
     this.#queue.push(toCloseRequest(() => this.#end('closed')));
     this.#askFlush();
     this.#arm();
   }
 
-  /** Ends it here and now, without a word to the server: as if it had expired. */
+  /** Ends the session locally, as if it had expired, without notifying the server. */
   abandon(): void {
     if (this.#phase.kind !== 'over') this.#end('expired');
   }
 
   /**
-   * Other servers from now on. A connection that is in the way of an even spread of the clients is given up, and the next server tried
-   * at once: see {@link HostList}. Java pauses up to a second here as after a server's death; but the odds have spread the clients already.
+   * Replaces the server list. If rebalancing moves this client, it tries the next server at once (see
+   * {@link HostList}). Java pauses for up to a second here, but the random choice has already spread the clients.
    */
   updateHosts(hosts: readonly HostAddress[], named: readonly HostAddress[] = []): void {
     const phase = this.#phase;
@@ -334,7 +340,7 @@ export class Session {
         this.#onFrame(link, reply);
       }
     } catch (error) {
-      // Bytes that make no sense: nothing behind them can be trusted.
+      // After malformed bytes, the rest of the stream cannot be trusted.
       this.#drop(link, toError(error));
     }
   }
@@ -395,7 +401,7 @@ export class Session {
     const { replies } = phase.link;
     const responseBytes = replies.oversizedBytes || reader.remaining;
     const { xid, zxid, err } = replyHeader.read(reader);
-    // What is no request's own affair can't be passed over: a watch would miss its event.
+    // Only the reply to a request may be skipped. Skipping a notification would lose a watch event.
     if (xid < 0) replies.requireWhole();
     switch (xid) {
       case SpecialXid.notification:
@@ -411,7 +417,7 @@ export class Session {
     }
     phase.inFlight.shift();
     if (zxid > this.#lastZxid) this.#lastZxid = zxid;
-    // These two say that the session, or this connection's hold of it, is no more.
+    // These two codes mean that the session has ended or has left this connection.
     if (err !== ErrorCode.SESSION_EXPIRED && err !== ErrorCode.SESSION_MOVED) this.#touched(phase, next.sentAt);
     if (next.request.trace !== undefined) {
       const errorCode = errorCodeName(err) ?? String(err);
@@ -450,8 +456,8 @@ export class Session {
   }
 
   /**
-   * The server has answered what was sent then, so it heard of the session then or later. Of a session of the ensemble a read-only
-   * server can't tell: it may have ended behind its back.
+   * Extends the lease: the server saw the session at `sentAt` or later. A read-only server cannot vouch for an ensemble
+   * session, which the quorum may have expired.
    */
   #touched({ readOnly }: Connected, sentAt: number | undefined): void {
     if (readOnly && this.#isEnsembleSession) return;
@@ -469,7 +475,7 @@ export class Session {
     });
   }
 
-  /** Sends all that waits. */
+  /** Sends all queued requests. */
   #flush(): void {
     const phase = this.#phase;
     if (phase.kind !== 'connected') return;
@@ -511,7 +517,7 @@ export class Session {
 
   // Time.
 
-  /** For opening a connection, and again for the server's first answer. */
+  /** The time limit for opening a connection. It applies again to the server's first reply. */
   #connectTimeoutMs(): number {
     const addresses = this.#hosts.hosts.reduce((sum, { host }) => sum + this.#dialer.addressCount(host), 0);
     const isFirst = this.#lastContact === Number.NEGATIVE_INFINITY;
@@ -528,7 +534,7 @@ export class Session {
     this.#timer = this.#ports.clock.after(delayMs, () => this.#onTimer());
   }
 
-  /** Later ones are not armed anew when bytes come and go: the timer finds nothing due, and is set again. */
+  /** Traffic postpones deadlines without resetting the timer. The timer then finds nothing due and is set again. */
   #nextDeadline(phase: Exclude<Phase, { kind: 'over' }>): number {
     const until =
       phase.kind === 'connected'
@@ -542,7 +548,9 @@ export class Session {
     return Math.max(lastHeard + readTimeoutMs(this.#timeoutMs), graceUntil);
   }
 
-  /** A stalled process sends no pings, so the server's silence proves nothing. While the lease lasts, a ping decides. */
+  /**
+   * A stalled process sends no pings, so the server's silence proves nothing. While the lease lasts, a ping decides.
+   */
   #pingAfterStall(phase: Connected, now: number, stalledMs: number): void {
     const graceMs = graceAfterStallMs({
       stalledMs,
@@ -555,7 +563,7 @@ export class Session {
     this.#arm();
   }
 
-  /** The server has been asked by then, and will expire the session if it didn't hear that. */
+  /** When to stop waiting for the close reply. A server that missed the request expires the session. */
   #giveUpClosingAt(phase: Phase): number {
     if (this.#closing === undefined) return Number.POSITIVE_INFINITY;
     const { since } = this.#closing;
@@ -563,7 +571,7 @@ export class Session {
     return Math.min(since + this.#timeoutMs, lastHeard + CLOSING_SILENCE_MS_MAX);
   }
 
-  /** When the connection is of no use any more. Reads of a read-only server are, whatever has become of the session. */
+  /** When to drop the connection. A read-only server remains useful for reads even after the lease ends. */
   #dropAt({ readOnly }: Connected): number {
     return readOnly ? Number.POSITIVE_INFINITY : this.leaseEnd;
   }
@@ -583,7 +591,7 @@ export class Session {
     this.#arm();
   }
 
-  /** Ends a connection that was silent for too long, whether a timer or late bytes bring it to light. */
+  /** Drops a connection that was silent for too long. Runs on the timer and when bytes arrive. */
   #dropIfOverdue(now: number): boolean {
     const phase = this.#phase;
     switch (phase.kind) {
@@ -618,7 +626,7 @@ export class Session {
 
   /**
    * The connection, or the attempt, is over; the session is not.
-   * @param to the host to try next and at once, where that is known: nothing has failed
+   * @param to the host to try next without a pause, for a deliberate move
    */
   #drop(link: Link, error: Error, to?: HostAddress): void {
     if (!this.#isCurrent(link)) return;
@@ -664,7 +672,7 @@ export class Session {
     return unanswered;
   }
 
-  /** Why nothing can be asked for any more, if so. */
+  /** The error for a new request if the session is closing or has ended. */
   #refusal(request: Pick<SessionRequest, 'opCode' | 'path'>): ZooKeeperError | undefined {
     if (this.#phase.kind === 'over') return endError(this.#phase.reason, request);
     return this.#closing === undefined ? undefined : endError('closed', request);
@@ -692,7 +700,7 @@ export class Session {
     };
   }
 
-  // A server with a quorum, while connected to one without.
+  // Starts looking for a server with a quorum while connected to a read-only one.
 
   #startProbe(): ReadWriteProbe {
     return new ReadWriteProbe(

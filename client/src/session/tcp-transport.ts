@@ -1,4 +1,4 @@
-/** The real machine: TCP by node:net, and the system's monotonic clock. */
+/** The production ports: TCP through node:net, and the system's monotonic clock. */
 import { lookup } from 'node:dns';
 import { connect, type Socket } from 'node:net';
 import { hostname } from 'node:os';
@@ -16,8 +16,8 @@ const globalSetTimeout = globalThis.setTimeout;
 const TIMEOUT_MS_MAX = 0x7fff_ffff;
 
 /**
- * `performance.now()` goes on while the process is stopped. On Linux it does not while the whole machine is suspended: a laptop that
- * wakes up learns that its session is over from the server.
+ * `performance.now()` advances while the process is stopped. On Linux it does not while the whole machine is suspended:
+ * a laptop that wakes up learns that its session is over from the server.
  */
 export const systemClock: Clock = {
   now: monotonicMs,
@@ -25,7 +25,7 @@ export const systemClock: Clock = {
   after: (ms, run) => startTimer(monotonicMs() + ms, run),
   limit: (ms, run) =>
     globalThis.setTimeout === globalSetTimeout ? startTimer(monotonicMs() + ms, run) : startFakeTimer(ms, run),
-  // setImmediate runs behind all promises that are settled by then; nextTick and microtasks would not.
+  // setImmediate runs after all promises that are settled by then; nextTick and microtasks would not.
   soon: (run) => void setImmediate(run),
 };
 
@@ -50,7 +50,7 @@ function startTimer(due: number, run: () => void): Timer {
   };
 }
 
-/** By the timers that a test has put in the place of Node's: their time has nothing to do with ours. */
+/** Starts a timer on a test's fake timers, whose time is independent of the monotonic clock. */
 function startFakeTimer(ms: number, run: () => void): Timer {
   const fake = globalThis;
   const { clearTimeout } = fake;
@@ -69,7 +69,10 @@ export const tcpTransport: Transport = {
   connect: (address, handler) => new TcpConnection(address, handler),
 };
 
-/** Host → who waits for its addresses. One look-up at a time: those that hang would fill Node's thread pool, and stop files with it. */
+/**
+ * Host → the callbacks waiting for its addresses. Each host has one lookup at a time, because hanging lookups would
+ * fill Node's thread pool and block file I/O.
+ */
 const lookUps = new Map<string, ((result: Error | readonly string[]) => void)[]>();
 
 function lookUp(host: string, done: (result: Error | readonly string[]) => void): void {
@@ -104,7 +107,7 @@ class TcpConnection implements Connection {
       });
   }
 
-  /** What the network doesn't take yet is kept by the socket: no more than the requests that are waiting for an answer. */
+  /** The socket buffers unsent bytes. They never exceed the requests that await a reply. */
   write(bytes: Uint8Array): void {
     if (!this.#closed) this.#socket.write(bytes);
   }
@@ -116,7 +119,7 @@ class TcpConnection implements Connection {
       this.#socket.destroy();
     } else {
       this.#socket.destroySoon();
-      // A peer that takes nothing any more must not keep the process alive.
+      // A peer that has stopped reading must not keep the process alive.
       letGo(this.#socket);
       this.#socket.unref();
     }
@@ -129,7 +132,7 @@ function withMessage(error: Error): Error {
   return error.message !== '' || messages.length === 0 ? error : new Error(messages.join('; '), { cause: error });
 }
 
-/** What a client uses unless told otherwise. */
+/** The default ports of a client. */
 export const systemPorts = (): Ports => ({
   clock: systemClock,
   transport: tcpTransport,

@@ -1,6 +1,6 @@
 /**
- * The machine, as the client sees it. `tcp-transport.ts` has the real one; the simulator has a virtual one, and client and
- * recipes run unchanged on both. A port never calls back before the call that asked for it has returned.
+ * The client's ports: clock, network and randomness. `tcp-transport.ts` implements the real ones and the simulator
+ * virtual ones. Client and recipes run unchanged on both. A port never calls back synchronously.
  */
 
 export interface Timer {
@@ -9,15 +9,18 @@ export interface Timer {
 }
 
 export interface Clock {
-  /** Monotonic time, ms, with an arbitrary origin. It goes on while the process is frozen. */
+  /** Monotonic time, ms, with an arbitrary origin. It advances while the process is frozen. */
   now(): number;
-  /** ms since 1970, as people and other machines count. It may jump: what has to be waited for is counted by `now`. */
+  /** Wall-clock time, ms since 1970. It may jump, so waits use `now`. */
   wallTime(): number;
-  /** Calls `run` once after `ms`, possibly later, never earlier. The timer keeps the process alive until it is cancelled. */
+  /**
+   * Calls `run` once after `ms`, possibly later, never earlier. The timer keeps the process alive until it is
+   * cancelled.
+   */
   after(ms: number, run: () => void): Timer;
   /**
-   * The same for a time limit that the program has set, and not the client. In tests it follows their fake timers, while connections and
-   * sessions go on in real time. Default: `after`.
+   * Like `after`, for a time limit that the program has set. It follows a test's fake timers, while connections and
+   * sessions run in real time. Default: `after`.
    */
   limit?(ms: number, run: () => void): Timer;
   /** Calls `run` when the present event, and the promises that it settled, have been dealt with. */
@@ -51,14 +54,14 @@ export interface Connection {
 
 export interface Transport {
   /**
-   * Looks up the addresses of a host. They go to `connect` in place of its name; without this method `connect` gets the name. Calls back
-   * once, with an error or with numeric addresses, or never.
+   * Looks up the addresses of a host. They go to `connect` in place of its name; without this method `connect` gets the
+   * name. Calls back once, with an error or with numeric addresses, or never.
    */
   resolve?(host: string, done: (result: Error | readonly string[]) => void): void;
   connect(address: HostAddress, handler: ConnectionHandler): Connection;
 }
 
-/** Everything outside that the client uses. */
+/** The client's access to the outside world. */
 export interface Ports {
   readonly clock: Clock;
   readonly transport: Transport;

@@ -1,13 +1,13 @@
 /**
- * Who watches what, in one session (ZooKeeper's `ZKWatchManager`). Paths are the server's, with the chroot.
+ * The watches of one session (ZooKeeper's `ZKWatchManager`). Paths are the server's, with the chroot.
  *
- * One-shot watches (`data`, `exist`, `child`) go when an event takes them; persistent ones stay. The same function on the same path
- * is one watch, and one event calls a function once, however many watches it matches. Watches survive the connection: after a reconnect they
- * are handed to the server with the last zxid that the client has seen, and the server sends what was missed. They don't survive the session;
- * those that wait for one event are told so in the next one.
+ * An event removes the one-shot watches (`data`, `exist`, `child`) that it matches. Persistent watches stay. The same
+ * function on the same path is one watch, and an event calls each function once. After a reconnect, the client sends
+ * its watches with its last zxid, and the server sends the missed events. Watches end with the session. One-shot
+ * watchers are notified of that in the next session.
  *
- * Servers up to 3.8 keep one mode for each connection and path, the one that was asked for last. So that no watch weakens another,
- * nothing weaker is asked for where something stronger is in place: see `covers` and `modeFor`.
+ * Servers up to 3.8 keep only the last requested mode for each connection and path. The client therefore never requests
+ * a weaker mode where a stronger one is set. See `covers` and `modeFor`.
  */
 import {
   AddWatchMode,
@@ -19,7 +19,7 @@ import {
   type Zxid,
 } from 'zookeeper-protocol-ts';
 
-/** What a watcher is told. */
+/** The event that a watcher receives. */
 export interface WatchedEvent {
   /** `None` for a change of the connection or the session, and for a watch that was lost with its session. */
   readonly type: EventType;
@@ -30,19 +30,19 @@ export interface WatchedEvent {
 }
 
 /**
- * Of a read: called once (ZooKeeper's `Watcher`), when the znode changes or, after a lost session, when the next one is connected: type `None`,
- * with the path. In both cases it is time to read again. Of `addWatch`: called for each change, and with type `None` and no path for every
- * change of the connection or the session.
+ * A watch callback (ZooKeeper's `Watcher`). A read's watcher is called once, and should then read again. It is called
+ * when the znode changes, or when a new session replaces a lost one (type `None`, with the path). An `addWatch` watcher
+ * is called for each change. It also receives type `None`, without a path, for each change of connection or session.
  */
 export type Watcher = (event: WatchedEvent) => void;
 
 /**
- * `data`: getData, and exists on a znode that exists. `exist`: exists on one that doesn't. `child`: getChildren. `persistent`
- * and `persistentRecursive`: addWatch.
+ * `data`: getData, and exists on a znode that exists. `exist`: exists on one that doesn't. `child`: getChildren.
+ * `persistent` and `persistentRecursive`: addWatch.
  */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'persistentRecursive';
 
-/** What one setWatches request may take, as in the Java client: the server's limit of a frame is far above it. */
+/** The size limit of one setWatches request, as in the Java client. The server's frame limit is far higher. */
 export const SET_WATCHES_BYTES_MAX = 128 * 1024;
 
 type PersistentKind = 'persistent' | 'persistentRecursive';
@@ -51,9 +51,9 @@ const ONE_SHOT_KINDS: readonly OneShotKind[] = ['data', 'exist', 'child'];
 
 type Watches = Map<string, Set<Watcher>>;
 
-/** What became of a removal. */
+/** The result of removing watches. */
 export interface RemovedWatches {
-  /** By the event that tells them. Empty if nothing matched. */
+  /** The removed watchers, grouped by the event that notifies them. Empty if nothing matched. */
   readonly removed: readonly { readonly type: EventType; readonly watchers: readonly Watcher[] }[];
   readonly unneeded: WatcherType | undefined;
 }
@@ -83,22 +83,22 @@ export class WatchRegistry {
     persistentRecursive: new Map(),
   };
 
-  /** Of the session before: their znodes may have changed since, and nobody would tell. */
+  /** Watches of the previous session. Their znodes may have changed without an event. */
   readonly #lost: Readonly<Record<OneShotKind, Watches>> = { data: new Map(), exist: new Map(), child: new Map() };
 
-  /** Persistent watches that the server is being asked for: it may have them before this side knows. */
+  /** Persistent watches with a request in flight. The server may have set them already. */
   readonly #asked: Readonly<Record<PersistentKind, Map<string, number>>> = {
     persistent: new Map(),
     persistentRecursive: new Map(),
   };
 
   /**
-   * Where the server's watch has been made a recursive one, which it stays for as long as there is any persistent watch at the path.
-   * (After a reconnect it may be less: then the server tells by itself what it is here made to stand for.)
+   * Paths whose watch on the server was made recursive. It stays recursive while the path has any persistent watch. (A
+   * reconnect may weaken it. The server then sends the child events that the client otherwise derives.)
    */
   readonly #madeRecursive = new Set<string>();
 
-  /** To be called when the answer arrives that says that the server has the watch, not before. */
+  /** Call this only when the reply confirms that the server has set the watch. */
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     addTo(this.#watches[kind], path, [watcher]);
   }
@@ -116,7 +116,9 @@ export class WatchRegistry {
     }
   }
 
-  /** Whom to call now that the session is connected: a function once for each path. */
+  /**
+   * Takes the watchers of the lost session, to be called now that this one is connected. Each appears once per path.
+   */
   takeLost(): { readonly path: string; readonly watcher: Watcher }[] {
     const byPath: Watches = new Map();
     for (const kind of ONE_SHOT_KINDS) {
@@ -126,7 +128,7 @@ export class WatchRegistry {
     return [...byPath].flatMap(([path, watchers]) => [...watchers].map((watcher) => ({ path, watcher })));
   }
 
-  /** To be called when a persistent watch is asked for. Returns what is to be called when that is over, whatever came of it. */
+  /** Records a request for a persistent watch. Call the returned function when the request settles. */
   beginAsking(kind: PersistentKind, path: string): () => void {
     const asked = this.#asked[kind];
     asked.set(path, (asked.get(path) ?? 0) + 1);
@@ -142,7 +144,7 @@ export class WatchRegistry {
     if (mode === AddWatchMode.PERSISTENT_RECURSIVE) this.#madeRecursive.add(path);
   }
 
-  /** Whether a persistent watch at the path brings what a one-shot watch waits for, so that the server need not be asked for that. */
+  /** Whether a persistent watch on the path already delivers the event, so that the server needs no one-shot watch. */
   covers(kind: 'data' | 'child', path: string): boolean {
     return this.#hasOrAsks('persistent', path) || (kind === 'data' && this.#hasOrAsks('persistentRecursive', path));
   }
@@ -158,8 +160,8 @@ export class WatchRegistry {
   }
 
   /**
-   * The path whose list of children an event changes, where a recursive watch may keep the server from saying so. A server that
-   * keeps several modes says it as well; a persistent watcher is then told twice.
+   * The parent whose children the event changes, if a recursive watch may suppress the server's own child event. A
+   * server that keeps several modes sends that event too, so a persistent watcher is notified twice.
    */
   unspokenChildrenChange(type: EventType, path: string): string | undefined {
     if ((type !== EventType.NodeCreated && type !== EventType.NodeDeleted) || path === '/') return undefined;
@@ -167,7 +169,7 @@ export class WatchRegistry {
     return this.#madeRecursive.has(parent) ? parent : undefined;
   }
 
-  /** Whom an event on a znode concerns, each once. One-shot watches that it matches are used up. */
+  /** Returns each watcher of the event once, and removes the matching one-shot watches. */
   take(type: EventType, path: string): Watcher[] {
     const { data, exist, child, persistent, persistentRecursive } = this.#watches;
     const taken = new Set<Watcher>();
@@ -198,8 +200,8 @@ export class WatchRegistry {
   }
 
   /**
-   * Takes out the watches of a path that match, whether or not the server still has them; without a watcher, everybody's. What it
-   * returns is whom to tell, and what the server may forget about this path: undefined where it needs all that it has.
+   * Removes the matching watches of a path locally, or those of all watchers if none is given. Returns the watchers to
+   * notify, and the type of watch that the server may drop, if any.
    */
   remove(path: string, type: WatcherType, watcher?: Watcher): RemovedWatches {
     const removed: RemovedWatches['removed'][number][] = [];
@@ -228,12 +230,12 @@ export class WatchRegistry {
     return allOf(Object.values(this.#watches));
   }
 
-  /** Those of {@link all} who stay. */
+  /** The persistent watchers among {@link all}. */
   persistent(): Watcher[] {
     return allOf([this.#watches.persistent, this.#watches.persistentRecursive]);
   }
 
-  /** Takes out all persistent watches: the server doesn't offer them. Returns whom to tell, by the path. */
+  /** Removes all persistent watches, for a server without support for them. Returns their watchers by path. */
   removePersistent(): Map<string, Watcher[]> {
     const removed = new Map<string, Watcher[]>();
     for (const watches of [this.#watches.persistent, this.#watches.persistentRecursive]) {
@@ -249,15 +251,16 @@ export class WatchRegistry {
     this.#madeRecursive.clear();
   }
 
-  /** All is over. */
+  /** Removes all watches of this session. */
   clear(): void {
     for (const watches of Object.values(this.#watches)) watches.clear();
     this.#madeRecursive.clear();
   }
 
   /**
-   * All watches as the requests that restore them on another connection, each below {@link SET_WATCHES_BYTES_MAX} unless a single
-   * path is longer. Persistent ones, which a server may refuse, are apart. Empty if nothing is watched.
+   * All watches as the requests that restore them on another connection, each below {@link SET_WATCHES_BYTES_MAX}
+   * unless a single path is longer. Persistent ones, which a server may refuse, get separate requests. Empty if nothing
+   * is watched.
    */
   toRequests(relativeZxid: Zxid): SetWatches2Request[] {
     const requests: SetWatches2Request[] = [];
@@ -289,7 +292,7 @@ type Batch = Record<WatchKind, string[]>;
 
 const emptyBatch = (): Batch => ({ data: [], exist: [], child: [], persistent: [], persistentRecursive: [] });
 
-/** The request that leaves one watch where it was not asked for in time. */
+/** The request that sets a single watch after the fact. */
 export const toSingleRequest = (kind: WatchKind, path: string, relativeZxid: Zxid): SetWatches2Request =>
   toRequest({ ...emptyBatch(), [kind]: [path] }, relativeZxid);
 
@@ -316,7 +319,7 @@ function addTo(watches: Watches, path: string, added: Iterable<Watcher>): void {
   for (const watcher of added) watchers.add(watcher);
 }
 
-/** One of the path, or all of them. */
+/** Removes one watcher of the path, or all of them. */
 function removeFrom(watches: Watches, path: string, watcher: Watcher | undefined): Watcher[] {
   const watchers = watches.get(path);
   if (watchers === undefined) return [];

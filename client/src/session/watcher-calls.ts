@@ -1,10 +1,12 @@
 /**
- * Who is called when, in one session, in the order of what the server sent.
+ * Calls the watchers of one session, in the order of the server's messages.
  *
  * What must always hold:
- * - A one-shot watcher is called once: with the event of its znode or, where its session was lost, when the next one is connected. A program
- *   that reads again in each call, and leaves the next watch with that, has one watch at any time, whatever happens to the connection.
- * - A persistent watcher hears of every change of the connection as well (type `None`): it has to know when it may have missed something.
+ * - A one-shot watcher is called once: with the event of its znode or, where its session was lost, when the next one is
+ *   connected. A program that sets the next watch in each call always has one watch, whatever happens to the
+ *   connection.
+ * - A persistent watcher receives every change of the connection as well (type `None`): it has to know when it may have
+ *   missed something.
  */
 import { EventType, KeeperState, type WatcherEvent, WatcherType } from 'zookeeper-protocol-ts';
 import { callListener, type Hearing } from '../event-source.ts';
@@ -17,7 +19,7 @@ interface WatcherCallsOptions {
   readonly chroot: Chroot;
   readonly deliveries: Deliveries;
   readonly hearing: Hearing;
-  /** One-shot watchers hear of the connection as well, and are gone with their session. */
+  /** Whether one-shot watchers also receive connection events. They then end with their session. */
   readonly connectionEvents: boolean;
 }
 
@@ -30,7 +32,7 @@ export class WatcherCalls {
 
   /**
    * A change of the connection or the session.
-   * @param tellOthers listeners who hear of it before the watchers
+   * @param tellOthers notifies the listeners that come before the watchers
    */
   onState(state: KeeperState, tellOthers: () => void): void {
     const { watches, deliveries, connectionEvents } = this.#options;
@@ -57,14 +59,17 @@ export class WatcherCalls {
     if (parent !== undefined) this.#callWatching(EventType.NodeChildrenChanged, parent);
   }
 
-  /** Watches of a path were taken away. */
+  /** Notifies the watchers of removed watches. */
   onRemoved(removed: RemovedWatches['removed'], { path, state }: { path: string; state: KeeperState }): void {
     for (const { type, watchers } of removed) {
       this.#options.deliveries.add('event', () => this.#call(watchers, { type, state, path }));
     }
   }
 
-  /** The server doesn't offer persistent watches. Whoever can do without them hears of it. */
+  /**
+   * Removes the persistent watches, which the server does not support. Notifies their watchers so that they can fall
+   * back.
+   */
   dropPersistent(): void {
     for (const [serverPath, watchers] of this.#options.watches.removePersistent()) {
       const removed = [{ type: EventType.PersistentWatchRemoved, watchers }];
