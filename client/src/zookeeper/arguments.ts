@@ -1,4 +1,4 @@
-/** Arguments, checked at the call: what can't be right is refused before anything is sent, and named. */
+/** Validates arguments before a request is sent. Each error names the invalid argument. */
 import {
   type Acl,
   CreateMode,
@@ -24,24 +24,25 @@ import type { Watcher } from '../session/watch-registry.ts';
 /** How a znode is created. */
 export interface CreateOptions {
   /**
-   * Strings are sent as UTF-8. Empty by default. Bytes are not copied: they must not be changed before the call has settled.
+   * Strings are sent as UTF-8. Empty by default. Bytes are not copied: they must not be changed before the call has
+   * settled.
    */
   readonly data?: Uint8Array | string | undefined;
   /** `CreateMode.PERSISTENT` by default. */
   readonly mode?: CreateMode | undefined;
   /** Open to everybody by default. */
   readonly acl?: readonly Acl[] | undefined;
-  /** With the TTL modes, and only there: how long the znode stays unmodified and without children, ms. The server must allow it. */
+  /** For the TTL modes only: how long an unmodified znode without children survives, ms. The server must allow TTLs. */
   readonly ttlMs?: number | undefined;
 }
 
-/** How an ensemble is changed: by what joins and leaves, or as a whole. */
+/** A change of the ensemble: either joining and leaving servers, or a complete list of members. */
 export interface ReconfigOptions {
   /** `server.4=host:2888:3888:participant;2181` for each server that joins, or changes. */
   readonly joining?: readonly string[] | undefined;
   /** The numbers of the servers that leave. */
   readonly leaving?: readonly string[] | undefined;
-  /** All servers from now on, as `joining` has them; then there is no joining or leaving. */
+  /** The complete list of servers, in the format of `joining`. Excludes `joining` and `leaving`. */
   readonly newMembers?: readonly string[] | undefined;
   /** Refused with `BadVersionError` unless this is the version of the present configuration. Any version without it. */
   readonly fromConfig?: bigint | undefined;
@@ -61,7 +62,7 @@ export function checkPath(path: string, argument = 'path', { sequential = false 
   }
 }
 
-/** -1, the wire's word for any version, if there is none. */
+/** Returns -1, which means any version on the wire, if no version is given. */
 export function checkVersion(version: number | undefined, argument = 'version'): number {
   if (version === undefined) return -1;
   if (typeof version === 'number' && (version | 0) === version) return version;
@@ -99,7 +100,7 @@ export function checkMode(mode: CreateMode, argument = 'mode'): CreateMode {
   throw new InvalidArgumentError(argument, `${String(mode)} is not a CreateMode`);
 }
 
-/** A time to live where the mode has one, and only there. */
+/** Requires a time to live for the TTL modes, and rejects one for other modes. */
 export function checkTtl(mode: CreateMode, ttlMs: number | undefined, argument = 'ttlMs'): number | undefined {
   if (hasTtl(mode)) {
     if (ttlMs === undefined) throw new InvalidArgumentError(argument, 'this mode needs one');
@@ -128,7 +129,7 @@ export function checkBoolean(value: boolean | undefined, argument: string): void
   }
 }
 
-/** An object that has these methods. */
+/** Checks that the object has these methods. */
 export function checkMethods<Name extends string>(
   object: { readonly [name in Name]: unknown },
   argument: string,
@@ -139,7 +140,10 @@ export function checkMethods<Name extends string>(
   }
 }
 
-/** The servers of a reconfig as the wire has them: null for none. An empty text would be a server without a name (CURATOR-583). */
+/**
+ * The servers of a reconfig in wire format, or null for none. An empty string would be a server without a name
+ * (CURATOR-583).
+ */
 export function toServerList(servers: readonly string[] | undefined, argument: string): string | null {
   if (servers === undefined) return null;
   if (!Array.isArray(servers) || servers.some((server) => typeof server !== 'string' || server === '')) {
@@ -148,13 +152,13 @@ export function toServerList(servers: readonly string[] | undefined, argument: s
   return servers.length === 0 ? null : servers.join(',');
 }
 
-/** A duration in ms: an integer from `min` on. */
+/** Checks that a duration in ms is an integer from `min` to `max`. */
 export function checkMs(ms: number, argument: string, { min = 1, max = 0x7fff_ffff } = {}): number {
   if (Number.isInteger(ms) && ms >= min && ms <= max) return ms;
   throw new InvalidArgumentError(argument, `${String(ms)} is not a whole number of ms from ${min} to ${max}`);
 }
 
-/** A create as the wire has it; also one of a multi's operations. */
+/** A create in wire format, alone or inside a multi. */
 export type WireCreate =
   | { readonly type: typeof OpCode.create2 | typeof OpCode.createContainer; readonly request: CreateRequest }
   | { readonly type: typeof OpCode.createTTL; readonly request: CreateTtlRequest };

@@ -1,6 +1,6 @@
 /**
- * One call of the user's: a request of the session machine on one side, a promise on the other. The promise settles exactly
- * once: by the answer, by the end of the connection or the session, by the call's own timeout, or by its signal.
+ * Connects a session request to the user's promise. The promise settles exactly once: by the answer, by the end of the
+ * connection or the session, by the call's own timeout, or by its signal.
  */
 import { ErrorCode, type JuteReader, type JuteWriter, type OpCode, type Operation } from 'zookeeper-protocol-ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
@@ -10,16 +10,13 @@ import type { RequestTrace } from '../session/request-trace.ts';
 import type { SessionRequest } from '../session/session-request.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
 
-/** What every call takes. */
+/** The options that every call accepts. */
 export interface CallOptions {
-  /**
-   * Gives the call up: it rejects with `signal.reason`. A request that was sent already can't be taken back: a write may still
-   * be applied, and may have been.
-   */
+  /** Aborts the call, which rejects with `signal.reason`. A write that was already sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Gives the call up after so many ms, counted from the call: it rejects with {@link OperationTimeoutError}. A request that was
-   * sent already can't be taken back. Without it, a call takes at the most as long as the connection stays, or the next attempt to connect.
+   * Rejects with {@link OperationTimeoutError} this many ms after the call. A request that was already sent cannot be
+   * withdrawn. Without a limit, the call waits until the connection, or the next attempt to connect, fails.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -31,7 +28,7 @@ export interface CallPlan<Request, Response, Result> {
   readonly path: string | undefined;
   readonly options: CallOptions;
   readonly replyBytesMax?: number | undefined;
-  /** Makes the result, in the answer's place among the events: here a watch is noted. What it throws, the call rejects with. */
+  /** Builds the result and registers any watch, in order with the events. If it throws, the call rejects. */
   readonly onOk: (response: Response) => Result;
   /** The same for a code other than OK. Without it, the call rejects with the error for that code. */
   readonly onRefused?: (code: number) => Result;
@@ -88,7 +85,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
   onReply(err: number, body: JuteReader): void {
     const { operation, onOk, onRefused, path } = this.#plan;
     if (err === ErrorCode.OK) {
-      // Outside of what the user is answered: bytes that can't be read are the session's business.
+      // Decode outside `#answer`, so that the session handles a malformed reply.
       const response = operation.response.read(body);
       this.#answer(() => onOk(response));
     } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
@@ -114,7 +111,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
     }
   }
 
-  /** The user learns of it in its place among the events. */
+  /** Settles the promise in order with the events. */
   #settle(run: () => void): void {
     if (this.#settled) return;
     this.#release();

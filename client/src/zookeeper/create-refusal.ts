@@ -1,6 +1,6 @@
 /**
- * What a create is refused with. It is the parent that is missing; at the top of the tree that can only be the chroot, of which the user's
- * paths say nothing.
+ * The error for a refused create. NO_NODE means that the parent is missing. At the top level that parent is the chroot,
+ * which the user's paths do not show.
  */
 import { ErrorCode, parentOf } from 'zookeeper-protocol-ts';
 import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors.ts';

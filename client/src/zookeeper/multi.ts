@@ -1,4 +1,4 @@
-/** The operations of `multi` and `multiRead`, between the user's words and the wire's. */
+/** Converts the operations and results of `multi` and `multiRead` to and from the wire format. */
 import {
   ErrorCode,
   errorCodeName,
@@ -25,7 +25,7 @@ export type MultiOperation =
   /** Fails the multi unless the znode exists, and has this version if one is given. */
   | { readonly kind: 'check'; readonly path: string; readonly version?: number | undefined };
 
-/** What became of one operation of a multi that was applied. */
+/** The result of one operation of a multi that was applied. */
 export type MultiResult =
   /** Only containers and znodes with a time to live have a stat, and only from servers of 3.8.2 on. */
   | { readonly kind: 'create'; readonly path: string; readonly stat: Stat | undefined }
@@ -35,7 +35,7 @@ export type MultiResult =
 /** One read of a multiRead. */
 export type MultiReadOperation = { readonly kind: 'getData' | 'getChildren'; readonly path: string };
 
-/** What one read of a multiRead was answered. They fail each for itself. */
+/** The result of one read of a multiRead. Each read fails independently. */
 export type MultiReadResult =
   | { readonly kind: 'getData'; readonly data: Buffer; readonly stat: Stat }
   | { readonly kind: 'getChildren'; readonly children: string[] }
@@ -47,7 +47,8 @@ export function toWireOperation(operation: MultiOperation, index: number, chroot
   switch (operation?.kind) {
     case 'create': {
       const create = toWireCreate(operation.path, operation, chroot, `${at}.`);
-      // Never create2: leaders of 3.7.2, 3.8.2 and later log it as it came, and older members then skip the whole multi.
+      // Never create2: leaders of 3.7.2, 3.8.2 and later log it as it came, and older members then skip the whole
+      // multi.
       return create.type === OpCode.create2 ? { type: OpCode.create, request: create.request } : create;
     }
     case 'setData': {
@@ -93,7 +94,7 @@ export function toMultiResults(
   return results.map((result) => toMultiResult(result, chroot));
 }
 
-/** The operations before the one that failed say OK, those behind it RUNTIME_INCONSISTENCY. */
+/** The operations before the one that failed say OK, those after it RUNTIME_INCONSISTENCY. */
 const isFailure = (err: number): boolean => err !== ErrorCode.OK && err !== ErrorCode.RUNTIME_INCONSISTENCY;
 
 const codeOf = (result: WireResult): string => {
@@ -125,7 +126,7 @@ export function toMultiReadResults(
   return results.map((result, index): MultiReadResult => {
     switch (result.type) {
       case OpCode.getData:
-        // A copy: the bytes received are part of a larger chunk, which should not live as long as they do.
+        // Copy the data, so that it does not keep the larger receive buffer alive.
         return { kind: 'getData', data: Buffer.from(result.data ?? []), stat: result.stat };
       case OpCode.getChildren:
         return { kind: 'getChildren', children: [...result.children] };

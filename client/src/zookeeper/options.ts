@@ -5,7 +5,7 @@ import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { CreateOptions, ReconfigOptions } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 
-/** Leaves a one-shot watch: see {@link Watcher}. */
+/** Sets a one-shot watch: see {@link Watcher}. */
 export interface WatchOptions extends CallOptions {
   readonly watcher?: Watcher | undefined;
 }
@@ -23,11 +23,13 @@ export interface VersionOptions extends CallOptions {
 
 /** Which watches of a path are removed. */
 export interface RemoveWatchesOptions extends CallOptions {
-  /** The one to remove; all of the path without it. */
+  /** The watcher to remove. By default, all watchers of the path. */
   readonly watcher?: Watcher | undefined;
-  /** `WatcherType.Any` by default. `Data` is what getData and exists leave, `Children` what getChildren leaves. */
+  /**
+   * `WatcherType.Any` by default. `Data` matches the watches of getData and exists, `Children` those of getChildren.
+   */
   readonly type?: WatcherType | undefined;
-  /** Say nothing to the server: it keeps the watch, and its events go nowhere. */
+  /** Removes the watch only in the client. The server keeps it, and its events are ignored. */
   readonly local?: boolean | undefined;
 }
 

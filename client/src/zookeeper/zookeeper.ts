@@ -1,10 +1,12 @@
 /**
- * `ZooKeeper`: one session with an ensemble, and every operation of the protocol as a promise (ZooKeeper's class of the same name). It
- * reconnects for as long as the session lives, and no longer: once the session has expired, so has the object. What
- * survives expiry, retries and knows recipes is `CuratorFramework`.
+ * `ZooKeeper`: one session with an ensemble, and every operation of the protocol as a promise (ZooKeeper's class of the
+ * same name). It reconnects while the session lives, and is unusable once the session has expired. `CuratorFramework`
+ * adds new sessions, retries and support for recipes.
  *
- * - A call made while there is no connection waits for the next attempt to connect, and fails with it ({@link ConnectionLossError}).
- * - Answers and events reach the user in the order in which the server sent them: a watch's event before any answer that shows the change.
+ * - A call made while there is no connection waits for the next attempt to connect, and fails with it
+ *   ({@link ConnectionLossError}).
+ * - Answers and events reach the user in the order in which the server sent them: a watch's event before any answer
+ *   that shows the change.
  * - Every promise settles exactly once, at the latest when the session is closed, abandoned or expired.
  */
 import {
@@ -86,53 +88,57 @@ export interface ZooKeeperOptions {
   /** `host[:port],host[:port],…[/chroot]`. The chroot is not created. */
   readonly connectString: string;
   /**
-   * The same form, where `connectString` is what an ensemble says of itself: servers that the user named. They stay in use, because the
-   * ensemble's own names may be out of reach.
+   * The servers that the user named, in the same format, if `connectString` comes from the ensemble's configuration.
+   * They stay in use, because the ensemble's own addresses may be unreachable.
    */
   readonly namedServers?: string | undefined;
-  /** What to ask for, ms; 30 000 by default. The server grants something between its own limits. */
+  /** The requested session timeout, ms; 30 000 by default. The server clamps it to its own limits. */
   readonly sessionTimeoutMs?: number | undefined;
-  /** How long until the first connection should be there, ms: the servers share the time. `sessionTimeoutMs` by default. */
+  /** The time allowed for the first connection, ms, divided among the servers. `sessionTimeoutMs` by default. */
   readonly connectionTimeoutMs?: number | undefined;
-  /** A session to go on with: another client's `sessionId` and `sessionPassword`. */
+  /** A session to resume: another client's `sessionId` and `sessionPassword`. */
   readonly session?: { readonly id: SessionId; readonly password: Uint8Array } | undefined;
   /**
-   * The largest request sent and the largest answer accepted, bytes: the servers' `jute.maxbuffer`, 0xfffff by default. A call that
-   * exceeds it fails alone, with `FrameTooLargeError`.
+   * The largest request sent and the largest answer accepted, bytes: the servers' `jute.maxbuffer`, 0xfffff by default.
+   * A call that exceeds it fails alone, with `FrameTooLargeError`.
    */
   readonly frameBytesMax?: number | undefined;
-  /** The largest answer accepted, where it may be larger than a request: a list of children is often. `frameBytesMax` by default. */
+  /**
+   * A separate limit for replies, in bytes. A list of children is often larger than any request. `frameBytesMax` by
+   * default.
+   */
   readonly replyBytesMax?: number | undefined;
   /**
-   * Connect to a server that has lost its quorum where there is no better one: its reads may be stale, its writes are refused with
-   * `NotReadOnlyError`. The client goes on looking for a server with a quorum, and moves to it. False by default.
+   * Accepts a server without a quorum if no other is available. Reads may be stale, and writes are refused with
+   * `NotReadOnlyError`. The client keeps looking for a server with a quorum, and moves to it. False by default.
    */
   readonly canBeReadOnly?: boolean | undefined;
   /**
-   * `'ZOOKEEPER_3_5'`: never ask for persistent watches, which such servers refuse by ending the connection. `'LATEST'` by default: a
-   * server that refuses them is asked once.
+   * `'ZOOKEEPER_3_5'`: never ask for persistent watches, which such servers refuse by ending the connection. `'LATEST'`
+   * by default: a server that refuses them is asked once.
    */
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
   /**
-   * Call one-shot watchers at every change of the connection and the session as well (type `None`), as Java's client does: they look at `type`
-   * first. False by default: each is called once.
+   * Call one-shot watchers at every change of the connection and the session as well (type `None`), as Java's client
+   * does. Such watchers must check `type` first. False by default: each is called once.
    */
   readonly connectionEvents?: boolean | undefined;
   /**
-   * A lost session that this one follows. It is closed on the servers before this one is opened, and its waiting one-shot watchers are
-   * called once this one is connected.
+   * A lost session that this one follows. It is closed on the servers before this one is opened, and its waiting
+   * one-shot watchers are called once this one is connected.
    */
   readonly after?: ZooKeeper | undefined;
-  /** Hears of what watchers and listeners throw, or reject with. By default it is logged. */
+  /** Receives the errors and rejections of watchers and listeners. By default they are logged. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;
-  /** What other sessions know of the servers, instead of `zookeeperCompatibility`. */
+  /** Shares between sessions which servers support persistent watches. Replaces `zookeeperCompatibility`. */
   readonly persistentWatches?: PersistentWatchSupport | undefined;
   /**
-   * Takes the log lines: `console`, a pino logger. One line for each connection and session that begins or ends; each failed attempt at
-   * the level `debug`. `DEBUG=zookeeper:session` and `zookeeper:listener` by default.
+   * Receives the log lines, for example `console` or a pino logger. The client logs one line for each connection and
+   * session that begins or ends, and each failed attempt at the level `debug`. `DEBUG=zookeeper:session` and
+   * `zookeeper:listener` by default.
    */
   readonly logger?: Logger | undefined;
-  /** The machine: TCP and the system's clock by default. */
+  /** Clock, network and randomness. TCP and the system's clock by default. */
   readonly ports?: Ports | undefined;
 }
 
@@ -157,7 +163,7 @@ const OPTIONS = optionNames<keyof ZooKeeperOptions>({
 const EVENTS = optionNames<'session'>({ session: true });
 const SERVER_LIST = optionNames<'namedServers'>({ namedServers: true });
 
-/** Where the configuration of an ensemble is stored: in no chroot. */
+/** The znode that stores the ensemble's configuration. No chroot applies. */
 export const CONFIG_PATH = '/zookeeper/config';
 
 export class ZooKeeper implements AsyncDisposable {
@@ -172,7 +178,7 @@ export class ZooKeeper implements AsyncDisposable {
   readonly #watcherCalls: WatcherCalls;
   #connectString: string;
   #closed: Promise<void> | undefined;
-  /** By the server's path: calls under way that will leave a watch there. The server may have it before this side knows. */
+  /** Server path → the number of pending calls that set a watch there. The server may have set it already. */
   readonly #watching = new Map<string, number>();
 
   /**
@@ -255,7 +261,7 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#session.id;
   }
 
-  /** With the id, whoever has it can go on with the session. */
+  /** Any client with this password and the id can resume the session. */
   get sessionPassword(): Uint8Array {
     return this.#session.password;
   }
@@ -265,19 +271,19 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#session.timeoutMs;
   }
 
-  /** The highest zxid in an answer: what the user may have seen of the znodes is no newer. */
+  /** The highest zxid in a reply. Nothing that the user has read is newer. */
   get lastZxid(): Zxid {
     return this.#session.lastZxid;
   }
 
   /**
-   * On the clock's scale: until then the server cannot have expired this session. It is the time when the latest request
-   * that was answered had been sent, plus the negotiated timeout; pings and the connect request count. -Infinity before the
-   * first connection, and once the session is over.
+   * The time on `clock` before which the server cannot expire this session. It is the send time of the latest answered
+   * request, plus the negotiated timeout. Pings and the connect request count. -Infinity before the first connection,
+   * and once the session is over.
    *
-   * Ask it at the moment when it matters: no timer tells a process in time that it has been frozen. Two allowances are the
-   * caller's: for clocks of different speed, and for what an ensemble's leader has not heard yet from the server that
-   * answered (half a tick at the most, and only if that server dies just then; a write is proof for the leader itself).
+   * Read it just before you rely on it, because no timer warns a frozen process in time. Allow a margin for clock
+   * drift, and for contact that the server has not yet reported to the leader. The latter is at most half a tick, and
+   * matters only if that server dies just then. A write proves contact with the leader itself.
    */
   get leaseEnd(): number {
     return this.#session.leaseEnd;
@@ -289,17 +295,18 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` with every change of the connection or the session: `SyncConnected`, `Disconnected` (once an outage, and
-   * when the first attempt fails), and one of `Expired`, `Closed`, `AuthFailed` as the last. Returns what removes it.
+   * Calls `listener` with every change of the connection or the session: `SyncConnected`, `Disconnected` (once per
+   * outage, and when the first attempt fails), and one of `Expired`, `Closed`, `AuthFailed` as the last. Returns a
+   * function that removes the listener.
    */
   on(event: 'session', listener: (state: KeeperState) => void): () => void {
     return this.#events.on(event, listener);
   }
 
   /**
-   * Other servers from now on, without a new session. The clients of an ensemble spread evenly over its new servers: each one decides
-   * at random whether to stay where it is. One that moves loses its connection: what is under way fails with `ConnectionLossError`.
-   * {@link ZooKeeperOptions.namedServers} says what `namedServers` are.
+   * Replaces the server list and keeps the session. The clients of an ensemble spread evenly over its new servers: each
+   * one decides at random whether to stay where it is. A client that moves loses its connection, and its pending calls
+   * fail with `ConnectionLossError`. {@link ZooKeeperOptions.namedServers} says what `namedServers` are.
    * @throws InvalidConnectStringError; InvalidArgumentError if the chroot is another one
    */
   updateServerList(connectString: string, options: Pick<ZooKeeperOptions, 'namedServers'> = {}): void {
@@ -313,8 +320,8 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Adds an identity to this connection and all later ones (`digest`, `'user:password'`). Resolves when a server has accepted it. One
-   * that is refused ends the session: {@link AuthFailedError}.
+   * Adds an identity to this connection and all later ones (`digest`, `'user:password'`). Resolves when a server has
+   * accepted it. A refused identity ends the session: {@link AuthFailedError}.
    */
   async addAuth(scheme: string, auth: Uint8Array | string): Promise<void> {
     if (typeof scheme !== 'string' || scheme === '') throw new InvalidArgumentError('scheme', 'must be a name');
@@ -330,9 +337,9 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Ends the session: its ephemerals are deleted and its watches dropped. Calls made before are answered first. Resolves when
-   * the server has confirmed it, at the latest after the session timeout; without a connection at once, or when the attempt under
-   * way is over, and the server expires the session by itself. Never rejects. May be called again.
+   * Ends the session: its ephemerals are deleted and its watches dropped. Calls made before are answered first.
+   * Resolves when the server has confirmed it, at the latest after the session timeout. Without a connection, it waits
+   * only for an attempt in progress, and the server expires the session by itself. Never rejects. May be called again.
    */
   close(): Promise<void> {
     this.#closed ??= new Promise((resolve) => {
@@ -346,9 +353,9 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Drops the connection without closing the session: for the user it has expired, now; the server finds out when the session times
-   * out, and keeps its ephemerals until then. Pending calls fail with {@link SessionExpiredError}; what they asked for may still happen.
-   * A `CuratorFramework` whose session is abandoned closes it before it opens the next one.
+   * Drops the connection without closing the session. The client treats the session as expired at once. The server
+   * keeps it and its ephemerals until it times out. Pending calls fail with {@link SessionExpiredError}, but may still
+   * be applied. A `CuratorFramework` whose session is abandoned closes it before it opens the next one.
    */
   abandon(): void {
     this.#session.abandon();
@@ -359,8 +366,8 @@ export class ZooKeeper implements AsyncDisposable {
   /**
    * Creates a znode. A sequential one gets its number from the server: the path returned has it.
    *
-   * After an unknown outcome, a repeated create finds the znode if the first one was applied (`NodeExistsError`), or makes a second one
-   * if it is sequential.
+   * After an unknown outcome, a repeated create finds the znode if the first one was applied (`NodeExistsError`), or
+   * makes a second one if it is sequential.
    */
   async create(path: string, options: CallOptions & CreateOptions = {}): Promise<{ path: string; stat: Stat }> {
     const create = toWireCreate(path, options, this.#chroot);
@@ -385,7 +392,7 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation: operations.delete, request, path, options, onOk: () => undefined });
   }
 
-  /** The znode's stat, or undefined if there is no such znode. The watch is left in both cases. */
+  /** The znode's stat, or undefined if there is no such znode. The watch is set in both cases. */
   async exists(path: string, options: WatchOptions = {}): Promise<Stat | undefined> {
     const { watcher } = options;
     const request = this.#toRead('data', this.#toServer(path), watcher);
@@ -406,7 +413,7 @@ export class ZooKeeper implements AsyncDisposable {
     });
   }
 
-  /** The znode's data, empty if it has none. If the call fails, no watch is left. */
+  /** The znode's data, empty if it has none. If the call fails, no watch is set. */
   async getData(path: string, options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
     return this.#readData(this.#toServer(path), path, options);
   }
@@ -421,7 +428,7 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation: operations.setData, request, path, options, onOk: ({ stat }) => stat });
   }
 
-  /** The names of the znode's children, in no particular order. If the call fails, no watch is left. */
+  /** The names of the znode's children, in no particular order. If the call fails, no watch is set. */
   async getChildren(path: string, options: ListOptions = {}): Promise<{ children: string[]; stat: Stat }> {
     const { watcher } = options;
     const request = this.#toRead('child', this.#toServer(path), watcher);
@@ -451,13 +458,15 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation: operations.setACL, request, path, options, onOk: ({ stat }) => stat });
   }
 
-  /** Resolves when the server has caught up with the leader: a read behind it sees what was committed before it. */
+  /** Resolves when the server has caught up with the leader. Later reads see everything committed before this call. */
   async sync(path: string, options: CallOptions = {}): Promise<void> {
     const request = { path: this.#toServer(path) };
     return this.#call({ operation: operations.sync, request, path, options, onOk: () => undefined });
   }
 
-  /** Applies all of the operations as one transaction, or none: then it rejects with the error of the one that failed. */
+  /**
+   * Applies all of the operations as one transaction, or none: then it rejects with the error of the one that failed.
+   */
   async multi(multi: readonly MultiOperation[], options: CallOptions = {}): Promise<MultiResult[]> {
     if (!Array.isArray(multi)) throw new InvalidArgumentError('operations', 'not a list of operations');
     const request = multi.map((operation: MultiOperation, index) => toWireOperation(operation, index, this.#chroot));
@@ -466,9 +475,9 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Leaves a watch that is not used up (ZooKeeper 3.6): on the znode and the list of its children, or with `recursive` on
-   * it and all below it, where changes of children are told by their own events. The znode need not exist. When the client comes to a
-   * server that doesn't offer it, the watch goes, and the watcher is told `PersistentWatchRemoved`.
+   * Sets a persistent watch (ZooKeeper 3.6) on the znode and its list of children. With `recursive`, it watches the
+   * whole subtree, and each child has its own events. The znode need not exist. If the client moves to a server without
+   * support, the watch is removed and the watcher receives `PersistentWatchRemoved`.
    * @throws UnimplementedError if the server doesn't offer it
    */
   async addWatch(
@@ -512,9 +521,10 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Takes watches away. From this call on the watchers hear of no more changes, whatever the server does; each is told so by an event
-   * (`DataWatchRemoved`, `ChildWatchRemoved`, `PersistentWatchRemoved`), as in Java. Resolves when the server has forgotten a watch that
-   * nobody needs any more, or has lost it with its connection. A watch that a call under way is about to leave is not touched.
+   * Removes watches. Their watchers receive no further changes, whatever the server does. Each receives one event
+   * (`DataWatchRemoved`, `ChildWatchRemoved`, `PersistentWatchRemoved`), as in Java. Resolves when the server has
+   * dropped the unneeded watch, or has lost it with the connection. A watch that a pending call is about to set is not
+   * affected.
    * @throws NoWatcherError if there is none of that kind
    */
   async removeWatches(path: string, options: RemoveWatchesOptions = {}): Promise<void> {
@@ -530,12 +540,14 @@ export class ZooKeeper implements AsyncDisposable {
     const isConnected = state === 'CONNECTED' || state === 'CONNECTED_READ_ONLY';
     const keeperState = isConnected ? KeeperState.SyncConnected : KeeperState.Disconnected;
     this.#watcherCalls.onRemoved(removed, { path, state: keeperState });
-    // Without a connection there is nothing to say: the next one starts with the watches that are left.
+    // Without a connection no request is needed. The next connection restores only the remaining watches.
     if (local || !isConnected || unneeded === undefined || this.#watching.has(serverPath)) return;
     await this.#forgetOnServer(path, unneeded, options);
   }
 
-  /** All that is asked for at once, of one moment. A read that fails doesn't fail the others. ZooKeeper 3.6. */
+  /**
+   * Runs several reads against the same state of the tree. A read that fails doesn't fail the others. ZooKeeper 3.6.
+   */
   async multiRead(reads: readonly MultiReadOperation[], options: CallOptions = {}): Promise<MultiReadResult[]> {
     if (!Array.isArray(reads)) throw new InvalidArgumentError('operations', 'not a list of reads');
     const request = reads.map((read: MultiReadOperation, index) => toWireRead(read, index, this.#chroot));
@@ -563,7 +575,7 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation, request, path, options, onOk: ({ totalNumber }) => totalNumber });
   }
 
-  /** Who this connection is for the server: its identities, of a digest only the user's name. ZooKeeper 3.7. */
+  /** The identities that the server has for this connection. For `digest`, only the user name. ZooKeeper 3.7. */
   async whoAmI(options: CallOptions = {}): Promise<readonly ClientInfo[]> {
     const operation = operations.whoAmI;
     const onOk = ({ clientInfo }: { clientInfo: readonly ClientInfo[] }) => clientInfo;
@@ -576,8 +588,8 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
-   * Changes the members of the ensemble; resolves to the new configuration. The servers must allow it, and the client needs the rights on
-   * `/zookeeper/config`. After an unknown outcome, look at the configuration.
+   * Changes the members of the ensemble; resolves to the new configuration. The servers must allow it, and the client
+   * needs the rights on `/zookeeper/config`. After an unknown outcome, look at the configuration.
    */
   async reconfig(options: CallOptions & ReconfigOptions): Promise<{ data: Buffer; stat: Stat }> {
     const { joining, leaving, newMembers, fromConfig = -1n } = options;
@@ -595,7 +607,7 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation: operations.reconfig, request, path: CONFIG_PATH, options, onOk });
   }
 
-  // Inside.
+  // Internals.
 
   /** Asks the server for a watch only where no persistent one does its work. */
   #toRead(kind: 'data' | 'child', path: string, watcher: Watcher | undefined): ReadRequest {
@@ -613,7 +625,7 @@ export class ZooKeeper implements AsyncDisposable {
       options,
       onOk: ({ data, stat }) => {
         this.#watchRead('data', request, watcher);
-        // A copy: the bytes received are part of a larger chunk, which should not live as long as they do.
+        // Copy the data, so that it does not keep the larger receive buffer alive.
         return { data: data === null ? Buffer.alloc(0) : Buffer.from(data), stat };
       },
     });
@@ -636,7 +648,7 @@ export class ZooKeeper implements AsyncDisposable {
     }).catch(rejectAtCallSite);
   }
 
-  /** The same for a call that leaves a watch at the path of its request. */
+  /** Like `#call`, for a call that sets a watch on the path of its request. */
   #callWatching<Request extends { readonly path: string }, Response, Result>(
     plan: CallPlan<Request, Response, Result> & { readonly options: WatchOptions },
   ): Promise<Result> {
@@ -656,7 +668,7 @@ export class ZooKeeper implements AsyncDisposable {
       const request = { path: this.#toServer(path), type };
       await this.#call({ operation: operations.removeWatches, request, path, options, onOk: () => undefined });
     } catch (error) {
-      // It has none: it was used up, and the event came too late; or the connection is gone, and the watch with it.
+      // The server no longer has the watch: it has just fired, or it ended with the connection.
       if (!hasCode(error, 'NO_WATCHER', 'CONNECTION_LOSS')) throw error;
     }
   }
@@ -669,14 +681,17 @@ export class ZooKeeper implements AsyncDisposable {
     if (watcher !== undefined) this.#watches.add(kind, serverPath, watcher);
   }
 
-  /** The same for a read, which may have left the watch to a persistent one that was refused meanwhile. */
+  /**
+   * Registers the watch of a read. Sets it on the server if the read relied on a persistent watch that was then
+   * refused.
+   */
   #watchRead(kind: 'data' | 'exist' | 'child', { path, watch }: ReadRequest, watcher: Watcher | undefined): void {
     this.#watch(kind, path, watcher);
     if (watcher === undefined || watch || this.#watches.covers(kind === 'child' ? kind : 'data', path)) return;
     this.#session.leaveWatches([toSingleRequest(kind, path, this.lastZxid)]);
   }
 
-  /** The server had no room for some of these persistent watches. Sent again one by one, they show which. */
+  /** The server had no room for some of these persistent watches. Resends them one by one to find out which. */
   #onWatchLimit({ persistentWatches, persistentRecursiveWatches, relativeZxid }: SetWatches2Request): void {
     const [path, ...others] = [...persistentWatches, ...persistentRecursiveWatches];
     if (path !== undefined && others.length === 0) return this.#watcherCalls.dropAt(path);
