@@ -1,4 +1,4 @@
-/** Options of `CuratorFramework`, checked when a client is built: types promise more than callers keep. */
+/** Validates the options of `CuratorFramework` when a client is built, because callers can bypass the types. */
 
 import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionState } from '../connection-state.ts';
@@ -94,7 +94,7 @@ export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOpti
 
 const ENSEMBLE_PROVIDER = ['getConnectionString', 'setConnectionString', 'updateServerListEnabled'] as const;
 
-/** The same with copies of the secrets, as bytes. */
+/** Validates the identities and returns them with their secrets copied as bytes. */
 export function checkAuthorization(authorization: readonly Authorization[]): readonly Authorization[] {
   if (!Array.isArray(authorization)) throw new InvalidArgumentError('authorization', 'not a list');
   return authorization.map(({ scheme, auth }: Authorization) => {
@@ -133,7 +133,7 @@ interface WaitOptions {
 
 const WAIT_OPTIONS = optionNames<keyof WaitOptions>({ timeoutMs: true, signal: true });
 
-/** How long to wait, and for whom: `timeoutMs` from 0 on. */
+/** Validates the options of a wait. `timeoutMs` may be 0. */
 export function checkWait(call: string, options: WaitOptions): WaitOptions {
   checkOptions(call, options, WAIT_OPTIONS);
   const { timeoutMs, signal } = options;

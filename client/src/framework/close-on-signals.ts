@@ -1,11 +1,11 @@
-/** The way out when a process is told to stop. What it doesn't close, others wait for until the session times out. */
+/** Closes resources on a stop signal. Without this, other clients wait until the session times out. */
 
 /** Ctrl-C, and what service managers and terminals send. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Closes them when the process is told to stop, the last one first; then the process ends by that signal, unless the program listens to it
- * as well. A second signal ends it at once. Returns what stops that.
+ * Closes the resources in reverse order on SIGINT, SIGTERM or SIGHUP. The signal then ends the process, unless the
+ * program listens to it too. A second signal ends it at once. Returns a function that removes the handlers.
  *
  *     const client = await connect('zk1:2181');
  *     closeOnSignals(client);

@@ -1,13 +1,13 @@
 /**
- * CuratorFramework: the client to work with (Curator's class of the same name). It survives what a single session doesn't:
- * lost connections, expired sessions, servers that come and go. It retries, tells its connection state, and can put all its
- * paths below a namespace.
+ * The high-level client (Curator's class of the same name). It survives lost connections, expired sessions and changes
+ * of servers. It retries operations, reports its connection state, and can put all paths below a namespace.
  *
- * Each operation comes in two styles with the same code behind them: without arguments it opens a builder, whose `forPath`
- * does the work; with a path it does the work.
+ * Each operation has two forms that share their code. With a path, it runs directly. Without arguments, it returns a
+ * builder whose `forPath` runs it.
  *
- * What fails, fails with a `ZooKeeperError`: refused by the server (`NoNodeError`, …), outcome unknown after all retries
- * (`ConnectionLossError`: names each host and why it could not be reached), or session over (`SessionExpiredError`).
+ * Operations fail with a `ZooKeeperError`. The server may refuse them (`NoNodeError`, …), or the session may expire
+ * (`SessionExpiredError`). `ConnectionLossError` means that the outcome is unknown after all retries; it names each
+ * host and why it was unreachable.
  */
 import { type Acl, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import {
@@ -77,9 +77,10 @@ import { type ConnectOptions, CuratorFrameworkBuilder, type Ensemble, type Frame
 import { type FrameworkParts, makeParts } from './parts.ts';
 
 /**
- * Makes a client, starts it and waits until it is connected, at most its connection timeout.
+ * Creates and starts a client, and waits up to the connection timeout for it to connect.
  *
- * @throws ConnectionLossError naming each host and why it could not be reached; AuthFailedError; InvalidConnectStringError
+ * @throws ConnectionLossError naming each host and why it could not be reached; AuthFailedError;
+ *   InvalidConnectStringError
  */
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<CuratorFramework> {
   checkOptionNames(options);
@@ -187,8 +188,8 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * Closes the session, and the ephemeral znodes with it. Then calls that wait end with `ClientClosedError`, and so does every call
-   * from now on; what went on in the background is dropped. May be called twice.
+   * Closes the session, which deletes its ephemeral znodes. Pending and later calls then reject with
+   * `ClientClosedError`, and background work is dropped. May be called twice.
    */
   async close(): Promise<void> {
     this.#assertNotView();
@@ -199,14 +200,17 @@ export class CuratorFramework implements AsyncDisposable {
     return this.close();
   }
 
-  /** For recipes: resolves when {@link close} has. Whoever waits is told no earlier that the client is closed. */
+  /**
+   * For recipes: waits for {@link close} to end the session, for a second at most. Await it before rejecting pending
+   * calls.
+   */
   whenClosed(): Promise<void> {
     return this.#connection.whenClosed();
   }
 
   // Connection.
 
-  /** Undefined until something has happened. Changes at once; listeners are told in order. */
+  /** Undefined until the first state change. It changes immediately, and listeners are notified in order. */
   get state(): ConnectionState | undefined {
     return this.#connection.state;
   }
@@ -215,7 +219,7 @@ export class CuratorFramework implements AsyncDisposable {
     return this.lifecycle === 'STARTED' && this.#connection.connected;
   }
 
-  /** The present session; another one after the session was lost. Knows nothing of namespaces and retries. */
+  /** The handle of the current session, replaced when that session is lost. It applies no namespace and no retries. */
   get zookeeper(): ZooKeeper {
     return this.#connection.zookeeper;
   }
@@ -225,22 +229,22 @@ export class CuratorFramework implements AsyncDisposable {
     return this.#connection.sessionId;
   }
 
-  /** On `clock`: until then the server can't have ended the present session. −Infinity without a session. */
+  /** The time on `clock` before which the server cannot expire the current session. −Infinity without a session. */
   get leaseEnd(): number {
     return this.#connection.leaseEnd;
   }
 
   /**
-   * Calls `listener` at each event from now on, and returns what stops that. `state`: see {@link ConnectionState}; `error`:
-   * failures that no caller hears of; `lifecycle`: started, stopped.
+   * Adds a listener and returns a function that removes it. `state` reports a {@link ConnectionState}, `error` a
+   * background failure, and `lifecycle` the start and the stop.
    */
   on<Name extends keyof FrameworkEvents>(event: Name, listener: (...args: FrameworkEvents[Name]) => void): () => void {
     return this.#parts.session?.on(this.#connection, event, listener) ?? this.#connection.on(event, listener);
   }
 
   /**
-   * Resolves when there is a connection. Without `timeoutMs` it waits until there is, the signal fires, or the client is
-   * closed.
+   * Resolves when there is a connection. Without `timeoutMs` it waits until there is, the signal fires, or the client
+   * is closed.
    * @returns true, as in Curator
    * @throws ConnectionLossError after `timeoutMs`, naming each host and why it could not be reached
    */
@@ -255,8 +259,8 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the client is in a {@link ConnectionState}: at once if it is, or as soon as it enters it, even for a moment. RECONNECTED
-   * counts as CONNECTED, which a client is only once.
+   * Resolves when the client is in a {@link ConnectionState}: at once if it is, or as soon as it enters it, even for a
+   * moment. RECONNECTED counts as CONNECTED, which a client is only once.
    * @throws OperationTimeoutError after `timeoutMs`
    */
   async waitForState(
@@ -276,7 +280,8 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * Adds an identity (`'digest'`, `'user:password'`) to this session and all later ones. Resolves when a server has accepted it.
+   * Adds an identity (`'digest'`, `'user:password'`) to this session and all later ones. Resolves when a server has
+   * accepted it.
    * @throws AuthFailedError if the server refuses it. That ends the session; the next one starts without this identity.
    */
   async addAuth(
@@ -289,13 +294,13 @@ export class CuratorFramework implements AsyncDisposable {
     await this.#retry((zk) => this.#connection.addAuth(zk, identity), signal);
   }
 
-  /** For recipes: tells the listeners of `error` what no caller hears of; without any it is logged. */
+  /** For recipes: emits a background failure as an `error` event, or logs it if there is no listener. */
   reportError(error: unknown): void {
     if (this.lifecycle === 'STOPPED' && hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
     this.#connection.reportError(error);
   }
 
-  /** For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the logger wants the level. */
+  /** For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the level is enabled. */
   log(level: LogLevel, toEntry: () => LogEntry): void {
     const { recipeLogger, namespace } = this.#parts;
     if (!isLogging(recipeLogger, level)) return;
@@ -309,7 +314,9 @@ export class CuratorFramework implements AsyncDisposable {
     });
   }
 
-  /** For recipes: what a lock stores in its znode. `defaultData` if that is set, even to empty; otherwise `host:pid`. */
+  /**
+   * For recipes: what a lock stores in its znode. `defaultData` if that is set, even to empty; otherwise `host:pid`.
+   */
   get lockData(): Uint8Array {
     return this.#parts.lockData;
   }
@@ -320,9 +327,9 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * The retry loop that all operations run in, for a piece of work of the caller's. `attempt` gets the present session, bare:
-   * paths are not put into the namespace. Rejects with the last error. When an operation inside has given up its own
-   * retries, this loop doesn't add to them.
+   * Runs `attempt` in the retry loop that all operations use, and rejects with the last error. `attempt` gets the
+   * current session's handle, which applies no namespace. If a nested operation has exhausted its own retries, this
+   * loop adds none.
    */
   async retry<T>(attempt: Attempt<T>, options: { signal?: AbortSignal | undefined } = {}): Promise<T> {
     return this.#retry(attempt, checkSignalOption('retry(attempt, options)', options));
@@ -335,9 +342,9 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * Runs a piece of work that makes sense only within one session, because it rests on ephemerals, watches or locks made on its way: as
-   * soon as the session is over, every operation of the scope's client rejects with `SessionFailedError`, and the work is begun again
-   * in the next session, or with `mode: 'FAIL'` given up.
+   * Runs work that is valid only within one session, because it relies on its own ephemerals, watches or locks. Once
+   * the session ends, every operation of the scope's client rejects with `SessionFailedError`. The work then restarts
+   * in the next session, or fails if `mode` is `'FAIL'`.
    */
   withSession<T>(
     work: (scope: SessionScope<CuratorFramework>) => Promise<T>,
@@ -350,7 +357,8 @@ export class CuratorFramework implements AsyncDisposable {
   // Operations.
 
   /**
-   * Makes a znode; resolves to its path, as the server completed it, or with `storingStat` to the path and the `Stat`.
+   * Creates a znode. Resolves to its path, including any sequence number, or with `storingStat` to the path and the
+   * `Stat`.
    */
   create(): CreateBuilder;
   create(path: string, options: CreateOptions & { readonly storingStat: true }): Promise<CreatedZnode>;
@@ -467,8 +475,8 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * Applies all operations, made by {@link op}, or none. Resolves to the result of each, in their order; rejects with the error of
-   * the one that failed, whose `operationCodes` tell what the server said of each.
+   * Applies all operations, made by {@link op}, or none. Resolves to the result of each, in their order. Rejects with
+   * the error of the one that failed, whose `operationCodes` hold the server's code for each operation.
    */
   transaction(): TransactionBuilder;
   transaction(
@@ -486,19 +494,21 @@ export class CuratorFramework implements AsyncDisposable {
     return new TransactionBuilder(this.#scope);
   }
 
-  /** Lets the server catch up with the leader: what was written before, by anyone, is seen by the reads that follow. */
+  /** Makes the server catch up with the leader, so that later reads see all earlier writes of any client. */
   async sync(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
     const signal = checkSignalOption('sync(path, options)', options);
     const target = this.#scope.namespace.toServer(path);
     await this.#scope.retry((zk) => zk.sync(target, { signal }), signal);
   }
 
-  /** Creates the path and all that is missing above it, as empty persistent znodes. Existing znodes stay as they are. */
+  /**
+   * Creates the path and all that is missing above it, as empty persistent znodes. Existing znodes stay as they are.
+   */
   ensurePath(path: string, options: EnsurePathOptions = {}): Promise<void> {
     return ensurePath(this.#scope, path, options);
   }
 
-  /** Makes the path and all that is missing above it, as containers. */
+  /** Creates the path and its missing ancestors as containers. */
   async createContainers(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
     const signal = checkSignalOption('createContainers(path, options)', options);
     const { namespace, containers, aclProvider } = this.#scope;
@@ -507,7 +517,7 @@ export class CuratorFramework implements AsyncDisposable {
     await this.#scope.retry((zk) => createPath(zk, target, { containers, aclOf, signal }), signal);
   }
 
-  // Watches that stay.
+  // Persistent watches.
 
   /** `watches().add()`, `watches().remove(watcher)`, `watches().removeAll()`. */
   watches(): WatchesBuilder {
@@ -515,13 +525,13 @@ export class CuratorFramework implements AsyncDisposable {
     return new WatchesBuilder(this.#scope);
   }
 
-  /** Leaves a watch that is not used up, until the session ends or {@link removeWatches}. */
+  /** Sets a persistent watch. It lasts until the session ends or {@link removeWatches} removes it. */
   addWatch(path: string, watcher: Watcher, options: AddWatchOptions = {}): Promise<void> {
     return addWatch(this.#scope, path, watcher, options);
   }
 
   /**
-   * Takes watches of a path away: one, or all of them.
+   * Removes one watch of a path, or all of them.
    * @throws NoWatcherError if there is none, unless `quietly` is set
    */
   removeWatches(path: string, options: RemoveWatchesOptions = {}): Promise<void> {
@@ -551,11 +561,12 @@ export class CuratorFramework implements AsyncDisposable {
   // Watch streams.
 
   /**
-   * What happens to a znode, or with `recursive` to it and all below it: what there is now, then every change with the old and the
-   * new, over lost connections and sessions. Whoever is slow gets fewer changes, the latest state among them. Each loop has its own
-   * watch, which goes with it. A loop ends with the signal's reason, with `ClientClosedError`, or with `NoAuthError` if the znode itself
-   * may not be read; below it such znodes are left out, each with one `error` event.
-   * @throws InvalidArgumentError if it is no path, SchemaViolationError if it must not be watched
+   * Streams the state of a znode, or with `recursive` of its subtree, across lost connections and sessions. Yields the
+   * current state, then each change with its old and new value. A slow consumer gets fewer changes, but always the
+   * latest state. Each loop has its own watch, which ends with the loop. A loop throws the signal's reason,
+   * `ClientClosedError`, or `NoAuthError` if the znode itself is unreadable. Unreadable descendants are skipped, with
+   * one `error` event each.
+   * @throws InvalidArgumentError if the path is invalid, SchemaViolationError if it must not be watched
    */
   watch(
     path: string,
@@ -568,7 +579,7 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * For recipes: data as they are stored, made into what {@link getData} returns with that option.
+   * For recipes: converts stored data into what {@link getData} returns with the same option.
    * @throws DataInconsistencyError if it was not compressed, or is damaged
    */
   async decompress(path: string, stored: Buffer, options: Pick<GetDataOptions, 'decompressed'> = {}): Promise<Buffer> {
@@ -577,7 +588,7 @@ export class CuratorFramework implements AsyncDisposable {
     return decompressed ? fromStored(this.#scope, path, stored) : stored;
   }
 
-  /** What watch streams stand on; for `zookeeper-client-ts/rx`. */
+  /** The dependencies of watch streams, for `zookeeper-client-ts/rx`. */
   get watchScope(): WatchScope {
     const { connection, namespace, schemaSet, persistentWatches, session } = this.#parts;
     const decompress = async (path: string, stored: Buffer): Promise<Buffer> => {
@@ -601,22 +612,25 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * A view of this client below another namespace, instead of the present one; null for the whole tree. It shares session,
-   * states and lifecycle, and can't be started or closed itself.
+   * A view of this client below another namespace, instead of the present one; null for the whole tree. It shares
+   * session, states and lifecycle, and can't be started or closed itself.
    */
   usingNamespace(namespace: string | null): CuratorFramework {
     return new CuratorFramework({ ...this.#parts, namespace: new Namespace(namespace), isView: true });
   }
 
   /**
-   * A view of this client that takes note of the one-shot watches left through it, and through views made from it, and can take them
-   * away: {@link WatcherRemoveCuratorFramework.removeWatchers}.
+   * A view of this client that records the one-shot watches set through it or its own views.
+   * {@link WatcherRemoveCuratorFramework.removeWatchers} removes them.
    */
   newWatcherRemoveCuratorFramework(): WatcherRemoveCuratorFramework {
     return new WatcherRemoveCuratorFramework(this.#parts);
   }
 
-  /** Runs an attempt after the namespace's own znode was created, and again if the server has removed that empty container since. */
+  /**
+   * Runs an attempt after the namespace's own znode was created, and again if the server has removed that empty
+   * container since.
+   */
   #inNamespace<T>(zk: ZooKeeper, attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { root } = this.#scope.namespace;
     if (root === '') return attempt(zk);
@@ -628,7 +642,7 @@ export class CuratorFramework implements AsyncDisposable {
     });
   }
 
-  /** That it can't be made is no reason not to try what is to be done in it (as Curator). */
+  /** Creates the namespace's znode. If the server refuses, the operation is still attempted, as in Curator. */
   async #makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void> {
     const { namespacesMade, containers } = this.#parts.shared;
     const { root } = this.#scope.namespace;
@@ -647,7 +661,10 @@ export class CuratorFramework implements AsyncDisposable {
   }
 }
 
-/** See {@link CuratorFramework.newWatcherRemoveCuratorFramework}. Persistent watches are not noted: remove them by name. */
+/**
+ * See {@link CuratorFramework.newWatcherRemoveCuratorFramework}. Persistent watches are not recorded: remove them by
+ * name.
+ */
 export class WatcherRemoveCuratorFramework extends CuratorFramework {
   readonly #connection: FrameworkConnection;
   readonly #record: WatcherRecord;
@@ -661,8 +678,8 @@ export class WatcherRemoveCuratorFramework extends CuratorFramework {
   }
 
   /**
-   * Takes away all watches that were left and have not fired: from now on their watchers hear no more. Resolves when the server knows
-   * it, or has none of this client's watches any more. Failures are `error` events. The view can go on to be used.
+   * Removes all recorded watches that have not fired. Their watchers receive no further changes. Resolves when the
+   * server has removed or lost the watches. Failures are `error` events. The view remains usable.
    */
   async removeWatchers(): Promise<void> {
     const left = this.#record.take();

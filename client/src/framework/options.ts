@@ -1,4 +1,4 @@
-/** What a `CuratorFramework` is made of, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
+/** The options of `CuratorFramework`, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
@@ -11,37 +11,38 @@ import type { SchemaSet } from '../schema/schema-set.ts';
 import type { ZookeeperCompatibility } from '../session/persistent-watch-support.ts';
 import type { Clock, Ports } from '../session/transport.ts';
 
-/** What a client is made of, beside the connect string. */
+/** The options of a client, apart from the connect string. */
 export interface FrameworkOptions {
-  /** Asked for; the server may grant another. 60 000 by default. */
+  /** The requested session timeout. The server may grant a different one. 60 000 by default. */
   readonly sessionTimeoutMs?: number | undefined;
   /** How long an attempt waits for a connection. 15 000 by default. */
   readonly connectionTimeoutMs?: number | undefined;
   /**
-   * How long a call may take, with all its retries: then it rejects with `OperationTimeoutError`, and its outcome is unknown. Without it,
-   * the retry policy decides; with the default one, a call fails after a minute without a connection. 10 000 suits most services.
+   * How long a call may take, with all its retries: then it rejects with `OperationTimeoutError`, and its outcome is
+   * unknown. Without it, the retry policy decides; with the default one, a call fails after a minute without a
+   * connection. 10 000 suits most services.
    */
   readonly operationTimeoutMs?: number | undefined;
   /** For `connect`, `new ExponentialBackoffRetry(1000, 3)` by default. */
   readonly retry?: RetryPolicy | undefined;
   /** Another name of {@link retry}, as in Curator. */
   readonly retryPolicy?: RetryPolicy | undefined;
-  /** Put in front of all paths; made by the client when it is first needed. `billing`, or `apps/billing`. */
+  /** A prefix for all paths, such as `billing` or `apps/billing`. The client creates its znode on first use. */
   readonly namespace?: string | undefined;
   /** What create and setData write when they are given no data. Empty by default (in Curator: the host's address). */
   readonly defaultData?: Uint8Array | string | undefined;
   /**
-   * After a lost connection, tell of the next one only when it has lasted to the end of a pause: how long the pauses are, and how many, is
-   * for this policy to say. Calls go on at once all the same, and bad news is told at once. None by default.
+   * After a lost connection, reports the next one only if it lasts until the end of a pause. This policy sets the
+   * length and number of the pauses. Calls, SUSPENDED and LOST are not delayed. None by default.
    */
   readonly circuitBreaking?: RetryPolicy | undefined;
-  /** What may be done with which path, checked before anything is sent. Everything by default. */
+  /** Rules for paths, checked before a request is sent. Everything is allowed by default. */
   readonly schemaSet?: SchemaSet | undefined;
   /** When recipes give up what they hold. `standard` by default. */
   readonly connectionStateErrorPolicy?: ConnectionStateErrorPolicy | undefined;
   /**
-   * Who the client is, in every session. If the servers refuse it, `connect` rejects with `AuthFailedError`. A running client emits one
-   * `error` event, stays LOST, and tries another session every 5 seconds.
+   * The client's credentials, sent in every session. If the servers refuse them, `connect` rejects with
+   * `AuthFailedError`. A running client emits one `error` event, stays LOST, and tries another session every 5 seconds.
    */
   readonly authorization?: readonly Authorization[] | undefined;
   /** The ACLs of znodes that are made without one. Open to all by default. */
@@ -50,23 +51,27 @@ export interface FrameworkOptions {
   readonly compressionProvider?: CompressionProvider | undefined;
   /** Compress what is written and decompress what is read, unless a call says otherwise. False by default. */
   readonly enableCompression?: boolean | undefined;
-  /** Make do with a server that has lost its quorum, while there is no better one: state READ_ONLY. False by default. */
+  /** Accepts a server without a quorum while no other is available (state READ_ONLY). False by default. */
   readonly canBeReadOnly?: boolean | undefined;
   /**
-   * The largest request sent and the largest answer accepted, bytes: the servers' `jute.maxbuffer`, 0xfffff by default. A call that
-   * exceeds it fails alone, with `FrameTooLargeError`.
+   * The largest request sent and the largest answer accepted, bytes: the servers' `jute.maxbuffer`, 0xfffff by default.
+   * A call that exceeds it fails alone, with `FrameTooLargeError`.
    */
   readonly frameBytesMax?: number | undefined;
-  /** The largest answer accepted, where it may be larger than a request: a list of children is often. `frameBytesMax` by default. */
+  /**
+   * A separate limit for replies, in bytes. A list of children is often larger than any request. `frameBytesMax` by
+   * default.
+   */
   readonly replyBytesMax?: number | undefined;
   /**
-   * Call the watchers of reads at every change of the connection and the session as well (type `None`), as Java's client does. False by default:
-   * each is called once, when its znode changes or, after a lost session, when the next one is connected.
+   * Call the watchers of reads at every change of the connection and the session as well (type `None`), as Java's
+   * client does. False by default: each is called once, when its znode changes or, after a lost session, when the next
+   * one is connected.
    */
   readonly connectionEvents?: boolean | undefined;
   /**
-   * `'ZOOKEEPER_3_5'`: never ask for persistent watches. Servers before 3.6 refuse them by ending the connection: by default, `'LATEST'`,
-   * each of them does so once. Watch streams and caches work on all servers.
+   * `'ZOOKEEPER_3_5'`: never ask for persistent watches. Servers before 3.6 refuse them by ending the connection: by
+   * default, `'LATEST'`, each of them does so once. Watch streams and caches work on all servers.
    */
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
   /** Whether parents that are asked for as containers, and namespaces, are containers. True by default. */
@@ -74,8 +79,9 @@ export interface FrameworkOptions {
   /** Follow the ensemble's own configuration: servers that join and leave. True by default. */
   readonly ensembleTracker?: boolean | undefined;
   /**
-   * Takes the log lines: `console`, a pino logger. One line when an outage begins, one when it ends, one if the session is lost; each
-   * attempt and retry at the level `debug`. `DEBUG=zookeeper:*` by default.
+   * Receives the log lines, for example `console` or a pino logger. The client logs one line when an outage begins, one
+   * when it ends, one if the session is lost. It logs each attempt and retry at the level `debug`. `DEBUG=zookeeper:*`
+   * by default.
    */
   readonly logger?: Logger | undefined;
   /** Clock, network and randomness; the machine's own by default. */
@@ -84,13 +90,13 @@ export interface FrameworkOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** How to connect at once. */
+/** The options of `connect`. */
 export interface ConnectOptions extends FrameworkOptions {
   /** Aborting gives up; the client is then closed. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The connect string, or what knows it. */
+/** A connect string, or a provider of one. */
 export type Ensemble = string | EnsembleProvider;
 
 /** Makes a `CuratorFramework`. Where to connect and the retry policy are required. */

@@ -1,4 +1,4 @@
-/** What a `CuratorFramework` and its views consist of, made from the options. */
+/** Builds the parts of a `CuratorFramework` and its views from the options. */
 
 import { FrameworkConnection } from '../connection/framework-connection.ts';
 import type { BoundSession } from '../connection/with-session.ts';
@@ -30,7 +30,7 @@ export interface FrameworkParts {
   readonly aclProvider: ACLProvider;
   readonly compression: Compression;
   readonly schemaSet: SchemaSet | undefined;
-  /** Of a view that lives in one session alone. */
+  /** Set in a view that is bound to one session. */
   readonly session: BoundSession | undefined;
   readonly shared: {
     readonly containers: { refused: boolean };
@@ -38,14 +38,14 @@ export interface FrameworkParts {
     readonly namespacesMade: Set<string>;
     readonly unwantedZnodes: UnwantedZnodes;
   };
-  /** Shared by the views that are made from one which removes its watches. */
+  /** Shared by a `WatcherRemoveCuratorFramework` and the views derived from it. */
   readonly watcherRecord: WatcherRecord | undefined;
-  /** It neither starts nor closes the connection. */
+  /** A view neither starts nor closes the connection. */
   readonly isView: boolean;
 }
 
 /**
- * Checks the options, and puts the defaults in the place of those that are left out.
+ * Validates the options and fills in the defaults.
  * @throws InvalidArgumentError, InvalidConnectStringError
  */
 export function makeParts(ensemble: Ensemble, options: FrameworkOptions): FrameworkParts {
