@@ -1,10 +1,10 @@
 /**
- * Spares listeners the ups and downs of a bad network (Curator's `CircuitBreakingConnectionStateListener`): after a state without a
- * connection, the good news that follows is told only when it has lasted to the end of a pause.
+ * Shields listeners from a flapping connection (Curator's `CircuitBreakingConnectionStateListener`). After a
+ * disconnect, a connected state is delivered only if it lasts until the end of a pause.
  *
- * What must always hold: bad news is never held back. Somebody may have taken a lock while the good news was; so SUSPENDED and LOST
- * are told again if there was a connection in between, heard of or not. (Curator's tells the first LOST, and no more.) There is one
- * breaker for all listeners of a client (CURATOR-533).
+ * Invariant: SUSPENDED and LOST are never delayed. They are delivered again after every connection, even an unreported
+ * one, because the program may have acquired a lock during it. (Curator delivers only the first LOST.) All listeners of
+ * a client share one breaker (CURATOR-533).
  */
 import { type ConnectionState, isConnectedState } from '../connection-state.ts';
 import { ConnectionLossError } from '../errors.ts';
@@ -12,21 +12,21 @@ import type { RetryPolicy } from '../retry.ts';
 import type { Clock, Timer } from '../session/transport.ts';
 
 export interface CircuitBreakerOptions {
-  /** How long the pauses are, and how many: after the last one everything is told again. */
+  /** Sets the length and number of the pauses. After the last pause, every state is delivered again. */
   readonly policy: RetryPolicy;
   readonly clock: Clock;
   /** 0 ≤ x < 1. */
   readonly random: () => number;
-  /** Tells the listeners. */
+  /** Notifies the listeners. */
   readonly deliver: (state: ConnectionState) => void;
 }
 
-/** While news is held back. */
+/** The state of an open breaker, which delays connected states. */
 interface Open {
   readonly since: number;
   pauses: number;
   timer: Timer;
-  /** Good news, the latest, that nobody has heard of. */
+  /** The latest connected state that has not been delivered. */
   held: ConnectionState | undefined;
 }
 

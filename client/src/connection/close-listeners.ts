@@ -1,12 +1,12 @@
 /**
- * Who is to be told when something long-lived ends: one entry for each call under way, which comes and goes with it.
+ * Callbacks to run when a long-lived object closes. Each pending call adds one and removes it when it settles.
  *
- * A ring, and not a `Set`, whose table is replaced again and again as entries come and go: a table that has become old keeps the next one
- * and all that was in it from V8's collector of young objects, and so does that one, until the old are collected. That was half of
- * a call's CPU time in `CuratorFramework`.
+ * This is a circular linked list because a `Set` keeps replacing its table as entries come and go. A table in V8's old
+ * generation keeps all later tables and their entries alive until a full garbage collection. That cost half of the CPU
+ * time of a `CuratorFramework` call.
  */
 
-/** A place in the ring; alone, its neighbours are itself. */
+/** A node of the list. An unlinked node points to itself. */
 class Place {
   previous: Place = this;
   next: Place = this;
@@ -22,10 +22,10 @@ export class CloseListener extends Place {
 }
 
 export class CloseListeners {
-  /** Between the last and the first. */
+  /** The sentinel between the last node and the first. */
   readonly #seam = new Place();
 
-  /** Behind all others. */
+  /** Appends a listener. */
   add(run: () => void): CloseListener {
     const added = new CloseListener(run);
     const last = this.#seam.previous;
@@ -42,13 +42,13 @@ export class CloseListeners {
     if (next === interruption) return false;
     previous.next = next;
     next.previous = previous;
-    // An entry that has become old must not keep younger ones.
+    // An entry in the old generation must not keep younger entries alive.
     interruption.previous = interruption;
     interruption.next = interruption;
     return true;
   }
 
-  /** Runs those that are there now, the oldest first. They remove themselves, and may remove others. */
+  /** Runs the current listeners, oldest first. They remove themselves and may remove others. */
   run(): void {
     const present: CloseListener[] = [];
     for (let place = this.#seam.next; place instanceof CloseListener; place = place.next) present.push(place);

@@ -1,11 +1,14 @@
-/** A client's log lines, with their fields: one line when an outage begins, one when it ends, and one if the session is lost. */
+/**
+ * A client's log lines, with their fields: one line when an outage begins, one when it ends, and one if the session is
+ * lost.
+ */
 import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
 import type { ConnectionState, ConnectionStateInput } from '../connection-state.ts';
 import { toReasons } from '../errors.ts';
 import { type LogEntry, type Logger, type LogLevel, log } from '../logger.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
-/** What the client has at the moment of a line. */
+/** The client's handle and state when a line is logged. */
 interface Present {
   readonly handle: ZooKeeper | undefined;
   readonly state: ConnectionState | undefined;

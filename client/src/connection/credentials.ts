@@ -24,12 +24,12 @@ export class Credentials {
     return this.#all.some((known) => known.scheme === scheme && Buffer.from(known.auth).equals(Buffer.from(auth)));
   }
 
-  /** For the sessions to come. */
+  /** Adds an identity for future sessions. */
   add(identity: Authorization): void {
     if (!this.has(identity)) this.#all.push(identity);
   }
 
-  /** Adds them to a new session. Calls back when the server has accepted them, if there are any. */
+  /** Sends the identities to a new session. If there are any, calls `onAccepted` once the server accepts them. */
   presentTo(session: ZooKeeper, onAccepted: () => void): void {
     this.#areAccepted = this.#all.length === 0;
     if (this.#areAccepted) return;

@@ -1,13 +1,14 @@
 /**
- * What a client and its namespaced views share (Curator's `CuratorZookeeperClient` and `ConnectionStateManager`): the
- * lifecycle, the present session, the connection state, the retry loop, and what goes on in the background.
+ * The state that a client and its namespaced views share (Curator's `CuratorZookeeperClient` and
+ * `ConnectionStateManager`): the lifecycle, the current session, the connection state, the retry loop, and background
+ * work.
  *
  * What must always hold:
- * - While started there is exactly one `ZooKeeper` handle; when its session is over, another takes its place by itself.
- * - LOST comes at the latest when the server may have ended the session: one session timeout after the last request that it
- *   is known to have seen was sent (CURATOR-460). A process that was frozen finds out as soon as its event loop runs.
- * - The state changes on the step that decides it. Listeners hear of each state, in order, one after the other.
- * - Whatever waits here ends when the client is closed or its own signal fires, and leaves no timer behind.
+ * - A started client has exactly one `ZooKeeper` handle. When its session ends, a new handle replaces it.
+ * - LOST comes no later than the server could expire the session: one session timeout after the last acknowledged
+ *   request was sent (CURATOR-460). A frozen process notices as soon as its event loop runs.
+ * - The state changes on the step that decides it. Listeners receive each state, in order, one after the other.
+ * - Every wait ends when the client closes or its signal aborts, and leaves no timer behind.
  */
 import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses } from 'zookeeper-protocol-ts';
 import { addCallers } from '../call-site.ts';
@@ -56,7 +57,7 @@ export type FrameworkEvents = {
   /** A failure in the background, where no caller waits. Without a listener it is logged. */
   readonly error: readonly [error: unknown];
   readonly lifecycle: readonly [lifecycle: Lifecycle];
-  /** What a read with `watched` waited for, with the path as its caller knows it. */
+  /** The event for a read with `watched`. The path is relative to the caller's namespace. */
   readonly watched: readonly [event: WatchedEvent];
 };
 
@@ -78,20 +79,20 @@ export interface FrameworkConnectionOptions {
   readonly authorization?: readonly Authorization[] | undefined;
   /** False by default. */
   readonly canBeReadOnly?: boolean | undefined;
-  /** As of `ZooKeeper`. */
+  /** See `ZooKeeperOptions`. */
   readonly frameBytesMax?: number | undefined;
-  /** As of `ZooKeeper`. */
+  /** See `ZooKeeperOptions`. */
   readonly replyBytesMax?: number | undefined;
-  /** As of `ZooKeeper`. */
+  /** See `ZooKeeperOptions`. */
   readonly connectionEvents?: boolean | undefined;
-  /** Known of the servers by all sessions. */
+  /** Records which servers support persistent watches. All sessions share it. */
   readonly persistentWatches: PersistentWatchSupport;
   readonly sessionTimeoutMs: number;
   readonly connectionTimeoutMs: number;
-  /** Of a call with all its retries. None by default. */
+  /** Time limit for a call, including its retries. None by default. */
   readonly operationTimeoutMs?: number | undefined;
   readonly retryPolicy: RetryPolicy;
-  /** Hold good news back for the pauses of this policy. None by default. */
+  /** Delays connected states by the pauses of this policy. None by default. */
   readonly circuitBreaking?: RetryPolicy | undefined;
   /** `DEBUG=zookeeper:*` by default. */
   readonly logger?: Logger | undefined;
@@ -102,18 +103,19 @@ export interface FrameworkConnectionOptions {
 export type Attempt<T> = (zk: ZooKeeper, attemptNumber: number) => Promise<T>;
 
 /**
- * Marks the error of a retry loop that has given up. A loop around another one doesn't start again with such an error, so that nested
- * loops don't multiply their attempts (CURATOR-559). The inner one may be that of another copy of this package.
+ * Marks the error of a retry loop that has given up. A loop around another one doesn't start again with such an error,
+ * so that nested loops don't multiply their attempts (CURATOR-559). The inner one may be that of another copy of this
+ * package.
  */
 const GIVEN_UP = Symbol.for('curator-ts.given-up');
 
-/** How much work goes on in the background at a time: an outage must not end in a storm. */
+/** Limit on concurrent background tasks, so that an outage does not end in a burst of requests. */
 const BACKGROUND_COUNT_MAX = 32;
-/** Between two rounds of retries of the same work in the background. */
+/** Pause between two rounds of retries of a background task. */
 const BACKGROUND_PAUSE_MS = 1000;
-/** How long calls that wait are kept from hearing that the client is closed. */
+/** The longest time that pending calls wait for the session to close before they reject. */
 const CLOSING_MS = 1000;
-/** Between two sessions when the server refuses the credentials: it would refuse them again. */
+/** Pause before the next session after the server has refused the credentials. */
 const AUTH_FAILED_PAUSE_MS = 5000;
 /** How often the ensemble provider is asked while there is no connection. */
 const ENSEMBLE_POLL_MS = 1000;
@@ -122,9 +124,9 @@ export class FrameworkConnection {
   readonly clock: Clock;
   readonly random: () => number;
   readonly connectionTimeoutMs: number;
-  /** Tells of what is `watched`, once for each event. */
+  /** Emits `watched` once for each znode event. */
   readonly defaultWatcher = (event: WatchedEvent): void => {
-    // What happens to the connection is told as states.
+    // Connection changes are reported as states.
     if (event.type !== EventType.None) this.#events.emit('watched', event);
   };
   readonly #options: FrameworkConnectionOptions;
@@ -135,7 +137,7 @@ export class FrameworkConnection {
   #unannounced: Extract<ConnectionStateInput, { kind: 'connected' }> | undefined;
   readonly #identity = Symbol('client');
   readonly #chart = new ConnectionStateChart();
-  /** Between the chart and the listeners, if that was asked for. */
+  /** Filters states before they reach the listeners. Only set with `circuitBreaking`. */
   readonly #breaker: CircuitBreaker | undefined;
   #lifecycle: Lifecycle = 'LATENT';
   #handle: ZooKeeper | undefined;
@@ -146,7 +148,7 @@ export class FrameworkConnection {
   #closedInTime: Promise<void> | undefined;
   #leaseTimer: Timer | undefined;
   readonly #tracker: EnsembleTracker | undefined;
-  /** The provider's string, as it was last taken over. */
+  /** The connect string that was last read from the provider. */
   #connectString: string | undefined;
   #hasProviderFailed = false;
   #ensembleTimer: Timer | undefined;
@@ -156,13 +158,13 @@ export class FrameworkConnection {
   /** When the present SUSPENDED began. */
   #suspendedAt = 0;
   #lastDelivered: ConnectionState | undefined;
-  /** Who waits for a connection. */
+  /** Callbacks of the calls that wait for a connection. */
   readonly #connectionWaiters = new Set<() => void>();
-  /** One for each promise of this object that is not settled: rejects it. */
+  /** Each pending promise of this object has a listener here that rejects it. */
   readonly #closeListeners = new CloseListeners();
-  /** What goes on without its caller and has not begun, oldest first. Grows by at most one for each call that failed. */
+  /** Background tasks that have not started, oldest first. Each failed call adds at most one. */
   readonly #background: Attempt<void>[] = [];
-  /** How many have begun. */
+  /** The number of running background tasks. */
   #backgroundCount = 0;
 
   constructor(options: FrameworkConnectionOptions) {
@@ -187,7 +189,7 @@ export class FrameworkConnection {
     return this.#chart.state;
   }
 
-  /** The state that listeners have heard of last. */
+  /** The state that was last delivered to the listeners. */
   get lastDelivered(): ConnectionState | undefined {
     return this.#lastDelivered;
   }
@@ -251,8 +253,8 @@ export class FrameworkConnection {
   }
 
   /**
-   * Resolves when the session is closed, or was given up; where the server doesn't answer, after a second. Until then nobody is told that the
-   * client is closed: what they do about it, such as ending the process, must not leave a session behind with all that it holds.
+   * Resolves when the session is closed or abandoned, or after a second if the server does not answer. Pending calls
+   * reject only then. Otherwise a caller could exit the process and leave the session and its ephemerals behind.
    */
   async whenClosed(): Promise<void> {
     await this.#closedInTime;
@@ -268,14 +270,14 @@ export class FrameworkConnection {
     });
   }
 
-  /** For failures that no caller hears of. That the client was closed is none, once it is. */
+  /** Reports a failure that has no caller to reject. Ignores `ClientClosedError` once the client is closed. */
   reportError(error: unknown, what = 'in the background'): void {
     if (this.#lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
     if (this.#events.has('error')) this.#events.emit('error', error);
     else this.#log.write('error', { line: `${what}: ${describeError(error, { stack: true })}` });
   }
 
-  /** Programs hear of their own mistakes in the same place, whoever has called them. */
+  /** Errors from all listeners and watchers of the program are reported in the same way. */
   readonly #onListenerError = (error: unknown): void => this.reportError(error, 'a listener threw');
 
   // Sessions and states.
@@ -315,7 +317,7 @@ export class FrameworkConnection {
     this.#credentials.add(identity);
   }
 
-  /** The session is over: a new handle, then whoever waits for the old one is told. */
+  /** Opens a new handle for an ended session, and then fails the calls that wait on the old handle. */
   #replaceHandle(): void {
     const old = this.#handle;
     this.#forgetHandle();
@@ -338,8 +340,8 @@ export class FrameworkConnection {
   }
 
   /**
-   * The ensemble provider may have another connect string: the session goes on with it, or another takes its place. Only without a
-   * connection: one that works is worth more than a list, whose names may mean nothing here.
+   * Applies a changed connect string from the ensemble provider, in this session or in a new one. Does nothing while
+   * connected, because the new hosts may be unreachable from here.
    */
   #followEnsemble(): void {
     this.#ensembleTimer?.cancel();
@@ -363,7 +365,10 @@ export class FrameworkConnection {
     }
   }
 
-  /** The provider's connect string. If it fails after the start, the last good one stays, and the failure is reported once. */
+  /**
+   * The provider's connect string. If it fails after the start, the last good one stays, and the failure is reported
+   * once.
+   */
   #askProvider(): string {
     try {
       const connectString = this.#options.ensembleProvider.getConnectionString();
@@ -412,7 +417,7 @@ export class FrameworkConnection {
         break;
       case KeeperState.Expired:
       case KeeperState.Closed:
-        // However it ended; and if this client had closed it, it would not listen any more.
+        // Every end counts as an expiry. If this client had closed the session, it would no longer be listening.
         this.#step({ kind: 'expired' });
         break;
       default:
@@ -423,8 +428,9 @@ export class FrameworkConnection {
   }
 
   /**
-   * The first request of a later session: its server may be behind what this client has seen, and must catch up before anybody reads. So
-   * what is read there is newer than what is known from earlier sessions, whatever the zxids say. Should it fail, the next connection asks.
+   * Sends `sync` as the first request of a later session, because its server may lag behind what this client has seen.
+   * Later reads are then newer than those of earlier sessions, whatever their zxids. If the `sync` fails, the next
+   * connection repeats it.
    */
   #catchUp(handle: ZooKeeper): void {
     if (!this.#mayBeBehind) return;
@@ -439,7 +445,7 @@ export class FrameworkConnection {
     const entered = this.#chart.step(input);
     if (entered.includes('SUSPENDED')) this.#suspendedAt = this.clock.now();
     if (entered.includes('LOST')) this.#log.noteLoss(input.kind);
-    // Before anybody hears of LOST, so that a listener which goes on at once does so in the new session.
+    // Replace the handle before LOST is delivered, so that calls from a listener use the new session.
     if (input.kind === 'expired' || (input.kind === 'leaseEnded' && this.#hasLease())) this.#replaceHandle();
     if (this.connected) for (const wake of [...this.#connectionWaiters]) wake();
     for (const state of entered) {
@@ -467,8 +473,8 @@ export class FrameworkConnection {
   }
 
   /**
-   * Ends the session here when the server may have ended it there. Looks again when that could be, as far as is known now:
-   * each answer from the server moves it.
+   * Ends the session locally once the server may have expired it. Otherwise checks again at the current end of the
+   * lease, which each reply extends.
    */
   #checkLease(): void {
     this.#leaseTimer?.cancel();
@@ -501,7 +507,7 @@ export class FrameworkConnection {
   }: {
     timeoutMs?: number | undefined;
     signal?: AbortSignal | undefined;
-    /** The client's, not that of a program's call: see `Clock.limit`. */
+    /** Whether the client set this time limit, and not the program. See `Clock.limit`. */
     isOwnLimit?: boolean;
   }): Promise<boolean> {
     signal?.throwIfAborted();
@@ -519,7 +525,10 @@ export class FrameworkConnection {
     });
   }
 
-  /** Resolves when the client is in a state for which `isAwaited` holds, also if it is there only for a moment; to false after `timeoutMs`. */
+  /**
+   * Resolves when the client is in a state for which `isAwaited` holds, also if it is there only for a moment; to false
+   * after `timeoutMs`.
+   */
   async awaitState(
     isAwaited: (state: ConnectionState) => boolean,
     { timeoutMs, signal }: { timeoutMs?: number | undefined; signal?: AbortSignal | undefined },
@@ -538,7 +547,7 @@ export class FrameworkConnection {
     });
   }
 
-  /** What a call that finds no connection fails with. */
+  /** The error for a call that gets no connection. */
   connectionLoss(waitedMs: number): ConnectionLossError {
     return new ConnectionLossError(`no connection to ${this.#connectString} within ${waitedMs} ms`, {
       failures: new Map(this.#handle?.connectFailures),
@@ -547,11 +556,10 @@ export class FrameworkConnection {
   }
 
   /**
-   * Tries until it works, the failure is no matter of the connection, or the policy gives up; then rejects with the last
-   * error. Each attempt gets the present handle, and is made only with a connection; if there is none within the connection
-   * timeout, that is its failure. Ends at once with `ClientClosedError` on close and with the signal's reason on abort, and
-   * doesn't wait for an attempt under way: attempts should hand the signal on. Where calls have a time limit, it ends with
-   * `OperationTimeoutError` then.
+   * Retries until an attempt succeeds, the error is not retryable, or the policy gives up. Rejects with the last error.
+   * Each attempt gets the current handle, and fails if there is no connection within the connection timeout. Closing
+   * rejects with `ClientClosedError`, aborting with the signal's reason, and `operationTimeoutMs` with
+   * `OperationTimeoutError`. None of these waits for a running attempt, so attempts should pass the signal on.
    */
   async retry<T>(attempt: Attempt<T>, { signal }: { signal?: AbortSignal | undefined } = {}): Promise<T> {
     if (this.#lifecycle === 'STOPPED') await this.whenClosed();
@@ -632,8 +640,8 @@ export class FrameworkConnection {
   }
 
   /**
-   * A promise that is settled by what `begin` starts, by the signal, or by closing the client. `begin` must not settle it
-   * before it has returned; it returns what cleans up, which is then called exactly once.
+   * A promise that is settled by what `begin` starts, by the signal, or by closing the client. `begin` must not settle
+   * it before it has returned. It returns a cleanup function, which is called exactly once.
    */
   #interruptible<T>(
     signal: AbortSignal | undefined,
@@ -657,7 +665,7 @@ export class FrameworkConnection {
       );
       const interruption = this.#closeListeners.add(onClose);
       const stopWaiting = signal === undefined ? undefined : onAbort(signal, onAborted);
-      // What was begun may have closed the client, or fired the signal, by itself.
+      // `begin` itself may have closed the client or aborted the signal.
       if (this.#lifecycle === 'STOPPED') onClose();
       else if (signal?.aborted) onAborted();
     });
@@ -665,7 +673,7 @@ export class FrameworkConnection {
 
   // In the background.
 
-  /** Tries until it works, is refused (then `error` events tell) or the client is closed. */
+  /** Retries until the attempt succeeds, the server refuses it (an `error` event), or the client closes. */
   guarantee(attempt: Attempt<void>): void {
     if (this.#lifecycle !== 'STARTED') return;
     this.#background.push(attempt);
@@ -693,13 +701,13 @@ export class FrameworkConnection {
     return true;
   }
 
-  /** Until there is a connection, and never shorter than the pause, whatever the retry policy says (CURATOR-209). */
+  /** Waits for the pause and then for a connection, regardless of the retry policy (CURATOR-209). */
   async #pauseBackground(): Promise<void> {
     try {
       await this.#sleep(BACKGROUND_PAUSE_MS);
       await this.awaitConnection({});
     } catch (error) {
-      // Closing the client is the only thing that ends this wait, and there is nobody to tell.
+      // Only closing the client interrupts this wait, and that is not an error.
       if (!hasCode(error, 'CLIENT_CLOSED')) throw error;
     }
   }

@@ -1,8 +1,8 @@
 /**
- * Work that makes sense only within one session (Curator's `SessionFailRetryLoop`): what it has made of ephemerals, watches and locks
- * goes when the session goes, so the rest of the work must not go on in the next one as if nothing had happened.
+ * Runs work that is valid only within one session (Curator's `SessionFailRetryLoop`). Its ephemerals, watches and locks
+ * end with the session, so the work must not continue in the next one.
  *
- * What must always hold: no request of a scope reaches another session than its own, and at most one run of the work is under way.
+ * Invariants: a scope sends requests only in its own session, and at most one run of the work is active.
  */
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
@@ -12,7 +12,10 @@ import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
 
-/** The session that a piece of work began in is over. What it did before may have happened; its ephemerals are gone, or will be. */
+/**
+ * The session in which the work started has ended. Its writes may have been applied. Its ephemerals are gone, or will
+ * be.
+ */
 export class SessionFailedError extends ZooKeeperError {
   override readonly name = 'SessionFailedError';
   override readonly code = 'SESSION_FAILED';
@@ -20,21 +23,30 @@ export class SessionFailedError extends ZooKeeperError {
 
 shareClasses({ SessionFailedError });
 
-/** What the work gets. */
+/** The argument of the function passed to `withSession`. */
 export interface SessionScope<Client> {
-  /** The client, bound to the session: once that is over, every operation rejects with {@link SessionFailedError}, and its recipes end. */
+  /**
+   * The client, bound to the session: once that is over, every operation rejects with {@link SessionFailedError}, and
+   * its recipes end.
+   */
   readonly client: Client;
   readonly sessionId: SessionId;
-  /** Aborted when the session is over, with a {@link SessionFailedError}, or with `ClientClosedError` when the client is closed. */
+  /**
+   * Aborted when the session is over, with a {@link SessionFailedError}, or with `ClientClosedError` when the client is
+   * closed.
+   */
   readonly signal: AbortSignal;
-  /** How many times the work has been begun, this time included. */
+  /** The number of this run, starting at 1. */
   readonly attemptNumber: number;
 }
 
 export interface WithSessionOptions {
-  /** When the session is over: begin again in the next one, or reject with {@link SessionFailedError}. `RETRY` by default. */
+  /**
+   * When the session is over: begin again in the next one, or reject with {@link SessionFailedError}. `RETRY` by
+   * default.
+   */
   readonly mode?: 'RETRY' | 'FAIL' | undefined;
-  /** Aborting ends the wait for a session. Work that is under way has to look at the signal itself. */
+  /** Aborting ends the wait for a session. Running work must check the signal itself. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -71,7 +83,7 @@ export class BoundSession {
     });
   }
 
-  /** A wait that the caller's signal ends, and the end of the session as well. */
+  /** Runs a wait that ends when the caller's signal aborts or the session ends. */
   async during<T>(wait: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const signals = signal === undefined ? [this.signal] : [signal, this.signal];
     for (const each of signals) each.throwIfAborted();
@@ -84,7 +96,10 @@ export class BoundSession {
     }
   }
 
-  /** A listener of the bound client. It ends with the session; the last `lifecycle` event, STOPPED, ends the client's recipes. */
+  /**
+   * A listener of the bound client. It ends with the session; the last `lifecycle` event, STOPPED, ends the client's
+   * recipes.
+   */
   on<Name extends keyof FrameworkEvents>(
     connection: FrameworkConnection,
     event: Name,
@@ -121,7 +136,7 @@ export class BoundSession {
     else this.#endUnlessIn(this.#zookeeper);
   }
 
-  /** The session may be over, and the word of it on its way. */
+  /** The session may have ended before its event is delivered. */
   #endUnlessIn(zookeeper: ZooKeeper): void {
     if (zookeeper !== this.#zookeeper || zookeeper.sessionId !== this.id) this.#end();
   }
@@ -155,7 +170,7 @@ export async function withSession<Client, T>(
       session.assertAlive(connection.zookeeper);
       return result;
     } catch (error) {
-      // Whatever the work makes of it, it is the end of the session that counts.
+      // The end of the session takes precedence over any error that the work throws.
       const reason: unknown = session.signal.aborted ? session.signal.reason : error;
       if (mode === 'FAIL' || !hasCode(reason, 'SESSION_FAILED') || !session.signal.aborted) throw reason;
     } finally {
@@ -164,7 +179,10 @@ export async function withSession<Client, T>(
   }
 }
 
-/** A bound client has no next session. It says that it is closed, because callers answer `SessionFailedError` with another try. */
+/**
+ * A bound client has no next session. It says that it is closed, because callers answer `SessionFailedError` with
+ * another try.
+ */
 function nextSession(
   connection: FrameworkConnection,
   outer: BoundSession | undefined,
