@@ -1,6 +1,6 @@
 /**
- * The lines that were typed, for the next shells: one a line, the newest last, in a file that only its owner can read. What goes wrong
- * with it is no reason to disturb anybody: there is then no history.
+ * Stores the command history, one command per line and newest last, in a file that only its owner can read. File errors
+ * are ignored: the shell then has no history.
  */
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -22,7 +22,9 @@ export class HistoryFile {
     this.lines = path === '' ? [] : (attempt(() => read(path)) ?? []);
   }
 
-  /** Adds a line, unless it may hold a password, or begins with a space: the sign for "don't keep this" in the shells. */
+  /**
+   * Adds a line, unless it may hold a password, or begins with a space: the sign for "don't keep this" in the shells.
+   */
   add(line: string): void {
     if (this.#path === '' || line.startsWith(' ') || mayHavePassword(line)) return;
     attempt(() => appendFileSync(this.#path, `${line}\n`, { mode: FOR_OWNER }));
@@ -33,7 +35,9 @@ export class HistoryFile {
 export const historyPath = (env: NodeJS.ProcessEnv = process.env): string =>
   env.ZKCLI_HISTFILE ?? attempt(() => join(homedir(), '.zkcli_history')) ?? '';
 
-/** `addauth digest user:password`, also where it is mistyped; and the hashes of passwords in ACLs, which can be guessed. */
+/**
+ * `addauth digest user:password`, also where it is mistyped; and the hashes of passwords in ACLs, which can be guessed.
+ */
 export const mayHavePassword = (line: string): boolean =>
   /^\s*\S*auth/i.test(line) || /(^|[\s"',])digest([\s:"']|$)/i.test(line);
 

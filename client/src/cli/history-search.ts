@@ -17,7 +17,7 @@ export class HistorySearch {
   readonly #history: readonly string[];
   readonly #before: string;
   #part = '';
-  /** Of the line that was found. */
+  /** The index of the matching line. */
   #index = -1;
   #isFound = true;
 
@@ -36,7 +36,9 @@ export class HistorySearch {
     return this.#history[this.#index] ?? this.#before;
   }
 
-  /** Takes keys until one ends the search. Returns the keys that are left then, that one included; undefined while it goes on. */
+  /**
+   * Consumes keys until one ends the search. Returns that key and the rest, or undefined while the search continues.
+   */
   press(keys: string): string | undefined {
     let rest = keys;
     while (rest !== '') {

@@ -1,13 +1,13 @@
 /**
- * The words behind `zkcli` (the original's `MyCommandOptions`): its own options, then a command, if only one is to be done. An option that
- * there isn't is refused; the original leaves it out without a word.
+ * Parses the arguments of `zkcli` (Apache ZooKeeper's `MyCommandOptions`): options, then an optional command. An
+ * unknown option is rejected, whereas Apache ZooKeeper silently ignores it.
  */
 import { hasCode } from '../errors.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 
 export interface ShellOptions {
   readonly connectString: string;
-  /** The session timeout to ask for, and how long `-waitforconnection` waits, ms. */
+  /** The session timeout to request, and how long `-waitforconnection` waits, ms. */
   readonly timeoutMs: number;
   readonly canBeReadOnly: boolean;
   /** A command is not begun before there is a connection. */
@@ -16,11 +16,11 @@ export interface ShellOptions {
   readonly frameBytesMax?: number | undefined;
 }
 
-/** How answers are printed: as the original does, as an object a line, or alone. */
+/** The output format: Apache ZooKeeper's text, one JSON object per line, or bare results. */
 export type OutputForm = 'text' | 'json' | 'raw';
 
 export type Invocation =
-  /** With a command: that alone. Without: what is typed. */
+  /** Runs the given command, or reads commands from the input if there is none. */
   | {
       readonly kind: 'shell';
       readonly options: ShellOptions;
@@ -31,7 +31,7 @@ export type Invocation =
   | { readonly kind: 'version' }
   | { readonly kind: 'refused'; readonly problem: string };
 
-/** @param env where the original's shell script finds Java's options: `-Djute.maxbuffer=…` counts here, too */
+/** @param env where Apache ZooKeeper's shell script finds Java's options: `-Djute.maxbuffer=…` counts here, too */
 export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv = {}): Invocation {
   let connectString = 'localhost:2181';
   let timeoutMs = 30_000;
@@ -107,7 +107,7 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
   return { kind: 'shell', options, form, command: words.slice(at) };
 }
 
-/** Of several, the last one counts for Java. */
+/** As in Java, the last occurrence wins. */
 function maxBufferOf(flags: string): { readonly from: string; readonly value: string } | undefined {
   const value = [...flags.matchAll(/(?:^|\s)-Djute\.maxbuffer=(\S+)/g)].at(-1)?.[1];
   return value === undefined ? undefined : { from: 'jute.maxbuffer', value };

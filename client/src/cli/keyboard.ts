@@ -1,6 +1,6 @@
 /**
- * The keys of a terminal, on their way to `node:readline`. Only those of the present line are handed on. What is typed ahead or pasted
- * waits for the next line, so that every answer stands below its own command. Control-C and control-Z are heard at any time.
+ * Passes keys from a terminal to `node:readline`, one line at a time. Type-ahead and pasted text wait for the next
+ * prompt, so that each result appears below its command. Control-C and control-Z work at any time.
  */
 import { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
@@ -22,7 +22,7 @@ export interface KeyListener {
 const CONTROL_C = '\x03';
 const CONTROL_Z = '\x1a';
 
-/** So much may be typed ahead. Beyond it the terminal has to wait, and control-C with it. */
+/** The type-ahead limit. Beyond it, input is paused, including control-C. */
 const HELD_MAX = 1 << 20;
 
 export class Keyboard extends Readable {
@@ -40,7 +40,7 @@ export class Keyboard extends Readable {
     this.#listener = listener;
     source.on('data', this.#onData);
     source.on('end', this.#onEnd);
-    // Stays for good: a terminal that is gone reports an error once more when it is set back.
+    // This listener is never removed, because resetting a closed terminal reports another error.
     source.on('error', this.#onEnd);
   }
 
@@ -57,7 +57,7 @@ export class Keyboard extends Readable {
     return this;
   }
 
-  /** Lets go of the terminal. */
+  /** Releases the terminal. */
   close(): void {
     this.#isOpen = false;
     this.#source.off('data', this.#onData);
@@ -90,7 +90,7 @@ export class Keyboard extends Readable {
     const isWhole = end !== '';
     const keys = this.#listener.filter(isWhole ? `${line.slice(0, -end.length)}\r` : line);
     this.#isOpen = !isWhole;
-    // Readline takes a tab for the key only at the end of what has arrived, and for text before.
+    // Readline treats a tab as the completion key only at the end of a chunk. Elsewhere it is text.
     const [, start = '', moreTabs = ''] = /^(.*?\t?)(\t*)$/s.exec(keys) ?? [];
     for (const part of [start, ...moreTabs]) if (part !== '') this.push(part);
   }

@@ -1,6 +1,6 @@
 /**
- * Reads lines from a terminal: `node:readline` edits them, and this adds what a shell needs beside it. One line is read at a time
- * (`Keyboard`), control-R looks through the history, and after control-Z and `fg` it goes on.
+ * Reads lines from a terminal with `node:readline`. Adds reading one line at a time (`Keyboard`), history search with
+ * control-R, and resuming after control-Z and `fg`.
  */
 import { createInterface, type Interface } from 'node:readline';
 import type { Completion } from './completion.ts';
@@ -8,12 +8,12 @@ import { HistorySearch } from './history-search.ts';
 import { Keyboard, type KeySource } from './keyboard.ts';
 import type { Streams } from './printer.ts';
 
-/** A terminal that somebody sits at. */
+/** An interactive terminal. */
 export interface Terminal extends Streams {
   readonly input: KeySource;
-  /** Job control: stops the processes of the terminal, and returns when they go on. */
+  /** Job control: stops the processes of the terminal, and returns when they resume. */
   readonly suspend: () => void;
-  /** Calls `listener` when the process goes on after a stop, whoever has stopped it. Returns what removes it. */
+  /** Calls `listener` when the process resumes after any stop. Returns a function that removes the listener. */
   readonly onContinue: (listener: () => void) => () => void;
 }
 
@@ -74,7 +74,10 @@ export class LineEditor {
     this.#stopListening = terminal.onContinue(() => this.#goOn());
   }
 
-  /** The next line; undefined at the end of the input, or when the editor is closed. A line that was not finished is dropped then. */
+  /**
+   * The next line; undefined at the end of the input, or when the editor is closed. A line that was not finished is
+   * dropped then.
+   */
   read(prompt: string): Promise<string | undefined> {
     if (this.#isClosed) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -86,7 +89,10 @@ export class LineEditor {
     });
   }
 
-  /** Draws the prompt anew, and what was typed, below something that was printed meanwhile. Does nothing while no line is read. */
+  /**
+   * Draws the prompt anew, and what was typed, below something that was printed meanwhile. Does nothing while no line
+   * is read.
+   */
   redraw(prompt: string): void {
     if (this.#onLine === undefined) return;
     this.#prompt = prompt;
@@ -116,14 +122,14 @@ export class LineEditor {
   /** The process was stopped, and others have used the terminal since. */
   #goOn(): void {
     if (this.#isClosed) return;
-    // Both: the terminal's mode was changed behind the back of Node, which only acts on a change.
+    // Toggle the mode. Another process has changed it, and Node acts only on a change of its own setting.
     this.#keyboard.setRawMode(false);
     this.#keyboard.setRawMode(true);
     if (this.#onLine !== undefined) this.#draw();
   }
 
   #draw(): void {
-    // Readline goes up by the rows that the cursor was below the prompt; there is something else now.
+    // Readline would move up to the old prompt, but other output is there now.
     Object.assign(this.#lines, { prevRows: 0 });
     this.#lines.setPrompt(this.#search?.prompt ?? this.#prompt);
     this.#lines.prompt(true);

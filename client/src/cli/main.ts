@@ -1,7 +1,7 @@
 /**
- * The command `zkcli`, with the words of the original's `zkCli.sh`: one command and its exit code, or a shell, on a terminal or behind a
- * pipe. The session is closed at the end, also when the terminal is closed, and at SIGINT and SIGTERM: its ephemerals go at once. (The
- * original's lives on until it times out, unless `quit` was typed.)
+ * The `zkcli` command, with the arguments of Apache ZooKeeper's `zkCli.sh`. It runs one command, or a shell on a
+ * terminal or a pipe. It closes the session on exit, hang-up, SIGINT and SIGTERM, so its ephemerals disappear at once.
+ * (`zkCli.sh` leaves the session to time out, unless the user types `quit`.)
  */
 import { constants } from 'node:os';
 import { buffer } from 'node:stream/consumers';
@@ -19,7 +19,7 @@ import { readCommands, runLines } from './typing.ts';
 export async function main(words: readonly string[]): Promise<number> {
   const terminal = processTerminal();
   const exitCode = await run(parseInvocation(words, process.env), terminal);
-  // Node would set the terminal back at its end, and crash where there is none any more. The signal ends the process without that.
+  // On exit Node resets the terminal, and crashes if it is gone. Ending by signal skips the reset.
   const isHungUp = terminal.isGone || (terminal.isThere && exitCode === 128 + constants.signals.SIGHUP);
   if (isHungUp && process.platform !== 'win32') process.kill(process.pid, 'SIGHUP');
   return terminal.hasLostOutput ? exitCode || ExitCode.FAILED : exitCode;

@@ -1,6 +1,6 @@
 /**
- * Writes long texts piece by piece, with turns between, so that control-C is heard in the middle of a listing, and no faster than they
- * are read. What is written meanwhile waits behind. Short ones leave at once.
+ * Writes long texts in chunks, with backpressure. It yields between chunks, so that control-C can interrupt a listing.
+ * Later writes queue behind a long text. Otherwise short texts are written at once.
  */
 import type { Writable } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -9,15 +9,15 @@ const PIECE_BYTES = 64 * 1024;
 
 export class PacedWriter {
   readonly #signal: AbortSignal | undefined;
-  /** Settles when all that was written has left; undefined when it has. */
+  /** Settles when all pending output is written. Undefined if there is none. */
   #leaving: Promise<void> | undefined;
 
-  /** @param signal when it is aborted, what has not left yet is dropped */
+  /** @param signal aborting drops the pending output */
   constructor(signal?: AbortSignal) {
     this.#signal = signal;
   }
 
-  /** Resolves when the next one may be written. Never rejects: the stream's owner hears of its errors. */
+  /** Resolves when the next text may be written. Never rejects, because the stream's owner handles its errors. */
   write(stream: Writable, text: string | Uint8Array): Promise<void> {
     if (this.#leaving !== undefined || text.length > PIECE_BYTES) {
       return this.#await(this.#leave(stream, text, this.#leaving));

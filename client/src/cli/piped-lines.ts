@@ -1,11 +1,15 @@
-/** Lines that come through a pipe or out of a file: in UTF-8, or in UTF-16 with its mark, as some editors and shells write them. */
+/**
+ * Lines that come through a pipe or out of a file: in UTF-8, or in UTF-16 with a byte order mark, as some editors and
+ * shells write them.
+ */
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { toError } from 'zookeeper-protocol-ts';
 import { CommandError } from './commands/command-error.ts';
 
 /**
- * As Java reads lines: `\n`, `\r` and `\r\n` end one, and the last one may lack its end. Ends early when `signal` is aborted.
+ * As Java reads lines: `\n`, `\r` and `\r\n` end one, and the last one may lack its end. Ends early when `signal` is
+ * aborted.
  * @throws CommandError if the input can't be read
  */
 export async function* pipedLines(input: Readable, signal: AbortSignal): AsyncGenerator<string> {
@@ -31,10 +35,10 @@ export async function* pipedLines(input: Readable, signal: AbortSignal): AsyncGe
   if (last !== '') yield last;
 }
 
-/** Decodes text by the mark at its beginning, which is left out; UTF-8 without one. */
+/** Decodes text according to its byte order mark, and removes the mark. The default is UTF-8. */
 class MarkedDecoder {
   #decoder: TextDecoder | undefined;
-  /** Kept until it is known whether they are a mark. */
+  /** The first bytes, kept until it is clear whether they are a byte order mark. */
   #first = Buffer.alloc(0);
 
   decode(bytes: Uint8Array | string): string {

@@ -1,6 +1,7 @@
 /**
- * What the shell shows. As text: the original's lines, on the original's streams. As JSON: on stdout one line for each command, in their
- * order, and one for each event of a znode; what the connection is doing goes to stderr, so that `zkcli --json get /x` is one line.
+ * Prints the shell's output. Text output uses Apache ZooKeeper's lines and streams. JSON output has one line on stdout
+ * per command, in order, and one per znode event. Connection events go to stderr, so that `zkcli --json get /x` prints
+ * one line.
  *
  *     answer = object                                      ; what each command's has is in docs/zkcli.md
  *            | { "error": { "code", "message", "path"? } }
@@ -19,11 +20,11 @@ export interface Streams {
 }
 
 export interface Printer {
-  /** What is said of the shell itself. */
+  /** Prints a message about the shell itself. */
   greet(line: string): void;
   /** Resolves when the next answer may come. */
   answer(answer: Answer): Promise<void>;
-  /** `usage` is shown before a failure that more of it may mend. */
+  /** Prints a failure, preceded by the `usage` lines that may help. */
   failure(failure: Failure, usage: readonly string[]): void;
   event(event: WatchedEvent): void;
 }
@@ -48,7 +49,7 @@ const textOn = ({ output, error }: Streams, writer: PacedWriter): Printer => {
 
 /**
  * For scripts: the answers alone, without a greeting and without what the connection is doing.
- * @param isOnlyOne one command is done: then the value of a znode is written as it is, without a line end behind it
+ * @param isOnlyOne whether a single command runs; a znode's value is then written without a trailing newline
  */
 export function rawPrinter(streams: Streams, isOnlyOne: boolean, signal?: AbortSignal): Printer {
   const writer = new PacedWriter(signal);
@@ -90,7 +91,7 @@ const eventText = ({ type, state, path }: WatchedEvent): string =>
 const typeName = (type: number): string => eventTypeName(type) ?? String(type);
 const stateName = (state: number): string => keeperStateName(state) ?? String(state);
 
-/** Ids in hexadecimal, as in the shell's text: what a `Stat` says of itself in JSON is decimal, and not asked for. */
+/** Prints ids in hexadecimal, as the text output does. Bypasses the `toJSON` of `Stat`, which uses decimal. */
 function toJson(value: object): string {
   return JSON.stringify(value, function (this: Record<string, unknown>, name, field: unknown) {
     const own = this[name];

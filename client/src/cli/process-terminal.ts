@@ -2,13 +2,13 @@
 import type { Terminal } from './line-editor.ts';
 
 export interface ProcessTerminal extends Terminal {
-  /** Somebody sits there. */
+  /** Whether both input and output are a terminal. */
   readonly isInteractive: boolean;
-  /** What is written is seen, and goes into no file or pipe. */
+  /** Whether the output goes to a terminal, and not to a file or pipe. */
   readonly isOutputSeen: boolean;
   /** Whether any of the streams is a terminal. */
   readonly isThere: boolean;
-  /** Whether it is there no more: its window was closed. */
+  /** Whether the terminal has been closed. */
   readonly isGone: boolean;
   /** Whether something could not be written, for example because the disk is full. */
   readonly hasLostOutput: boolean;
@@ -23,11 +23,11 @@ export function processTerminal(): ProcessTerminal {
   });
   output.on('error', (failure: NodeJS.ErrnoException) => {
     isGone ||= failure.code === 'EIO';
-    // Whoever reads has had enough (`zkcli ls -R / | head`): that is no failure.
+    // A reader that closes the pipe early (`zkcli ls -R / | head`) is not a failure.
     if (hasLostOutput || isGone || failure.code === 'EPIPE') return;
     hasLostOutput = true;
     error.write(`the output can't be written: ${failure.message}\n`);
-    // It may come when main has returned.
+    // The error may arrive after `main` has returned.
     process.exitCode ||= 1;
   });
   // There is nowhere to report it.
@@ -45,7 +45,7 @@ export function processTerminal(): ProcessTerminal {
     get hasLostOutput() {
       return hasLostOutput;
     },
-    // As the terminal does it outside of raw mode: all processes of the job, such as the npx that has started this one.
+    // Stops all processes of the job, such as a parent npx, as the terminal does outside raw mode.
     suspend: () => void (process.platform !== 'win32' && process.kill(0, 'SIGTSTP')),
     onContinue: (listener) => {
       process.on('SIGCONT', listener);

@@ -1,6 +1,6 @@
 /**
- * The shell: one session at a time, commands one after the other, the events of its one watcher, and the history (the original's
- * `ZooKeeperMain`). It is a session without magic: one that has expired or been closed leaves the shell unconnected, until `connect`.
+ * The shell (Apache ZooKeeper's `ZooKeeperMain`). It holds one session, runs commands in order, prints watch events and
+ * keeps the history. After the session expires or closes, the shell stays disconnected until `connect`.
  *
  * Every command ends in exactly one answer or one failure, also when the shell is closed meanwhile.
  */
@@ -19,13 +19,13 @@ import { commands, helpLines, usageLines, usageOf } from './commands/commands.ts
 import type { ShellOptions } from './invocation.ts';
 import type { Printer } from './printer.ts';
 
-/** How long the end of the shell waits for the server to confirm it. */
+/** How long the shell waits on exit for the server to confirm the close. */
 const CLOSE_PATIENCE_MS = 2000;
 
 /** The largest answer, bytes. A list of children may be much longer than any request. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 
-/** What a shell may use of the machine. */
+/** The shell's access to the network, the clock and standard input. */
 export interface ShellMachine {
   /** TCP and the system's clock by default. */
   readonly ports?: Ports | undefined;
@@ -42,7 +42,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
   readonly #history: string[] = [];
   /** One function for all watches: an event that matches several is printed once. */
   readonly #watcher: Watcher = (event) => {
-    // Changes of the session come to the shell by themselves, once, however many watches there are.
+    // The session listener prints session changes, once for all watches.
     if (event.type !== EventType.None) this.#printEvent(event);
   };
   #connectString: string;
@@ -63,12 +63,12 @@ export class Shell implements ShellAccess, AsyncDisposable {
     this.#zookeeper = this.#open();
   }
 
-  /** Of the last command. */
+  /** The exit code of the last command. */
   get exitCode(): ExitCode {
     return this.#exitCode;
   }
 
-  /** Nothing more is to be done: it was closed. */
+  /** Whether the shell has been closed. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -91,12 +91,12 @@ export class Shell implements ShellAccess, AsyncDisposable {
     return `[zk: ${this.#connectString}(${STATE_NAMES[this.#zookeeper.state]}) ${this.#history.length}] `;
   }
 
-  /** Calls `listener` behind every event that was printed. Returns what removes it. */
+  /** Calls `listener` after each printed event. Returns a function that removes the listener. */
   onEvent(listener: () => void): () => void {
     return this.#events.on('event', listener);
   }
 
-  /** With `waitsForConnection`, waits for the first one. Returns whether there is anything to go on with; if not, it has said why. */
+  /** With `waitsForConnection`, waits for the first connection. If that fails, prints the reason and returns false. */
   async isReady(): Promise<boolean> {
     try {
       if (this.#options.waitsForConnection) await this.#untilConnected();
@@ -107,7 +107,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     }
   }
 
-  /** Does a line, and notes it in the history. Never rejects for what a command can meet. */
+  /** Runs a line and adds it to the history. Expected command failures are printed, not thrown. */
   async execute(line: string): Promise<void> {
     const typed = splitLine(line);
     if (typed.length === 0) return;
@@ -115,11 +115,11 @@ export class Shell implements ShellAccess, AsyncDisposable {
     await this.run(typed);
   }
 
-  /** Does one command, and prints what came of it. */
+  /** Runs one command and prints its result. */
   async run(typed: readonly string[]): Promise<void> {
     try {
       await this.#printer.answer(await this.#perform(typed));
-      // A process that is told to quit ends with the code of what it did before.
+      // `quit` keeps the exit code of the previous command.
       if (!this.#isOver) this.#exitCode = ExitCode.OK;
     } catch (error) {
       this.fail(error);
@@ -127,8 +127,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
   }
 
   /**
-   * Ends the session, without a word of it; what is under way fails. A server that doesn't answer is not waited for: it will expire the
-   * session by itself. Never rejects. May be called again.
+   * Closes the session without printing events. Pending commands fail. If the server does not answer in time, the
+   * session is left to expire. Never rejects. May be called again.
    */
   async close(): Promise<void> {
     this.printsWatches = false;
@@ -173,7 +173,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     return this.#perform(typed);
   }
 
-  // Inside.
+  // Internals.
 
   async #perform([name = '', ...rest]: readonly string[]): Promise<Answer> {
     const command = commands.get(name);
@@ -190,7 +190,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     return command.run(typed, { zookeeper, watcher: this.#watcher, readInput: this.#machine.readInput });
   }
 
-  /** A request without a connection fails with the next attempt to connect. So each host that was not tried yet has its turn before. */
+  /** A request fails with the next failed connection attempt, so give each untried host a turn first. */
   async #reachServer(): Promise<void> {
     const zookeeper = this.#zookeeper;
     const { hosts } = parseConnectString(this.#connectString);
@@ -205,7 +205,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     }
   }
 
-  /** Prints why something can't be done. @throws what no command is meant to throw */
+  /** Prints a failure and sets the exit code. @throws the error itself if it is unexpected */
   fail(error: unknown): void {
     const failure = toFailure(error);
     this.#exitCode = failure.exitCode;

@@ -1,6 +1,6 @@
 /**
- * Lines that are typed, or come through a pipe, one after the other into the shell. On a terminal there are a prompt, a history and
- * completion, and the prompt is drawn anew below an event that comes while somebody types.
+ * Feeds typed or piped lines to the shell, one at a time. A terminal gets a prompt, history and completion. If an event
+ * is printed while the user types, the prompt is redrawn below it.
  */
 import type { Readable } from 'node:stream';
 import { commands } from './commands/commands.ts';
@@ -10,7 +10,10 @@ import { LineEditor, type Terminal } from './line-editor.ts';
 import { pipedLines } from './piped-lines.ts';
 import type { Shell } from './shell.ts';
 
-/** Resolves at the end of the input, when the shell is over, or when `signal` is aborted and the command under way has failed. */
+/**
+ * Resolves at the end of the input, when the shell is over, or when `signal` is aborted and the command under way has
+ * failed.
+ */
 export async function runLines(shell: Shell, input: Readable, signal: AbortSignal): Promise<void> {
   try {
     for await (const line of pipedLines(input, signal)) {
@@ -25,11 +28,11 @@ export async function runLines(shell: Shell, input: Readable, signal: AbortSigna
 export interface TypingOptions {
   readonly signal: AbortSignal;
   readonly history: HistoryFile;
-  /** Control-C: is to abort the signal. */
+  /** Called on control-C. It must abort the signal. */
   readonly onInterrupt: () => void;
 }
 
-/** The same for lines that somebody types. */
+/** Like {@link runLines}, for an interactive terminal. */
 export async function readCommands(
   shell: Shell,
   terminal: Terminal,

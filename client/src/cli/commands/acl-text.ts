@@ -1,12 +1,12 @@
 /**
- * ACLs as they are typed and printed (the original's `AclParser`, `GetAclCommand`):
+ * ACLs as they are typed and printed (Apache ZooKeeper's `AclParser`, `GetAclCommand`):
  *
  *     acl   = entry { "," entry }
  *     entry = scheme ":" id ":" permissions        ; the id may have colons: of all, the first and the last count
  *     permissions = { "c" | "d" | "r" | "w" | "a" }
  *
- * An entry that can't be read refuses the whole. The original leaves it out and goes on: the znode then has another ACL than was asked
- * for.
+ * One invalid entry rejects the whole ACL. Apache ZooKeeper skips the entry, so the znode gets a different ACL than
+ * requested.
  */
 import { type Acl, Permission } from 'zookeeper-protocol-ts';
 import { CommandError } from './command-error.ts';

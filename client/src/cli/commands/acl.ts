@@ -61,7 +61,7 @@ export const aclCommands: Commands = {
   },
 };
 
-/** Goes on behind a znode that refuses, as the original does, and fails in the end with all that did. */
+/** Continues after a znode refuses, as Apache ZooKeeper does. Fails at the end with all refusals. */
 async function setRecursively(typed: Arguments, zookeeper: ZooKeeper): Promise<Answer> {
   const root = firstWord(typed);
   const [, text = ''] = typed.words;

@@ -1,10 +1,10 @@
 /**
- * How a command fails: one line, in the original's words where it has any (`CliException`, `CliWrapperException`,
- * `KeeperException.getMessage`), and the exit code of a process that ends behind it.
+ * A failed command produces one line and an exit code. The line uses Apache ZooKeeper's wording, if it has any
+ * (`CliException`, `CliWrapperException`, `KeeperException.getMessage`).
  */
 import { type ConnectionLossError, hasCode, isZooKeeperError, type ZooKeeperError } from '../../errors.ts';
 
-/** The original's exit codes (`ExitCode`, `CliException`). */
+/** Apache ZooKeeper's exit codes (`ExitCode`, `CliException`). */
 export const ExitCode = { OK: 0, FAILED: 1, BAD_INVOCATION: 2, COMMAND_NOT_FOUND: 127 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
@@ -20,16 +20,16 @@ export class CommandError extends Error {
   }
 }
 
-/** A failure as it is told. */
+/** A failure, ready to print. */
 export interface Failure {
-  /** Of {@link ZooKeeperError}, or `COMMAND` for what was typed. */
+  /** The code of a {@link ZooKeeperError}, or `COMMAND` for invalid input. */
   readonly code: string;
   readonly message: string;
   readonly path?: string;
   readonly exitCode: ExitCode;
 }
 
-/** What is told of an error of a command. One that no command is meant to throw is thrown on. */
+/** Converts a command's error for printing. Rethrows unexpected errors. */
 export function toFailure(error: unknown): Failure {
   if (error instanceof CommandError) return { code: error.code, message: error.message, exitCode: error.exitCode };
   if (!isZooKeeperError(error)) throw error;
@@ -44,14 +44,14 @@ function lineOf(error: ZooKeeperError): string {
   const name = NAMES.get(code);
   if (name === undefined) return error.message;
   const line = `KeeperErrorCode = ${name}${path === undefined ? '' : ` for ${path}`}`;
-  // The original leaves it to its log why no server could be reached.
+  // Apache ZooKeeper only logs why no server could be reached.
   const reasons = hasCode<ConnectionLossError>(error, 'CONNECTION_LOSS') ? [...error.failures] : [];
   return reasons.length === 0
     ? line
     : `${line} (${reasons.map(([host, { message }]) => `${host}: ${message}`).join('; ')})`;
 }
 
-/** Codes that the original turns into a sentence, which the path ends. */
+/** Codes that Apache ZooKeeper prints as a sentence, followed by the path. */
 const SENTENCES: ReadonlyMap<string, string> = new Map([
   ['NO_NODE', 'Node does not exist'],
   ['NO_CHILDREN_FOR_EPHEMERALS', 'Ephemerals cannot have children'],
@@ -66,7 +66,7 @@ const SENTENCES: ReadonlyMap<string, string> = new Map([
   ['EPHEMERAL_ON_LOCAL_SESSION', 'Unable to create ephemeral node on a local session'],
 ]);
 
-/** Codes that the original names. */
+/** Codes that Apache ZooKeeper names. */
 const NAMES: ReadonlyMap<string, string> = new Map([
   ['SYSTEM_ERROR', 'SystemError'],
   ['RUNTIME_INCONSISTENCY', 'RuntimeInconsistency'],

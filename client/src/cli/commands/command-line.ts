@@ -1,16 +1,18 @@
 /**
- * A line of the shell, cut into words and those into flags and arguments, as the original does it (`ZooKeeperMain.parseCommand`, and
- * the parser of Commons CLI behind each of its commands).
+ * Splits a line into words, and the words into flags and arguments, as Apache ZooKeeper does
+ * (`ZooKeeperMain.parseCommand`, and the parser of Commons CLI behind each of its commands).
  *
  *     line     = { space } word { space word }
  *     word     = '"' text '"' | "'" text "'" | text without spaces that doesn't begin with a quote
  *     flag     = "-" name [ value | "=" value ] | "-" letters of several switches
  *
- * Flags may stand anywhere; behind `--` everything is an argument, and so is a negative number.
+ * Flags may appear anywhere. Negative numbers and all words after `--` are arguments.
  */
 import { CommandError } from './command-error.ts';
 
-/** Cuts a line. Quotes keep spaces together and are taken off; there is no escaping. A quote that is never closed is dropped. */
+/**
+ * Splits a line. Quotes protect spaces and are removed; there is no escaping. A quote that is never closed is dropped.
+ */
 export function splitLine(line: string): string[] {
   return [...line.matchAll(/"([^"]*)"|'([^']*)'|([^\s"']\S*)/g)].map(
     ([, inDouble, inSingle, bare]) => inDouble ?? inSingle ?? bare ?? '',
@@ -20,15 +22,15 @@ export function splitLine(line: string): string[] {
 /** The flags of a command: `switch` for one that is there or not, `value` for one that takes the next word. */
 export type Flags = Readonly<Record<string, 'switch' | 'value'>>;
 
-/** What was typed behind the name of a command. */
+/** The words after the name of a command. */
 export interface Arguments {
-  /** What is no flag, in its order. */
+  /** The positional arguments, in order. */
   readonly words: readonly string[];
   /** The flags that were given, with their values; a switch has the empty one. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
-/** @throws CommandError for a flag that there isn't, that lacks its value, or that is given twice with one */
+/** @throws CommandError for an unknown flag, a missing value, or a repeated flag that takes a value */
 export function parseArguments(typed: readonly string[], known: Flags): Arguments {
   const words: string[] = [];
   const flags = new Map<string, string>();

@@ -1,17 +1,18 @@
 /**
- * What a command of the shell is: its usage, its flags, and a function from what was typed to an {@link Answer}. A command neither reads
- * nor prints: `Shell` does. So each can be tested by calling it, and `--json` is no concern of theirs. The original's `CliCommand`.
+ * A shell command has a usage line, flags, and a function from arguments to an {@link Answer} (Apache ZooKeeper's
+ * `CliCommand`). Only `Shell` reads and prints. Tests can therefore call a command directly, and commands need not
+ * handle `--json`.
  */
 import type { Watcher } from '../../session/watch-registry.ts';
 import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 import { CommandError } from './command-error.ts';
 import type { Arguments, Flags } from './command-line.ts';
 
-/** What a command says when it has succeeded. */
+/** The output of a successful command. */
 export interface Answer {
-  /** The lines that the original prints on stdout. */
+  /** The lines that Apache ZooKeeper prints on stdout. */
   readonly out?: readonly string[];
-  /** The lines that the original prints on stderr, although nothing failed. */
+  /** The lines that Apache ZooKeeper prints on stderr, although nothing failed. */
   readonly err?: readonly string[];
   /** The data of a znode, if that is what was asked for: all that `--raw` writes. */
   readonly value?: Uint8Array;
@@ -22,7 +23,7 @@ export interface Answer {
 /** What commands of a session work with. */
 export interface SessionAccess {
   readonly zookeeper: ZooKeeper;
-  /** Prints what it is told: the one watcher of the shell. */
+  /** The shell's only watcher. It prints each event. */
   readonly watcher: Watcher;
   /** Reads standard input to its end. Undefined where the commands come from there. */
   readonly readInput: (() => Promise<Buffer>) | undefined;
@@ -30,7 +31,7 @@ export interface SessionAccess {
 
 /** What commands about the shell itself work with. */
 export interface ShellAccess {
-  /** Ends the present session, if there is one, and begins another; on the same servers without a connect string. */
+  /** Closes the current session, if any, and opens another. Without a connect string, it uses the same servers. */
   connect(connectString: string | undefined): Promise<void>;
   /** Ends the session. */
   disconnect(): Promise<void>;
@@ -38,17 +39,17 @@ export interface ShellAccess {
   quit(): Promise<void>;
   /** The lines so far, the present one last. */
   readonly history: readonly string[];
-  /** Does a line of the history again, in the place of the present one. */
+  /** Runs a line of the history again, in place of the current line. */
   redo(index: number): Promise<Answer>;
   printsWatches: boolean;
-  /** What there is to type. */
+  /** The usage lines of all commands. */
   readonly usage: readonly string[];
 }
 
 interface CommandForm {
-  /** What is typed behind the name, as the original writes it. */
+  /** The syntax after the command's name, as Apache ZooKeeper prints it. */
   readonly usage: string;
-  /** Flags that `help` explains in lines of their own: those that the original's usage doesn't have. */
+  /** Flags that `help` explains in lines of their own: those that Apache ZooKeeper's usage doesn't have. */
   readonly notes?: readonly string[];
   readonly flags?: Flags;
   /** How many arguments there may be. */
@@ -83,7 +84,7 @@ export function versionFlag({ flags }: Arguments): number | undefined {
   return value === undefined ? undefined : wholeNumber(value, '-v argument must be an int value');
 }
 
-/** @throws CommandError with `complaint` for what is no whole number that a double holds */
+/** @throws CommandError with `complaint` unless the text is a safe integer */
 export function wholeNumber(text: string, complaint: string): number {
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value)) throw new CommandError(complaint);

@@ -1,4 +1,7 @@
-/** All commands, by the names that are typed. (The original's `CommandFactory`, and the few that its `ZooKeeperMain` does itself.) */
+/**
+ * All commands, by the names that are typed. (Apache ZooKeeper's `CommandFactory`, and the few that its `ZooKeeperMain`
+ * does itself.)
+ */
 import { aclCommands } from './acl.ts';
 import type { Command } from './command.ts';
 import { ensembleCommands } from './ensemble.ts';
@@ -32,7 +35,7 @@ const PROGRAM_NOTES = [
   '--version, --help',
 ];
 
-/** The same, with what there is beyond the original's usage. */
+/** The usage, including the flags that Apache ZooKeeper's usage lacks. */
 export const helpLines = (): string[] => [
   PROGRAM_USAGE,
   ...PROGRAM_NOTES.map((note) => `\t${note}`),

@@ -1,11 +1,13 @@
-/** The data of znodes as text: in base64, and as a hex dump in the form of the original's (3.9), which is Netty's. */
+/**
+ * The data of znodes as text: in base64, and as a hex dump in the format of Apache ZooKeeper 3.9, which uses Netty's.
+ */
 
 import { CommandError } from './command-error.ts';
 
 const ROW_BYTES = 16;
 const RULER = '+-------------------------------------------------+';
 
-/** Takes line ends, which files have. @throws CommandError for what is no base64 */
+/** Ignores whitespace, such as line ends in a file. @throws CommandError for invalid base64 */
 export function fromBase64(text: string): Buffer {
   const digits = text.replace(/\s/g, '');
   const data = Buffer.from(digits, 'base64');

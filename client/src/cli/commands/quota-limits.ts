@@ -1,13 +1,15 @@
 /**
- * The text in the znodes of a quota (the original's `StatsTrack`): limits, and what is used.
+ * The text in the znodes of a quota (Apache ZooKeeper's `StatsTrack`): limits, and what is used.
  *
  *     text   = [ name "=" number { separator name "=" number } ]
  *     separator = "," or ";", any number of them
  *
- * As it is written, `count` and `bytes` come first, and an odd `=` stands before the others: so parsers of old versions stop there.
+ * `count` and `bytes` are written first. An extra `=` precedes the other names, so that old parsers stop there.
  */
 
-/** What a quota can limit. `count` and `bytes` only make the server complain; it enforces the other two, if it is told to. */
+/**
+ * What a quota can limit. `count` and `bytes` only make the server warn. It enforces the other two if configured to.
+ */
 export type QuotaName = 'count' | 'bytes' | 'countHardLimit' | 'byteHardLimit';
 
 /** By name; -1 or absent for no limit. Names that newer versions may add are kept. */

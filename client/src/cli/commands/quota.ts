@@ -1,7 +1,7 @@
 /**
  * The commands about quotas: `listquota`, `setquota`, `delquota`. A quota is two znodes which a client makes below
- * `/zookeeper/quota<path>`: the server knows it by the name of the first, and keeps count in the second. There is at most one on every way
- * from the root to a leaf: the original's server counts only for the nearest one.
+ * `/zookeeper/quota<path>`. The first holds the limits, and the server records the usage in the second. Quotas must not
+ * be nested, because Apache ZooKeeper counts only for the nearest one.
  */
 import { joinPath, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode } from '../../errors.ts';
@@ -19,7 +19,7 @@ const quotaPath = (path: string): string => `${QUOTA_ROOT}${path}`;
 const limitsPath = (path: string): string => `${quotaPath(path)}/${LIMITS}`;
 const statsPath = (path: string): string => `${quotaPath(path)}/${STATS}`;
 
-/** The flags, what they limit, and from where on a number is one. */
+/** Each flag, with the quota that it sets and its minimum value. */
 const LIMIT_FLAGS: Readonly<Record<string, { name: QuotaName; min: number; complaint: string }>> = {
   n: { name: 'count', min: 1, complaint: 'the num quota must be greater than zero' },
   b: { name: 'bytes', min: 0, complaint: 'the bytes quota must be greater than or equal to zero' },
@@ -36,7 +36,7 @@ export const quotaCommands: Commands = {
       const path = firstWord(typed);
       const where = `absolute path is ${limitsPath(path)}`;
       const quota = await readQuota(zookeeper, path);
-      // No failure for the original: it was asked whether there is one.
+      // Apache ZooKeeper does not treat a missing quota as a failure.
       if (quota === undefined) return { err: [where, `quota for ${path} does not exist.`], json: { path } };
       const { limits, used } = quota;
       return {
@@ -125,7 +125,7 @@ async function setQuota(
   await refuseNested(zookeeper, path);
   const present = await readQuota(zookeeper, path);
   const limits = (present?.limits ?? new Map(NO_LIMITS)).set(name, limit);
-  // The limits first: their name is what makes the server count, into the other as soon as that is there.
+  // Create the limits znode first. It makes the server count into the stats znode as soon as that exists.
   if (present === undefined) await createLimits(zookeeper, path, limits);
   else await zookeeper.setData(limitsPath(path), quotaText(limits));
   await createUnlessThere(zookeeper, statsPath(path), 'count=0,bytes=0');
@@ -184,7 +184,7 @@ async function createLimits(zookeeper: ZooKeeper, path: string, limits: Quota): 
   await zookeeper.create(limitsPath(path), { data: quotaText(limits) });
 }
 
-/** Looks first: a create that is refused costs the servers as much as one that isn't. */
+/** Checks first, because a refused create costs the servers as much as a successful one. */
 async function createUnlessThere(zookeeper: ZooKeeper, path: string, data: string): Promise<void> {
   if ((await zookeeper.exists(path)) !== undefined) return;
   try {
@@ -194,7 +194,7 @@ async function createUnlessThere(zookeeper: ZooKeeper, path: string, data: strin
   }
 }
 
-/** Both znodes, and above them what nothing else needs. */
+/** Deletes both znodes of the quota, and the ancestors that become empty. */
 async function removeQuota(zookeeper: ZooKeeper, path: string): Promise<void> {
   const { children } = await zookeeper.getChildren(quotaPath(path));
   for (const name of children) await zookeeper.delete(joinPath(quotaPath(path), name));

@@ -1,4 +1,7 @@
-/** The commands that look at znodes: `get`, `ls`, `stat`, `getAllChildrenNumber`, `getEphemerals`, and `sync`, which precedes a look. */
+/**
+ * The commands that read znodes: `get`, `ls`, `stat`, `getAllChildrenNumber`, `getEphemerals`, and `sync`, which
+ * precedes a read.
+ */
 import { NoNodeError } from '../../errors.ts';
 import { type Answer, type Commands, firstWord, type SessionAccess } from './command.ts';
 import type { Arguments } from './command-line.ts';
@@ -100,10 +103,10 @@ export const readCommands: Commands = {
   },
 };
 
-/** The original's patience with a sync. */
+/** Apache ZooKeeper's timeout for `sync`. */
 const SYNC_TIMEOUT_MS = 30_000;
 
-/** Whether to watch: `-w`, or in the manner of before 3.5 any word behind the path, which is told. */
+/** Sets a watch for `-w`, or for any word after the path. The latter syntax predates 3.5 and prints a warning. */
 function watching(
   { words, flags }: Arguments,
   { watcher }: SessionAccess,
@@ -117,19 +120,19 @@ async function listRecursively(
   path: string,
   { zookeeper, watcher }: { zookeeper: SessionAccess['zookeeper']; watcher: SessionAccess['watcher'] | undefined },
 ): Promise<Answer> {
-  // The watch on the data of the root is the original's too: it tells when that changes.
+  // Apache ZooKeeper also watches the data of the root.
   if (watcher !== undefined) await zookeeper.getData(path, { watcher });
   const paths = listingOrder(await readSubtree(zookeeper, path, watcher));
   return { out: paths, json: { path, paths } };
 }
 
-/** As text, or as the flags say: the original takes the hex dump where both are given. */
+/** As text, or as the flags say: Apache ZooKeeper takes the hex dump where both are given. */
 function dataLines(data: Buffer, { flags }: Arguments): string[] {
   if (flags.has('x')) return hexDump(data);
   return [data.toString(flags.has('b') ? 'base64' : 'utf8')];
 }
 
-/** Text as it is; bytes that are no UTF-8 in base64, under another name. */
+/** Returns valid UTF-8 as `data`, and other bytes as `dataBase64`. */
 function dataField(data: Buffer): { data: string } | { dataBase64: string } {
   const text = data.toString('utf8');
   return Buffer.from(text, 'utf8').equals(data) ? { data: text } : { dataBase64: data.toString('base64') };

@@ -1,6 +1,6 @@
 /**
- * The commands about the shell itself: `connect`, `close`, `quit` and `exit`, `history`, `redo`, `printwatches`, `version`, `help`. The
- * original has no `help`: there any unknown word shows the usage.
+ * The commands about the shell itself: `connect`, `close`, `quit` and `exit`, `history`, `redo`, `printwatches`,
+ * `version`, `help`. Apache ZooKeeper has no `help`: there any unknown word shows the usage.
  */
 import type { Commands } from './command.ts';
 import { CommandError } from './command-error.ts';

@@ -1,4 +1,4 @@
-/** A `Stat` in the original's lines (`StatPrinter`): zxids and the owner in hex, times as Java prints a `Date`. */
+/** A `Stat` in Apache ZooKeeper's lines (`StatPrinter`): zxids and the owner in hex, times as Java prints a `Date`. */
 import { type Stat, toHex } from 'zookeeper-protocol-ts';
 
 export const statLines = (stat: Stat): string[] => [

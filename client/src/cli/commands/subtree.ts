@@ -1,6 +1,6 @@
 /**
- * A znode and all below it, read without a snapshot: what is created or deleted meanwhile may be seen or not (the original's
- * `ZKUtil.visitSubTreeDFS`, `listSubTreeBFS`). Many reads are under way at once, where the original waits for each.
+ * Reads a subtree (Apache ZooKeeper's `ZKUtil.visitSubTreeDFS`, `listSubTreeBFS`). It is not a snapshot, so concurrent
+ * changes may or may not appear. The reads are pipelined, whereas Apache ZooKeeper waits for each.
  */
 import { joinPath } from 'zookeeper-protocol-ts';
 import { hasCode } from '../../errors.ts';
@@ -10,11 +10,11 @@ import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 /** How many reads are under way at once. */
 const IN_FLIGHT_MAX = 100;
 
-/** By path, the names of the children, sorted. The root is the first; a znode comes behind its parent. */
+/** Path → the sorted names of its children. The root comes first, and each znode comes after its parent. */
 export type Subtree = ReadonlyMap<string, readonly string[]>;
 
 /**
- * Level by level. A znode that goes away meanwhile is as one without children.
+ * Reads level by level. A znode that is deleted meanwhile appears without children.
  * @throws NoNodeError if there is no znode at the root
  */
 export async function readSubtree(zookeeper: ZooKeeper, root: string, watcher?: Watcher): Promise<Subtree> {

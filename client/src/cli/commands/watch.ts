@@ -1,4 +1,7 @@
-/** The commands about watches: `addWatch`, `removewatches`. One-shot watches are left by `get -w`, `ls -w`, `stat -w` and `config -w`. */
+/**
+ * The commands about watches: `addWatch`, `removewatches`. One-shot watches are set by `get -w`, `ls -w`, `stat -w` and
+ * `config -w`.
+ */
 import { WatcherType } from 'zookeeper-protocol-ts';
 import { type Commands, firstWord } from './command.ts';
 import { CommandError } from './command-error.ts';
@@ -6,7 +9,7 @@ import { CommandError } from './command-error.ts';
 const ADD_WATCH_USAGE =
   '[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE';
 
-/** The first that was given counts, as in the original. */
+/** The first that was given counts, as in Apache ZooKeeper. */
 const WATCHER_FLAGS: readonly (readonly [string, WatcherType])[] = [
   ['c', WatcherType.Children],
   ['d', WatcherType.Data],

@@ -77,7 +77,7 @@ export const writeCommands: Commands = {
   },
 };
 
-/** What a file has, to the byte. */
+/** Reads the exact bytes of a file, or of standard input for `-`. */
 async function readData(file: string, readInput: SessionAccess['readInput']): Promise<Buffer> {
   if (file === '-') {
     if (readInput === undefined) throw new CommandError('-file -: standard input has the commands');
@@ -88,11 +88,16 @@ async function readData(file: string, readInput: SessionAccess['readInput']): Pr
   });
 }
 
-/** How many znodes one transaction deletes, and how many transactions are under way at once: the original's numbers. */
+/**
+ * How many znodes one transaction deletes, and how many transactions are under way at once: Apache ZooKeeper's numbers.
+ */
 const BATCH_SIZE = 1000;
 const BATCHES_IN_FLIGHT_MAX = 10;
 
-/** A transaction of long paths has fewer of them: the servers refuse one that is larger than `jute.maxbuffer`, 1 MiB by default. */
+/**
+ * A transaction of long paths has fewer of them: the servers refuse one that is larger than `jute.maxbuffer`, 1 MiB by
+ * default.
+ */
 const BATCH_BYTES_MAX = 512 * 1024;
 
 function toBatches(paths: readonly string[], size: number): string[][] {
@@ -111,10 +116,10 @@ function toBatches(paths: readonly string[], size: number): string[][] {
   return batches;
 }
 
-/** What a deletion in a transaction has beside its path. */
+/** The size of a delete in a transaction, without its path. */
 const DELETE_BYTES = 17;
 
-/** From the leaves up. Each batch is a transaction; behind one that fails, nothing more is asked for. */
+/** Deletes from the leaves up, one transaction per batch. Sends no further batches after a failure. */
 async function deleteInBatches(zookeeper: ZooKeeper, leavesFirst: readonly string[], size: number): Promise<boolean> {
   const batches = toBatches(leavesFirst, size);
   for (let at = 0; at < batches.length; at += BATCHES_IN_FLIGHT_MAX) {
