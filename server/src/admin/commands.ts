@@ -24,17 +24,17 @@ import {
 import { FULL_VERSION } from './version.ts';
 
 /**
- * The AdminServer's commands: a name and parameters in, an answer in JSON out, always with `command` and `error` (the
- * original's `Commands`; names of fields and their order are its own). The status of HTTP is 200 even for an unknown one.
+ * The AdminServer's commands. Each takes parameters and returns JSON that includes `command` and `error`. Field names
+ * and their order follow Apache ZooKeeper's `Commands`. The HTTP status is 200 even for an unknown command.
  */
 
-/** A command's fields, or what is wrong with the question. */
+/** A command's result fields, or an error message. */
 type Outcome = { readonly fields: JsonObject } | { readonly problem: string };
 
 interface Command {
   /** The primary name first. */
   readonly names: readonly [string, ...string[]];
-  /** Answered also while the server doesn't serve. */
+  /** The command also works while the server isn't serving. */
   readonly isAlwaysAnswered?: true;
   run(view: ServerView, parameters: ReadonlyMap<string, string>): Outcome;
 }
@@ -46,7 +46,7 @@ export function runCommand(name: string, parameters: ReadonlyMap<string, string>
   const [primary] = command.names;
   if (view.mode === undefined && !command.isAlwaysAnswered) return answer({ command: primary, error: NOT_SERVING });
   const outcome = command.run(view, parameters);
-  // The order differs here, as it does in the original.
+  // The order differs here, as it does in Apache ZooKeeper.
   if ('problem' in outcome) return answer({ error: outcome.problem, command: primary });
   return answer({ ...outcome.fields, command: primary, error: null });
 }
@@ -289,7 +289,7 @@ function votingView(view: ServerView): JsonObject {
       {
         server_addresses: [textOf(quorumAddress)],
         election_addresses: [textOf(electionAddress)],
-        // Of the others it knows what their lines say.
+        // The client addresses of other members come from their `server.N` lines.
         client_address:
           id === view.ensemble?.self ? ownClientAddress(view) : clientAddress ? textOf(clientAddress) : '',
         learner_type: 'participant',
@@ -324,7 +324,10 @@ function observers(view: ServerView): JsonObject {
   };
 }
 
-/** The original tells nothing but `voting` and an empty state of a server that is alone; ours tells all while it has no leader, too. */
+/**
+ * A standalone server reports only `voting` and an empty state, as in Apache ZooKeeper. A member reports all fields,
+ * even without a leader.
+ */
 function zabState(view: ServerView): JsonObject {
   const { ensemble: found } = view;
   const lastZxid = lastZxidOf(view);
@@ -344,7 +347,7 @@ function zabState(view: ServerView): JsonObject {
   };
 }
 
-/** The original may have several of each kind. */
+/** Apache ZooKeeper's format allows several addresses of each kind. */
 function addresses(address: MemberAddress): JsonObject {
   const text = textOf(address);
   return {

@@ -2,19 +2,19 @@ import { OpCode, operationOf, type Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 
 /**
- * What `cons` tells of one connection, since it was established or since `crst` (the fields of the original's `ServerCnxn`).
- * Plain numbers that each request overwrites: there is one of these for every connection, idle or not.
+ * The statistics that `cons` reports for one connection, since it opened or since `crst` (Apache ZooKeeper's
+ * `ServerCnxn`). Even idle connections have them, so they are plain numbers that each request overwrites.
  */
 export class ConnectionStatistics {
-  /** On the wall clock. Not set back. */
+  /** Wall-clock time. `reset` keeps it. */
   readonly establishedAt: Millis;
   packetsReceived = 0;
   packetsSent = 0;
   /** The operation code answered last; undefined before the first. */
   lastOperation: number | undefined;
-  /** The xid of the last request that had one of its own: pings and the like don't. -1 before there was one. */
+  /** The xid of the last ordinary request, excluding pings and other special xids; -1 before the first. */
   lastXid = -1;
-  /** The zxid that the last answer told; undefined before the first. */
+  /** The zxid in the last reply; undefined before the first. */
   lastZxid: Zxid | undefined;
   /** On the monotonic clock. */
   lastResponseAt: Millis = 0;
@@ -28,7 +28,7 @@ export class ConnectionStatistics {
     this.establishedAt = establishedAt;
   }
 
-  /** A request was answered. @param arrivedAt when it came, and @param now the present, both on the monotonic clock */
+  /** Records a reply. `arrivedAt` and `now` are monotonic times. */
   recordAnswer(operation: number, xid: number, zxid: Zxid, arrivedAt: Millis, now: Millis): void {
     this.lastOperation = operation;
     if (xid >= 0) this.lastXid = xid;
@@ -42,7 +42,7 @@ export class ConnectionStatistics {
     if (latencyMs > this.#latencyMax) this.#latencyMax = latencyMs;
   }
 
-  /** Whole ms, the average too, as the original tells them of a connection. */
+  /** In whole ms, including the average, as in Apache ZooKeeper. */
   get latency(): { readonly min: Millis; readonly average: Millis; readonly max: Millis } {
     if (this.#answers === 0) return { min: 0, average: 0, max: 0 };
     return {
@@ -67,7 +67,7 @@ export class ConnectionStatistics {
   }
 }
 
-/** The original's short name of an operation, `NA` for none. */
+/** Apache ZooKeeper's short name of an operation, `NA` for none. */
 export function shortNameOf(opCode: number | undefined): string {
   if (opCode === OpCode.createSession) return 'SESS';
   return (opCode === undefined ? undefined : operationOf(opCode)?.shortName) ?? 'NA';

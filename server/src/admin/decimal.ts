@@ -1,4 +1,4 @@
-/** A number that is a `double` in the original: it is written with a point, `0.0`, where a `long` is `0`. */
+/** A number that is a `double` in Apache ZooKeeper: it is written with a point, `0.0`, where a `long` is `0`. */
 export class Decimal {
   readonly value: number;
 

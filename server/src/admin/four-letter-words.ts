@@ -16,25 +16,25 @@ import {
 import { FULL_VERSION } from './version.ts';
 
 /**
- * The administrator's words: four plain characters as the first bytes of a connection, answered with text (the original's
- * `FourLetterCommands`). A word is executed only if it is in `4lw.commands.whitelist`. The texts are the original's to the
- * byte: scripts cut numbers out of them.
+ * Four-letter words: admin commands that are sent as the first four bytes of a connection (Apache ZooKeeper's
+ * `FourLetterCommands`). A word runs only if `4lw.commands.whitelist` lists it. The reply formats match Apache
+ * ZooKeeper byte for byte, because scripts parse them.
  */
 
 export const FOUR_LETTER_WORD_BYTES = 4;
 
-/** Behind `stmk`: the mask, a long. */
+/** `stmk` is followed by the mask, a long. */
 export const TRACE_MASK_BYTES = 8;
 
-/** A word, and what comes with it. */
+/** A word and its argument. */
 export interface FourLetterWord {
   readonly word: string;
-  /** Only of `stmk`. */
+  /** Only for `stmk`. */
   readonly traceMask?: bigint;
 }
 
 interface Word {
-  /** Answered also while the server doesn't serve. */
+  /** The word also works while the server isn't serving. */
   readonly isAlwaysAnswered?: true;
   answer(view: ServerView, question: FourLetterWord): string;
 }
@@ -76,7 +76,7 @@ export function answerFourLetterWord(question: FourLetterWord, view: ServerView)
   return view.mode !== undefined || word.isAlwaysAnswered ? word.answer(view, question) : `${NOT_SERVING}\n`;
 }
 
-/** `srvr` is always there: `zkServer.sh status` asks it. */
+/** `srvr` is always enabled, because `zkServer.sh status` needs it. */
 const isEnabled = (word: string, whitelist: ReadonlySet<string>): boolean =>
   word === 'srvr' || whitelist.has(word) || whitelist.has('*');
 
@@ -165,7 +165,7 @@ function configuration(view: ServerView): string {
   ).concat(membership(view));
 }
 
-/** What `conf` tells of an ensemble: nothing ends its last line. */
+/** The ensemble section of `conf`. Its last line has no newline. */
 function membership({ config, ensemble: view }: ServerView): string {
   const member = view?.ensemble.member(view.self);
   if (view === undefined || member === undefined) return '';
@@ -219,7 +219,7 @@ function dump(view: ServerView): string {
 const expiry = ({ machine, now, wallTime }: ServerView, count: number, deadline: number): string =>
   `${count} expire at ${machine.formatTime(wallTime + deadline - now)}:`;
 
-/** A connection ends with its session; one without a session, when it has to have one. Earliest first. */
+/** Groups connections by session deadline, or by handshake deadline if they have no session. Earliest first. */
 function connectionsByDeadline(view: ServerView): [deadline: number, connections: ConnectionView[]][] {
   const deadlineOf = new Map(
     view.sessionDeadlines.flatMap(([deadline, sessions]) => sessions.map((id) => [id, deadline])),

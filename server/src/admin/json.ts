@@ -12,12 +12,12 @@ export type Json =
   | JsonObject
   | ReadonlyMap<string, Json>;
 
-/** Names that look like numbers would change their order in an object: those stand in a `Map`. */
+/** Use a `Map` for numeric keys, because an object would reorder them. */
 export interface JsonObject {
   readonly [name: string]: Json;
 }
 
-/** Text in the form of the original's (Jackson's default pretty printer): two spaces a level, arrays on their line. */
+/** Formats JSON like Apache ZooKeeper (Jackson's default pretty printer): two-space indent, arrays inline. */
 export function toJson(value: Json, level = 0): string {
   if (value === null) return 'null';
   if (value instanceof Decimal || typeof value === 'bigint') return value.toString();

@@ -1,22 +1,22 @@
 import type { Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 
-/** What the AdminServer tells of the stream to a learner, since it began or was set back (the fields of the original's `LearnerHandler`). */
+/** Statistics of a learner's stream since it opened or was reset (Apache ZooKeeper's `LearnerHandler`). */
 export class LearnerStatistics {
-  /** On the monotonic clock. Not set back. */
+  /** Monotonic time. `reset` keeps it. */
   readonly establishedAt: Millis;
   packetsReceived = 0;
   packetsSent = 0;
-  /** What its clients have asked of the leader. */
+  /** Requests that the learner forwarded. */
   requests = 0;
-  /** The last zxid that it was told; undefined before the first. */
+  /** The last zxid sent to the learner; undefined before the first. */
   lastZxid: Zxid | undefined;
 
   constructor(establishedAt: Millis) {
     this.establishedAt = establishedAt;
   }
 
-  /** @param zxid that it is about, if any */
+  /** @param zxid the zxid in the message, if any */
   onSent(zxid: Zxid | undefined): void {
     this.packetsSent++;
     if (zxid !== undefined) this.lastZxid = zxid;

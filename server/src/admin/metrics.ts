@@ -1,16 +1,16 @@
 /**
- * What a server counts about itself, under the names of the original (`ServerMetrics`). The server adds to these fields as
- * it works; only an administrator's question reads them. Adding is an increment: nothing is allocated, looked up or sorted.
+ * The server's metrics, named as in Apache ZooKeeper's `ServerMetrics`. The server updates them as it works, and only
+ * admin requests read them. Updating a counter or summary needs no allocation, lookup or sorting.
  *
- * What must hold: a counter never falls and a summary never forgets, but by `srst`, which sets all of them back.
+ * Invariant: counters and summaries only accumulate, until `srst` resets them all.
  */
 export class ServerMetrics {
   readonly counters: Counters = noCounts();
 
   readonly summaries = {
-    /** From the arrival of a request that needed no agreement to its answer, ms. */
+    /** From the arrival of a read to its reply, ms. */
     readlatency: new Summary({ withPercentiles: true }),
-    /** The same of a write. */
+    /** From the arrival of a write to its reply, ms. */
     updatelatency: new Summary({ withPercentiles: true }),
     /** How long forcing the log to the disk took, ms. */
     fsynctime: new Summary({ withMedian: true }),
@@ -23,7 +23,7 @@ export class ServerMetrics {
     startup_txns_loaded: new Summary(),
     /** Tokens of the connection throttle that are taken, at each connect request. */
     connection_token_deficit: new Summary(),
-    /** Watchers that one event was told to, by its type. */
+    /** Watches fired by one event, by event type. */
     node_created_watch_count: new Summary(),
     node_deleted_watch_count: new Summary(),
     node_changed_watch_count: new Summary(),
@@ -62,19 +62,19 @@ export class ServerMetrics {
 }
 
 const noCounts = () => ({
-  /** From clients, lengths of frames included. */
+  /** Bytes from clients, including length prefixes. */
   bytes_received_count: 0,
-  /** Of replies, headers and lengths included. */
+  /** Bytes of replies, including headers and length prefixes. */
   response_bytes: 0,
-  /** Of watch events. */
+  /** Bytes of watch events. */
   watch_bytes: 0,
-  /** Clients that asked for a session, a new one or their own. */
+  /** Connect requests, for new and existing sessions. */
   connection_request_count: 0,
-  /** Clients that asked for their own. */
+  /** Connect requests for existing sessions. */
   connection_revalidate_count: 0,
-  /** Refused because there were too many. */
+  /** Connections refused because of a limit. */
   connection_rejected: 0,
-  /** Ended by the client, or by the network. */
+  /** Connections closed by the client or the network. */
   connection_drop_count: 0,
   sessionless_connections_expired: 0,
   stale_sessions_expired: 0,
@@ -82,9 +82,9 @@ const noCounts = () => ({
   request_throttle_wait_count: 0,
   throttled_ops: 0,
   large_requests_rejected: 0,
-  /** Executed although their connection had gone. */
+  /** Stale requests that were executed anyway. */
   stale_requests: 0,
-  /** Not executed, because their connection went while they waited, or they waited for too long. */
+  /** Requests dropped because their connection closed or they waited too long. */
   stale_requests_dropped: 0,
   /** Answers whose connection had gone. */
   stale_replies: 0,
@@ -111,7 +111,7 @@ export type Counters = ReturnType<typeof noCounts>;
 /** Count, sum, smallest and largest of what was recorded (`AvgMinMaxCounter`, `AvgMinMaxPercentileCounter`). */
 export class Summary {
   readonly hasPercentiles: boolean;
-  /** Undefined for a summary that tells no percentiles. */
+  /** Undefined for a summary without percentiles. */
   readonly #histogram: Histogram | undefined;
   #count = 0;
   #sum = 0;
@@ -140,7 +140,7 @@ export class Summary {
     return Math.floor(this.#sum);
   }
 
-  /** Whole, as in the original, which has no parts of a ms; 0 as long as nothing was recorded. */
+  /** Rounded down to an integer, as in Apache ZooKeeper; 0 if nothing was recorded. */
   get min(): number {
     return this.#count === 0 ? 0 : Math.floor(this.#min);
   }
@@ -158,7 +158,10 @@ export class Summary {
     return this.#histogram !== undefined;
   }
 
-  /** The value that a share of the recorded ones doesn't exceed; 0 if nothing was recorded. @param share 0.99, for example */
+  /**
+   * The value that a share of the recorded ones doesn't exceed; 0 if nothing was recorded. @param share 0.99, for
+   * example
+   */
   percentile(share: number): number {
     return this.#histogram?.percentile(share) ?? 0;
   }
@@ -172,7 +175,9 @@ export class Summary {
   }
 }
 
-/** One summary for each key. Clients choose some keys, so their number and length are limited: others are not counted. */
+/**
+ * One summary for each key. Clients choose some keys, so their number and length are limited: others are not counted.
+ */
 export class SummarySet {
   readonly byKey = new Map<string, Summary>();
 
@@ -198,13 +203,13 @@ const KEY_LENGTH_MAX = 200;
 
 /** Values below this have a bucket each. */
 const EXACT_BELOW = 64;
-/** Above, each power of two is divided into so many: a percentile is at most a sixteenth too low. */
+/** Larger values get this many buckets per power of two, so a percentile is at most a sixteenth too low. */
 const PARTS = 16;
 const EXACT_BITS = Math.log2(EXACT_BELOW);
 const PARTS_BITS = Math.log2(PARTS);
 const BUCKETS = EXACT_BELOW + (31 - EXACT_BITS) * PARTS;
 
-/** How often values of each size were recorded: all of them count, where the original keeps a random sample of 4096. */
+/** Counts all values by size. Apache ZooKeeper keeps a random sample of 4096 instead. */
 class Histogram {
   readonly #counts = new Uint32Array(BUCKETS);
 

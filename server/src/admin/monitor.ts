@@ -4,14 +4,14 @@ import { learnerCounts, PEER_STATES, type ServerView } from './server-view.ts';
 import { FULL_VERSION } from './version.ts';
 
 /**
- * All that a server measures, by the original's names without a prefix: what `mntr`, the command `monitor` and Prometheus
- * show in their forms (the original's `MetricsProvider.dump`). A metric of the original that has nothing to measure here,
- * such as the queues between its threads, is left out rather than told as 0.
+ * A metric for `mntr`, the `monitor` command and Prometheus, named as in Apache ZooKeeper's `MetricsProvider.dump`,
+ * without a prefix. Metrics that don't apply here, such as queues between threads, are omitted rather than reported as
+ * 0.
  */
 export type Metric =
-  /** What is; may fall. A {@link Decimal} where the original has a `double`. */
+  /** A current value, which may fall. A {@link Decimal} where Apache ZooKeeper has a `double`. */
   | { readonly kind: 'gauge'; readonly name: string; readonly value: number | Decimal }
-  /** What happened, and how often. */
+  /** A count of events. */
   | { readonly kind: 'counter'; readonly name: string; readonly value: number }
   | { readonly kind: 'summary'; readonly name: string; readonly summary: Summary };
 
@@ -41,7 +41,7 @@ function gaugesOf(view: ServerView): Readonly<Record<string, number | Decimal>> 
     packets_received: statistics.packetsReceived,
     max_client_response_size: responseSizes.max,
     connection_drop_probability: new Decimal(view.connectionDropChance),
-    // Of local sessions and of TLS: there are none of them.
+    // This server has no local sessions and no TLS.
     auth_failed_count: 0,
     local_sessions: 0,
     outstanding_tls_handshake: 0,
@@ -59,7 +59,7 @@ function gaugesOf(view: ServerView): Readonly<Record<string, number | Decimal>> 
   };
 }
 
-/** Each role has its own, as in the original. */
+/** The gauges depend on the role, as in Apache ZooKeeper. */
 function gaugesOfEnsemble({ ensemble, mode, now, servesSince, statistics }: ServerView): Record<string, number> {
   if (ensemble === undefined) return {};
   const ofAll = { quorum_size: ensemble.ensemble.voters.length };
@@ -81,7 +81,7 @@ function gaugesOfEnsemble({ ensemble, mode, now, servesSince, statistics }: Serv
   };
 }
 
-/** Name and value of everything, a summary in its parts, behind version and role. */
+/** Yields version and role, then the name and value of each metric. A summary yields several values. */
 export function* monitorValues(view: ServerView): IterableIterator<readonly [string, string | number | Decimal]> {
   yield ['version', FULL_VERSION];
   yield ['server_state', view.mode ?? 'null'];

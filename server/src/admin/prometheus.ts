@@ -5,8 +5,8 @@ import { type Metric, metricsOf } from './monitor.ts';
 import type { ServerView } from './server-view.ts';
 
 /**
- * The metrics in Prometheus' text format, with the names that the original's provider gives them: the plain names, without
- * prefix or suffix, and every number as a `double` (`PrometheusMetricsProvider` of 3.8).
+ * Formats the metrics as Prometheus text. As in Apache ZooKeeper, names have no prefix or suffix, and every number is a
+ * `double` (`PrometheusMetricsProvider` of 3.8).
  *
  *     # HELP znode_count znode_count
  *     # TYPE znode_count gauge
@@ -39,7 +39,7 @@ function linesOfSet([name, { byKey }]: readonly [string, SummarySet]): string {
   return `# HELP ${name} ${name}\n# TYPE ${name} summary\n${samples.join('')}`;
 }
 
-/** What all client libraries of Prometheus tell of their process, and the original in place of its own figures. */
+/** The standard process metrics of Prometheus client libraries, which Apache ZooKeeper exports too. */
 function processMetrics(machine: Machine): Metric[] {
   const { residentBytes, cpuSeconds, startedAtSeconds } = machine.usage();
   const heap = machine.heap?.();

@@ -1,19 +1,19 @@
 import { Summary } from './metrics.ts';
 
-/** What `srvr` tells of a server as a whole, since its start or since `srst` (the original's `ServerStats`). */
+/** The statistics that `srvr` reports, since the start or since `srst` (Apache ZooKeeper's `ServerStats`). */
 export class ServerStatistics {
   /** From the arrival of a request to its answer, ms. */
   readonly latency = new Summary();
   readonly responseSizes = new ResponseSizes();
-  /** Of the transactions that this server has proposed as a leader; set back when a reign begins. */
+  /** Sizes of this leader's proposals. Reset whenever the server gains a role. */
   readonly proposalSizes = new ResponseSizes();
   /** Requests, connect requests and four-letter words. */
   packetsReceived = 0;
   /** Replies, events, and answers to four-letter words. */
   packetsSent = 0;
-  /** Syncs of the log that took longer than `fsync.warningthresholdms`. Not set back, as in the original. */
+  /** Syncs of the log that took longer than `fsync.warningthresholdms`. Not reset, as in Apache ZooKeeper. */
   slowSyncs = 0;
-  /** Kept and told, as in the original, where it chooses what is logged at the finest level. Nothing here looks at it. */
+  /** Only stored and reported. Apache ZooKeeper uses it to select trace logging. */
   traceMask = 306n;
 
   reset(): void {
@@ -25,7 +25,10 @@ export class ServerStatistics {
   }
 }
 
-/** The sizes of the last, the smallest and the largest response or proposal in bytes; -1 before there was one (`BufferStats`). */
+/**
+ * The sizes of the last, the smallest and the largest response or proposal in bytes; -1 before there was one
+ * (`BufferStats`).
+ */
 export class ResponseSizes {
   last = -1;
   min = -1;

@@ -10,17 +10,17 @@ import type { ServerStatistics } from './server-statistics.ts';
 import { FULL_VERSION } from './version.ts';
 
 /**
- * A server as an administrator may look at it: made when a question comes, thrown away with the answer. All that the
- * four-letter words, the AdminServer's commands and the metrics tell is read from here.
+ * A view of the server, created for each admin request. Four-letter words, AdminServer commands and metrics read all
+ * their data from it.
  */
 export interface ServerView {
   readonly config: ServerConfig;
   readonly machine: Machine;
   /** `standalone`, or the role in an ensemble; undefined while the server doesn't serve. */
   readonly mode: 'standalone' | 'leader' | 'follower' | 'observer' | undefined;
-  /** Undefined for a server alone. */
+  /** Undefined for a standalone server. */
   readonly ensemble: EnsembleView | undefined;
-  /** The port that it listens on: another than the configured one when that is 0. */
+  /** The bound port. It differs from the configured port if that is 0. */
   readonly clientPort: number;
   /** The monotonic clock, and the wall clock. */
   readonly now: Millis;
@@ -35,14 +35,14 @@ export interface ServerView {
   /** Requests that wait for their outcome, or behind one that does. */
   readonly outstanding: number;
   readonly connections: Iterable<ConnectionView> & { readonly size: number };
-  /** Connections without a session, and until when they have to have one. The others end with their sessions. */
+  /** Connections without a session, and their handshake deadlines. */
   readonly sessionless: ReadonlyMap<ConnectionView, Millis>;
   /** The chance at which the connection throttle refuses a client. */
   readonly connectionDropChance: number;
-  /** When sessions end unless they are heard of, earliest first, on the monotonic clock. */
+  /** Session expiry times on the monotonic clock, earliest first. */
   readonly sessionDeadlines: readonly (readonly [deadline: Millis, sessions: readonly SessionId[]])[];
   readonly watches: WatchesView;
-  /** The last snapshot that is whole; undefined if there is none. When it was taken is -1 for one of an earlier start. */
+  /** The last complete snapshot, if any. `takenAtSeconds` is -1 for a snapshot from an earlier run. */
   readonly lastSnapshot: { readonly zxid: Zxid; readonly takenAtSeconds: number } | undefined;
 }
 
@@ -50,11 +50,11 @@ export interface ServerView {
 export interface EnsembleView {
   readonly ensemble: Ensemble;
   readonly self: ServerId;
-  /** Whom this server follows, or is about to. */
+  /** The current or newly elected leader. */
   readonly leader: ServerId | undefined;
   /** As in `zab/contract.ts`. */
   readonly zabState: string;
-  /** Of the server that leads. */
+  /** Set only on the leader. */
   readonly reign: ReignView | undefined;
 }
 
@@ -70,7 +70,7 @@ export interface LearnerView {
   readonly isVoter: boolean;
   /** As in `zab/learner-progress.ts`. */
   readonly phase: string;
-  /** Undefined when it has just gone. */
+  /** Undefined if the learner has just disconnected. */
   readonly connection: LearnerConnectionView | undefined;
 }
 
@@ -82,18 +82,18 @@ export interface LearnerConnectionView {
   readonly statistics: LearnerStatistics;
 }
 
-/** Of the last transaction. A leader without one in its epoch shows where that begins. */
+/** The last zxid. A leader with no transaction in its epoch reports the start of the epoch. */
 export function lastZxidOf({ database: { lastZxid }, mode, ensemble }: ServerView): Zxid {
   const reign = mode === 'leader' ? ensemble?.reign : undefined;
   const beginning = reign && makeZxid(reign.epoch, 0);
   return beginning !== undefined && beginning > lastZxid ? beginning : lastZxid;
 }
 
-/** Learners as the original counts them: those that get what is proposed are synced. */
+/** Counts learners as Apache ZooKeeper does: a learner is synced once it receives proposals. */
 export function learnerCounts({ ensemble, reign }: EnsembleView): {
   readonly all: number;
   readonly syncedFollowers: number;
-  /** Of these, those that are not in this server's list: they follow, and don't count. */
+  /** Synced followers that are not voters in this server's list. */
   readonly nonVotingFollowers: number;
   readonly syncedObservers: number;
 } {
@@ -108,7 +108,7 @@ export function learnerCounts({ ensemble, reign }: EnsembleView): {
   };
 }
 
-/** What the original says of a server that serves: `leading - broadcast`. */
+/** Apache ZooKeeper's `peer_state` for each serving role. */
 export const PEER_STATES = {
   leader: 'leading - broadcast',
   follower: 'following - broadcast',
@@ -116,31 +116,31 @@ export const PEER_STATES = {
 } as const;
 
 export interface ConnectionView {
-  /** As in the original: `/127.0.0.1:52000`. */
+  /** As in Apache ZooKeeper: `/127.0.0.1:52000`. */
   readonly remote: string;
-  /** 0 as long as it has none. */
+  /** 0 until the connection has a session. */
   readonly sessionId: SessionId;
   readonly sessionTimeoutMs: Millis;
   /** Its requests that are not answered yet. */
   readonly outstanding: number;
-  /** Whether it is read from. */
+  /** Whether the server is reading from the connection. */
   readonly isReading: boolean;
-  /** Whether there is something that the client doesn't read. */
+  /** Whether output is waiting for the client. */
   readonly isWriting: boolean;
   readonly statistics: ConnectionStatistics;
 }
 
-/** The watches of znodes' data; those of their children only count in `total`. */
+/** Lists data watches. Child watches count only in `total`. */
 export interface WatchesView {
   readonly total: number;
   byPath(): Iterable<readonly [path: string, sessions: readonly SessionId[]]>;
   bySession(): Iterable<readonly [session: SessionId, paths: readonly string[]]>;
 }
 
-/** What the words and commands say instead of an answer while the server doesn't serve. */
+/** The reply to words and commands while the server isn't serving. */
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 
-/** The number that a server of the original has alone is 0, though its session ids begin with a 1. */
+/** A standalone Apache ZooKeeper server reports id 0, although its session ids begin with 1. */
 export const serverIdOf = ({ mode, config }: ServerView): number => (mode === 'standalone' ? 0 : config.serverId);
 
 /** Both folders hold their files in a folder of this name. */
@@ -163,17 +163,17 @@ export function foldersOf({ config, machine }: ServerView): {
   };
 }
 
-/** The version, and what the machine tells. */
+/** The version and the machine's environment. */
 export const environmentOf = (machine: Machine): (readonly [name: string, value: string])[] => [
   ['zookeeper.version', FULL_VERSION],
   ...machine.environment(),
 ];
 
-/** The bits of the original's selection keys: 1 to read, 4 to write. */
+/** The bits of Apache ZooKeeper's selection keys: 1 to read, 4 to write. */
 export const interestOf = ({ isReading, isWriting }: ConnectionView): number =>
   (isReading ? 1 : 0) | (isWriting ? 4 : 0);
 
-/** Paths and watches of {@link WatchesView.byPath}, and connections with one. */
+/** Counts the paths and watches in {@link WatchesView.byPath}, and the connections that have a watch. */
 export function watchCounts(watches: WatchesView): {
   readonly connections: number;
   readonly paths: number;
