@@ -8,17 +8,18 @@ import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../
 import type { Address } from '../ports.ts';
 
 /**
- * HTTP for administrators: the AdminServer's commands, and the metrics for Prometheus (the original's `JettyAdminServer` and
- * `PrometheusMetricsProvider`). Plain GET requests in, short answers out; what is said stands in `admin/`.
+ * The HTTP endpoints for admin commands and Prometheus metrics (Apache ZooKeeper's `JettyAdminServer` and
+ * `PrometheusMetricsProvider`). They accept plain GET requests, and `admin/` produces the responses.
  *
- * It is as open as the original's: everybody who reaches the port can ask, and reset statistics. It shows no data of znodes.
+ * As in Apache ZooKeeper, there is no login: anyone who reaches the port can run commands and reset statistics.
+ * Responses contain no znode data.
  */
 
-/** The port of an administrator can't be had. */
+/** The AdminServer's port or the metrics port can't be opened. */
 export class AdminServerError extends Error {
   override readonly name = 'AdminServerError';
   readonly code = 'ADMIN_SERVER';
-  /** The key of zoo.cfg that asks for the port. */
+  /** The key of zoo.cfg that sets the port. */
   readonly key: string;
 
   constructor(key: string, what: string, cause: unknown) {
@@ -84,7 +85,7 @@ interface Answer {
   readonly body: string;
 }
 
-/** What it answers with; undefined where there is nothing. */
+/** Returns the response for a URL, or undefined for 404. */
 type Route = (url: URL) => Answer | undefined;
 
 /** One listening port of HTTP. */
@@ -101,12 +102,12 @@ export class HttpEndpoint {
     { host, port, idleTimeoutMs }: Address & { readonly idleTimeoutMs: number },
     route: Route,
   ): Promise<HttpEndpoint> {
-    // For Node as for the original, 0 is no limit.
+    // For Node as for Apache ZooKeeper, 0 is no limit.
     const timeouts = {
       keepAliveTimeout: idleTimeoutMs,
       requestTimeout: idleTimeoutMs,
       headersTimeout: idleTimeoutMs,
-      // Node looks for what has come too late only so often: by default, every half minute.
+      // By default, Node checks these timeouts only every 30 seconds.
       ...(idleTimeoutMs === 0 ? {} : { connectionsCheckingInterval: Math.ceil(idleTimeoutMs / 2) }),
     };
     const server = createServer(timeouts, (request, response) => respond(request, response, route));
@@ -130,7 +131,7 @@ export class HttpEndpoint {
 }
 
 function respond(request: IncomingMessage, response: ServerResponse, route: Route): void {
-  // Bodies are of no interest; unread ones would keep the connection from its next request.
+  // Discard the body. An unread body would block the connection's next request.
   request.resume();
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     return end(response, 405, { contentType: 'text/plain', body: `${request.method} is not allowed\n` });

@@ -7,19 +7,19 @@ import { StorageError } from '../storage/storage-error.ts';
 import { FileDisk } from './file-disk.ts';
 import { type FolderLock, lockFolder } from './folder-lock.ts';
 
-/** Both folders hold the original's files in a folder of this name. */
+/** `dataDir` and `dataLogDir` keep their files in this subfolder, as in Apache ZooKeeper. */
 export const versionFolder = (above: string): string => join(above, 'version-2');
 
 export type DataFolderConfig = Pick<ServerConfig, 'dataDir' | 'dataLogDir' | 'createsFolders'>;
 
-/** Where a server has its files, for as long as it runs. */
+/** The data folders of a running server. */
 export interface OpenFolders {
   readonly disks: Pick<ServerOptions, 'logDisk' | 'snapshotDisk' | 'noteDisk'>;
-  /** Lets other servers in, once nothing more can be written by this one. May be called twice. */
+  /** Waits for outstanding writes, then unlocks the folders. May be called twice. */
   close(): Promise<void>;
 }
 
-/** Folders of this machine, which no other server uses until they are closed. */
+/** Data folders on the file system, locked against other servers until they are closed. */
 export class DataFolders implements OpenFolders {
   readonly disks: OpenFolders['disks'];
   readonly #opened: readonly FileDisk[];
@@ -36,7 +36,7 @@ export class DataFolders implements OpenFolders {
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
     const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name)) as [FileDisk, FileDisk];
-    // One folder may have several names. In the order of the real ones, so that two servers can't wait for each other.
+    // One folder may have several names. Lock in the order of the real paths, so that two servers can't deadlock.
     const folders = [...new Set(names.map((name) => realpathSync(name)))].sort();
     const locks: FolderLock[] = [];
     try {
@@ -59,7 +59,7 @@ export class DataFolders implements OpenFolders {
   }
 }
 
-/** `dataDir` itself. Only `version-2` in it has to be writable: undefined if it is not. */
+/** Opens `dataDir` itself, or returns undefined if it isn't writable. Only `version-2` has to be. */
 function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
   try {
     return new FileDisk(dataDir);
@@ -68,7 +68,7 @@ function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
   }
 }
 
-/** With `datadir.autocreate=false`, a folder that is missing is a disk that is not mounted. */
+/** With `datadir.autocreate=false`, a missing folder is an error, because its disk may not be mounted. */
 function requireFolder(folder: string): void {
   if (existsSync(folder)) return;
   throw new StorageError('FOLDER_UNUSABLE', 'the folder is missing, and datadir.autocreate is false', { file: folder });

@@ -8,8 +8,9 @@ import { whenNotHeld } from './held-files.ts';
 import { nextTick, setImmediate } from './real-timers.ts';
 
 /**
- * The {@link Disk} of a real machine: a folder of the file system. Syncs, truncations and large writes run on Node's thread pool;
- * small writes, and what only happens at start-up, are synchronous. On success Deno calls back with undefined, not null.
+ * The {@link Disk} of a real machine: a folder of the file system. Syncs, truncations and large writes run on Node's
+ * thread pool; small writes, and what only happens at start-up, are synchronous. On success Deno calls back with
+ * undefined, not null.
  */
 export class FileDisk implements Disk {
   readonly name: string;
@@ -73,11 +74,11 @@ export class FileDisk implements Disk {
   }
 }
 
-/** Only there a file can't be renamed or removed while others have it open. */
+/** Only Windows refuses to rename or remove a file that another process has open. */
 const patiently =
   process.platform === 'win32' ? whenNotHeld : (operation: (done: Done) => void, done: Done): void => operation(done);
 
-/** The answers of systems and file systems that can't sync a folder, such as Windows. They keep its names in order themselves. */
+/** Error codes of systems that can't sync a folder, such as Windows. They keep its entries consistent themselves. */
 const NO_FOLDER_SYNC: ReadonlySet<unknown> = new Set([
   'EPERM',
   'EACCES',
@@ -91,7 +92,7 @@ const NO_FOLDER_SYNC: ReadonlySet<unknown> = new Set([
 const unlessUnknown = (error: NodeJS.ErrnoException | null): Error | null =>
   error && !NO_FOLDER_SYNC.has(error.code) ? error : null;
 
-/** The operations on a folder, or on a file, that are under way. Once it is closed, new ones are refused. */
+/** Counts the outstanding operations on a folder or file, and rejects new ones after `close`. */
 class Operations {
   readonly #what: string;
   #count = 0;
@@ -107,7 +108,7 @@ class Operations {
     if (this.#isClosed) throw new Error(`${this.#what} is closed`);
   }
 
-  /** @returns what the operation must call in place of `done`; undefined if it is refused, which `done` is told later */
+  /** @returns the callback to use instead of `done`; undefined if closed, in which case `done` gets an error later */
   begin(done: Done): Done | undefined {
     if (this.#isClosed) {
       setImmediate(done, new Error(`${this.#what} is closed`));
@@ -133,7 +134,7 @@ class Operations {
   }
 }
 
-/** What an operator can do something about, in words; the rest as the system says it. */
+/** Explains the errors that an operator can fix. Other errors keep the system's message. */
 function problemOf(error: unknown): string {
   const code = codeOf(error);
   switch (code) {
@@ -150,8 +151,8 @@ function problemOf(error: unknown): string {
 }
 
 /**
- * So few bytes are written without the thread pool: the system copies them into its own memory, which takes some microseconds,
- * and the way through the pool a tenth of a millisecond. A sync waits for the disk, and never happens here.
+ * Writes up to this size bypass the thread pool. Copying them to the page cache takes microseconds, while the pool adds
+ * about 0.1 ms. Syncs wait for the disk, so they always use the pool.
  */
 const WRITTEN_AT_ONCE_MAX = 64 * 1024;
 
@@ -160,7 +161,7 @@ class OpenFile implements DiskFile {
   readonly #descriptor: number;
   #size: number;
   readonly #ofFolder: Operations;
-  /** The thread pool may still have some when the file is closed: the descriptor stays open for them. */
+  /** The descriptor stays open after `close` until these operations have finished in the thread pool. */
   readonly #operations: Operations;
   #isClosed = false;
 
@@ -208,7 +209,7 @@ class OpenFile implements DiskFile {
     }
   }
 
-  /** The system may write less than it was given: goes on with the rest. */
+  /** Writes all bytes, continuing after a short write. */
   #writeFrom(offset: number, bytes: Uint8Array, finished: Done): void {
     fs.write(this.#descriptor, bytes, 0, bytes.length, offset, (error, written) => {
       if (error) return finished(error);
@@ -218,7 +219,7 @@ class OpenFile implements DiskFile {
     });
   }
 
-  /** The contents and what is needed to read them back, the size too; times of access and change may be lost. */
+  /** Syncs the contents and the size. Access and modification times may be lost. */
   sync(done: Done): void {
     const finished = this.#begin(done);
     if (finished !== undefined) fs.fdatasync(this.#descriptor, finished);
@@ -244,7 +245,7 @@ class OpenFile implements DiskFile {
     return finished && this.#operations.begin(finished);
   }
 
-  /** The system tells of a descriptor, and an operator wants to know which disk is full. */
+  /** Adds the path to an error about a descriptor, so that an operator can see which disk is full. */
   #named(error: Error): Error {
     if ('syscall' in error && !('path' in error)) error.message += ` '${this.#path}'`;
     return error;

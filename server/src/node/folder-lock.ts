@@ -9,18 +9,18 @@ import { connectLocally, listenLocally } from './local-socket.ts';
 import { SystemClock } from './system-clock.ts';
 
 /**
- * Keeps a second server out of a data folder. Whoever uses the folder listens on a socket in it, under a name that says who that is.
- * Containers that share a volume see the socket, too. After a crash nothing has to be cleaned up: the socket refuses connections
- * then, and the next start removes it. A frozen server keeps its folder.
+ * Keeps a second server out of a data folder. The holder listens on a socket there, whose name identifies the process.
+ * Containers that share the volume see the socket too. After a crash the socket refuses connections, and the next start
+ * removes it. A frozen server keeps its lock.
  *
- * What must hold: everybody first shows its own socket, and then looks for others. So of two that start at the same moment at least
- * one sees the other, and never do both go on. The one with the later name gives way, and the other looks again.
+ * Invariant: each process creates its own socket before it looks for others. If two start together, at least one sees
+ * the other, so they never both continue. The one with the later name yields, and the other checks again.
  *
- * Windows has no sockets in folders, and nor have some file systems. There an address of the machine is taken, which only one
- * process can have. Servers of other containers are not noticed then.
+ * Windows and some file systems have no socket files. There the lock is a machine-wide address that only one process
+ * can bind. That fallback doesn't detect servers in other containers.
  */
 export interface FolderLock {
-  /** Lets others in. May be called twice. */
+  /** Releases the lock. May be called twice. */
   release(): Promise<void>;
 }
 
@@ -48,7 +48,7 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
     return lock;
   } catch (error) {
     if (error instanceof StorageError) throw error;
-    // A file system without sockets, or a full one: others may have been luckier.
+    // The file system is full or has no sockets. Other processes may still have created theirs.
     for (let other = await sockets.earliest(); other !== undefined; other = await sockets.earliest()) {
       await others.wait(other);
     }
@@ -58,7 +58,7 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
   }
 }
 
-/** The system knows the processes of its own machine only: on another one the process may still run. */
+/** A socket only shows whether a local process is alive. A process on another machine may still be running. */
 function warnOfOtherHosts(folder: string, ended: readonly string[], runLog: RunLog): void {
   for (const name of ended) {
     const user = parseFolderUser(name);
@@ -94,7 +94,7 @@ async function lockSockets(sockets: FolderSockets, others: Others): Promise<Fold
   }
 }
 
-/** Takes an address of the machine, such as a named pipe of Windows. */
+/** Binds a machine-wide address, such as a Windows named pipe. */
 export async function lockAddress(address: string, others: Others): Promise<FolderLock> {
   const name = newFolderUserName();
   for (;;) {
@@ -112,7 +112,7 @@ export async function lockAddress(address: string, others: Others): Promise<Fold
 /** Named pipes, and the abstract sockets of Linux: they vanish with their process. */
 const hasMachineAddresses = process.platform === 'win32' || process.platform === 'linux';
 
-/** One that only servers of this folder use, by whatever path they know it: a named pipe, or an abstract socket of Linux. */
+/** A named pipe or Linux abstract socket that is unique to the folder, whichever path leads to it. */
 export function machineAddress(folder: string, platform: NodeJS.Platform = process.platform): string {
   const { dev, ino } = statSync(folder, { bigint: true });
   const identity = ino === 0n ? realpathSync.native(folder).toLowerCase() : `${dev}:${ino}`;
@@ -120,10 +120,10 @@ export function machineAddress(folder: string, platform: NodeJS.Platform = proce
   return platform === 'win32' ? `\\\\.\\pipe\\${name}` : `\0${name}`;
 }
 
-/** How soon to look again at an address that is taken though nobody answers there. */
+/** The retry interval for an address that is in use but accepts no connection. */
 const AGAIN_MS: Millis = 20;
 
-/** Waits for other users of a folder to leave it, for a limited time in all. */
+/** Waits for other processes to release a folder, with one overall deadline. */
 export class Others {
   readonly #folder: string;
   readonly #runLog: RunLog;

@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path';
 import { newFolderUserName } from './folder-user.ts';
 import { connectLocally, type LocalPeer, listenLocally } from './local-socket.ts';
 
-/** A socket that this process shows to other users of a folder. */
+/** The socket that announces this process to other users of a folder. */
 export interface ShownSocket {
   readonly name: string;
   /** Removes it. May be called twice. */
@@ -29,19 +29,22 @@ export interface OtherSocket {
 }
 
 const PREFIX = 'in-use.';
-/** Of a socket that doesn't listen yet, or never will. */
+/** The suffix of a socket that isn't listening yet. */
 const UNNAMED = '.new';
-/** After this time a socket without its name is left over. */
+/** A socket that still has that suffix after this time is stale. */
 const UNNAMED_MS_MAX = 60_000;
 
 /**
- * The sockets of those who use a folder.
+ * The lock sockets of the processes that use a folder.
  *
- * What must hold: a socket gets its name when it listens, and a name comes only once. So a name that refuses connections is of a
- * process that is gone for good, and may be removed at any time.
+ * Invariant: a socket gets its final name only after it listens, and names are never reused. A socket that refuses
+ * connections therefore belongs to a dead process, and is safe to remove.
  */
 export class FolderSockets {
-  /** Beside the folder rather than in it, for there are programs that read all of it. But one disk may be in two containers. */
+  /**
+   * Where sockets go, best place first. The parent is preferred, because some programs read every file in the folder. A
+   * folder that is a mount point comes first, because two containers may share only that volume.
+   */
   readonly #places: readonly string[];
   /** Names of dead processes that were found here. */
   readonly removed: string[] = [];
@@ -53,7 +56,10 @@ export class FolderSockets {
     this.#places = places.filter(isReadable);
   }
 
-  /** Shows a new socket of this process. @throws Error with a system code if there can be none */
+  /**
+   * Creates a socket for this process.
+   * @throws Error with a system code if that fails everywhere
+   */
   async show(): Promise<ShownSocket> {
     let refusal: unknown;
     for (const place of this.#places) {
@@ -66,7 +72,7 @@ export class FolderSockets {
     throw refusal;
   }
 
-  /** The one with the earliest name whose process lives. Those of dead ones are removed. */
+  /** Returns the live socket with the earliest name, and removes the dead sockets that it meets. */
   async earliest(except?: string): Promise<OtherSocket | undefined> {
     let earliest: OtherSocket | undefined;
     for (const place of this.#places) {
@@ -81,7 +87,7 @@ export class FolderSockets {
   }
 }
 
-/** Who can't see others in a place must not show itself there either. */
+/** A process must not put its socket in a folder where it can't see the others. */
 function isReadable(place: string): boolean {
   try {
     accessSync(place, constants.R_OK | constants.X_OK);
@@ -140,11 +146,11 @@ function remove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // The folder may not be written by this user. Dead, it stands in nobody's way.
+    // This user may not write the folder. A dead socket blocks nobody.
   }
 }
 
-/** The path of a socket has room for so many bytes on every system; Node cuts a longer one without a word. */
+/** The longest socket path that every system supports. Node silently truncates a longer one. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
 /** Gives a path to a socket that is short enough, and valid until the work is done. */

@@ -4,7 +4,8 @@ import { hostname } from 'node:os';
 import { FOREGROUND } from './pid-file.ts';
 
 /**
- * A process that uses a data folder. Its name says all that others may want to know, because a frozen process answers no question:
+ * A process that uses a data folder. The socket's name holds all details, because a frozen process can't answer
+ * requests:
  *
  *     <time and random digits>.<zkserver or program>.<process id>.<process namespace>.<host>
  */
@@ -17,17 +18,17 @@ export interface FolderUser {
   readonly host: string;
 }
 
-/** A longer host name is cut: the path of a socket is short. */
+/** Longer host names are truncated, because socket paths must be short. */
 const HOST_LENGTH_MAX = 24;
 
-/** A name for this process that nobody has had before. Later ones sort behind it, as far as the clocks agree. */
+/** Returns a unique name for this process. Names sort by creation time, if the clocks agree. */
 export function newFolderUserName(): string {
   const ticket = Date.now().toString(36).padStart(9, '0') + randomBytes(3).toString('hex');
   const program = process.argv.includes(FOREGROUND) ? 'zkserver' : 'program';
   return [ticket, program, process.pid, ownNamespace(), ownHost()].join('.');
 }
 
-/** The user in the name of a socket; undefined if it has another form, such as a later version may use. */
+/** Parses a socket name. Returns undefined for an unknown format, which a later version may use. */
 export function parseFolderUser(name: string): FolderUser | undefined {
   const [, program, pid, namespace = '', host = ''] = /\.(zkserver|program)\.(\d+)\.(\d*)\.([\w-]*)$/.exec(name) ?? [];
   return pid === undefined ? undefined : { isZkserver: program === 'zkserver', pid: Number(pid), namespace, host };
@@ -39,7 +40,7 @@ export const isOfThisNamespace = ({ namespace }: FolderUser): boolean => namespa
 /** Whether it ran on this machine, or on one of the same name. */
 export const isOfThisHost = ({ host }: FolderUser): boolean => host === ownHost();
 
-/** As seen from here: `process 4711`. */
+/** Describes the process for messages, such as `process 4711`. */
 export function describeFolderUser(user: FolderUser | undefined): string {
   if (user === undefined) return 'another process';
   if (!isOfThisNamespace(user)) return `process ${user.pid} of another container (host ${user.host})`;

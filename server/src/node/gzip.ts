@@ -1,7 +1,7 @@
 import { gunzipSync, gzip } from 'node:zlib';
 import type { Gzip } from '../storage/snapshot-format.ts';
 
-/** {@link Gzip} by Node's zlib. Compresses on the thread pool; decompresses at once, which is only done at start-up. */
+/** {@link Gzip} using Node's zlib. It compresses on the thread pool, and decompresses synchronously in recovery. */
 export const nodeGzip: Gzip = {
   compress: (bytes, done) => gzip(bytes, { level: LEVEL }, (error, compressed) => done(error, compressed)),
   decompress: (bytes) => gunzipSync(bytes),

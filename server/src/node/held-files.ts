@@ -1,16 +1,16 @@
 import type { Done, Millis } from '../ports.ts';
 
-/** What Windows answers while another process has a file open. */
+/** The error codes of Windows for a file that another process has open. */
 const HELD: ReadonlySet<unknown> = new Set(['EPERM', 'EACCES', 'EBUSY']);
 
 /** The first pause; each one is twice as long as the one before. */
 const PAUSE_MS: Millis = 10;
-/** All together some 5 s. */
+/** The retries take about 5 s in total. */
 const TRIES_MAX = 10;
 
 /**
- * Renames or removes a file on Windows, where virus scanners and indexers open each new file for a moment: tries again for some
- * seconds, because a server takes a refusal for a broken disk.
+ * Retries a rename or removal on Windows, where virus scanners and indexers briefly open each new file. Without
+ * retries, the server would treat the error as a disk failure.
  */
 export function whenNotHeld(operation: (done: Done) => void, done: Done, tries = 1): void {
   operation((error) => {

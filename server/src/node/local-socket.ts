@@ -3,20 +3,20 @@ import type { Millis } from '../ports.ts';
 import { SystemClock } from './system-clock.ts';
 
 /**
- * Sockets that only this machine reaches, by which processes notice each other: Unix sockets, and the named pipes of Windows. The
- * system accepts connections for a process that is frozen, and refuses them once the process has ended, however it ended.
+ * A Unix socket or Windows named pipe that shows other processes that this one is alive. The system accepts connections
+ * for a frozen process, and refuses them after any kind of exit.
  */
 export interface LocalListener {
   /** Resolves when nobody can connect any more. */
   close(): Promise<void>;
 }
 
-/** Who waits for the process holds a connection: a few suffice. */
+/** Each waiting process holds one connection, so a few are enough. */
 const CONNECTIONS_MAX = 100;
 
 /**
  * Listens, and sends everybody who connects the same greeting. Keeps no process alive.
- * @throws Error with a system code when the address can't be had
+ * @throws Error with a system code when the address can't be bound
  */
 export async function listenLocally(address: string, greeting: string): Promise<LocalListener> {
   const connections = new Set<Socket>();
@@ -31,7 +31,7 @@ export async function listenLocally(address: string, greeting: string): Promise<
   server.maxConnections = CONNECTIONS_MAX;
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // For every user that can reach it. An abstract socket has no permissions, and Node refuses to set them.
+    // Let all users connect. An abstract socket has no permissions, and Node refuses to set them.
     const isForAll = !address.startsWith('\0');
     // Exclusive: not shared with other workers of a cluster.
     server.listen({ path: address, exclusive: true, readableAll: isForAll, writableAll: isForAll }, resolve);
@@ -52,7 +52,7 @@ export function connectLocally(address: string): Promise<LocalPeer | undefined> 
   return new Promise((resolve) => {
     const socket = connect({ path: address });
     const onError = ({ code }: NodeJS.ErrnoException): void => {
-      // Any other error comes of a socket that is there: its queue is full, or this process may not connect.
+      // Any other error means that the socket exists: its backlog is full, or this process lacks permission.
       resolve(code === 'ECONNREFUSED' || code === 'ENOENT' ? undefined : new LocalPeer(socket));
     };
     socket.once('error', onError);
@@ -65,10 +65,10 @@ export function connectLocally(address: string): Promise<LocalPeer | undefined> 
 
 /** How long a process may take to greet. */
 const GREETING_MS: Millis = 500;
-/** How soon to look again at a process that could not be connected to. */
+/** The retry interval after a failed connection attempt. */
 const AGAIN_MS: Millis = 50;
 
-/** A process that listens. */
+/** A connection to a listening process. */
 export class LocalPeer {
   readonly #socket: Socket;
   readonly #isConnected: boolean;
@@ -77,7 +77,7 @@ export class LocalPeer {
   constructor(socket: Socket) {
     this.#socket = socket;
     this.#isConnected = !socket.destroyed;
-    // Whoever waits has a timer; the connection alone keeps no process alive.
+    // The connection must not keep the process alive. A caller that waits has its own timer.
     socket.unref();
     socket.on('error', () => undefined); // 'close' follows.
     socket.on('close', () => {
@@ -85,7 +85,7 @@ export class LocalPeer {
     });
   }
 
-  /** Empty if it says nothing in time, as a frozen process. */
+  /** Returns the peer's greeting, or an empty string on timeout, as with a frozen process. */
   greeting(): Promise<string> {
     if (!this.#isConnected) return Promise.resolve('');
     return withinTime(GREETING_MS, '', (said) => {
@@ -94,7 +94,7 @@ export class LocalPeer {
     });
   }
 
-  /** Whether it may have ended: true as soon as it hangs up, false after `ms`. */
+  /** Resolves to true as soon as the peer may have ended, or to false after `ms`. */
   hasEndedWithin(ms: Millis): Promise<boolean> {
     if (!this.#isConnected) return withinTime(Math.min(ms, AGAIN_MS), ms > AGAIN_MS, () => undefined);
     return withinTime(ms, false, (ended) => {
@@ -109,7 +109,7 @@ export class LocalPeer {
   }
 }
 
-/** What `start` hands over, or `otherwise` after some time. */
+/** Resolves to the value that `start` supplies, or to `otherwise` after `ms`. */
 function withinTime<T>(ms: Millis, otherwise: T, start: (settle: (value: T) => void) => void): Promise<T> {
   const clock = new SystemClock();
   return new Promise<T>((resolve) => {

@@ -7,15 +7,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 type Addresses = readonly LookupAddress[];
 
 /**
- * Addresses of the names of other servers, IPv4 before IPv6, as Java orders them.
+ * Resolves the names of other servers, with IPv4 before IPv6 as in Java.
  *
- * The system's look-up takes a thread of the pool that also writes the log, for as long as a DNS doesn't answer. So this process
- * makes one at a time. Who has to wait for it is answered from the hosts file and by asking the DNS without a thread, or else by what was
- * known last: an outage of the DNS must not end a quorum.
+ * A system lookup blocks a thread of the pool that also writes the log, so only one runs at a time. If it is slow, the
+ * hosts file and direct DNS queries answer instead. The last known addresses are the final fallback, because a DNS
+ * outage must not break a quorum.
  */
 class NameLookup {
   readonly #known = new Map<string, Addresses>();
-  /** What the system is being asked, or will be, one after the other. */
+  /** Running and queued system lookups. */
   readonly #questions = new Map<string, { readonly answer: Promise<Addresses>; waiting: number }>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -70,17 +70,17 @@ class NameLookup {
   }
 }
 
-/** One for the process, as there is one pool of threads. */
+/** The process has one thread pool, so all servers share this instance. */
 const names = new NameLookup();
 
-/** Addresses of a name, or the address that it is. */
+/** Resolves a host name. A numeric address is returned as it is. */
 export async function addressesOf(host: string): Promise<Addresses> {
   if (isIPv4(host)) return [{ address: host, family: 4 }];
   if (isIPv6(host)) return [{ address: host, family: 6 }];
   return names.addressesOf(host);
 }
 
-/** The system answers sooner than this, unless it waits for a DNS that doesn't. */
+/** A system lookup takes less than this, unless DNS is unresponsive. */
 const SYSTEM_MS = 200;
 /** The addresses that were known last are taken after this time. */
 const KNOWN_AFTER_MS = 1000;
@@ -88,13 +88,13 @@ const ANSWER_MS_MAX = 4500;
 
 const inJavasOrder = (addresses: Addresses): Addresses => [...addresses].sort((a, b) => a.family - b.family);
 
-/** Never settles if it fails: the others answer. */
+/** Never settles on failure, so that the other lookups decide the race. */
 const successOf = <T>(ask: () => Promise<T>): Promise<T> =>
   new Promise((resolve) => {
     ask().then(resolve, () => undefined);
   });
 
-/** Asks the hosts file, then the DNS by packets of its own. */
+/** Reads the hosts file, then queries DNS directly. */
 async function askWithoutThread(name: string, signal: AbortSignal): Promise<Addresses> {
   await delay(SYSTEM_MS, undefined, { signal });
   const inHosts = hostsFileAddresses(name);

@@ -1,4 +1,4 @@
-/** The parser of zoo.cfg as programs call it. The parser itself is part of the core, which can't emit a warning of the process. */
+/** The public zoo.cfg parser. It adds process warnings, which the pure parser in `config/` can't emit. */
 import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../config/zoo-cfg.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 

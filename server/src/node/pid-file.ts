@@ -3,11 +3,11 @@ import { isAbsolute } from 'node:path';
 import { codeOf } from 'zookeeper-protocol-ts';
 
 /**
- * The file for operators and scripts that says which process `zkserver start` has started: `zookeeper_server.pid` in the data folder, a
- * number without an end of line, as `zkServer.sh` writes it.
+ * The pid file that `zkserver start` writes for operators and scripts: `zookeeper_server.pid` in the data folder. It
+ * holds a number without a newline, as with `zkServer.sh`.
  *
- * A crash, a full disk or a reboot leaves it empty, or with the number of another process. So nothing is decided by it where the data
- * folder itself says who uses it (`folder-lock.ts`).
+ * A crash, a full disk or a reboot can leave it empty or naming another process. The folder lock (`folder-lock.ts`)
+ * therefore takes precedence.
  */
 export class PidFile {
   readonly path: string;
@@ -23,13 +23,13 @@ export class PidFile {
     try {
       text = readFileSync(this.path, 'utf8').trim();
     } catch {
-      // None that this user may read.
+      // This user can't read the file.
       return undefined;
     }
     return /^[1-9]\d{0,9}$/.test(text) ? Number(text) : undefined;
   }
 
-  /** @throws Error with a system code; then nothing is left of the file */
+  /** @throws Error with a system code, after removing the partial file */
   write(pid: number): void {
     try {
       writeFileSync(this.path, String(pid));
@@ -44,17 +44,17 @@ export class PidFile {
     try {
       rmSync(this.path, { force: true });
     } catch {
-      // A file that stays says nothing wrong: no number of a process that runs no more is believed.
+      // A stale file is harmless, because the pid is verified before use.
     }
   }
 
-  /** Not a device: who wants no pid file names /dev/null. Reading some never ends, and all others need them. */
+  /** The path may be a device such as /dev/null. A device must not be removed, and reading it may block for ever. */
   #isFile(): boolean {
     return isRegularFile(this.path);
   }
 }
 
-/** False also for what is missing, or out of reach. */
+/** Also false for a missing or inaccessible path. */
 export function isRegularFile(path: string): boolean {
   try {
     return statSync(path).isFile();
@@ -63,15 +63,15 @@ export function isRegularFile(path: string): boolean {
   }
 }
 
-/** The word of the command line by which a server is known. */
+/** The command-line argument that identifies a server process. */
 export const FOREGROUND = 'start-foreground';
 
 /** Main class of Apache ZooKeeper's own server. */
 const ORIGINAL = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
 
 /**
- * Whether a process is a server that was started with this zoo.cfg, by its command line. For servers that don't show themselves in
- * their data folder: earlier versions, and Apache ZooKeeper's own. False where the system has no /proc.
+ * Whether a process is a server that was started with this zoo.cfg, by its command line. This finds servers that take
+ * no folder lock: earlier versions, and Apache ZooKeeper's own. False where the system has no /proc.
  */
 export function isServerOf(pid: number, zooCfg: string): boolean {
   try {
@@ -89,18 +89,18 @@ export function isServerOf(pid: number, zooCfg: string): boolean {
   }
 }
 
-/** Whether a process runs. One that has ended, and that its parent has not asked about, does not. */
+/** Whether a process is running. A zombie doesn't count. */
 export function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
   } catch (error) {
-    // One of another user may not be signalled, but runs.
+    // EPERM means that the process runs under another user.
     return codeOf(error) === 'EPERM';
   }
   try {
     return readFileSync(`/proc/${pid}/cmdline`).length > 0;
   } catch {
-    // A system without /proc, or it has just ended: the next look tells.
+    // The system has no /proc, or the process has just ended. The next check will show that.
     return true;
   }
 }

@@ -1,14 +1,17 @@
 import { fstatSync, writeSync } from 'node:fs';
 
-/** Takes lines with their end. @returns whether the line was taken */
+/**
+ * Writes a line that includes its newline.
+ * @returns whether the line was accepted
+ */
 export type LineOutput = (line: string) => boolean;
 
-/** So much may wait for a reader of the run log that has stopped reading. */
+/** Limit for buffered output when the reader of the run log stalls. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
 /**
- * Standard error, for a server that goes on without it: on a full disk, and with a reader that has gone or reads no more. Node's own
- * stream would end the process, or never write again, or take all memory.
+ * Writes to standard error, and drops lines if the disk is full or the reader is gone or stalled. Node's own stream
+ * would end the process, stop writing for good, or use unlimited memory.
  */
 export function standardError(): LineOutput {
   const { stderr } = process;

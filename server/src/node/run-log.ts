@@ -2,7 +2,7 @@ import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';
 
 export interface TextRunLogOptions {
-  /** The server's number in its ensemble; a server alone has none. */
+  /** The server id; undefined for a standalone server. */
   readonly myid?: number | undefined;
   readonly output: LineOutput;
   /** `json`: one object a line, with its fields. Default: `text`. */
@@ -12,12 +12,12 @@ export interface TextRunLogOptions {
 }
 
 /**
- * The run log as lines of text, in the form of Apache ZooKeeper's, so that what reads those reads these:
+ * Writes the run log in Apache ZooKeeper's format, so that existing log parsers work:
  *
  *     2026-11-23 03:01:02,123 [myid:1] - INFO  - serving on 0.0.0.0:2181
  *
- * The time is local. An event is one line: line ends in it, which a client may have sent, are written as `\n`. Where lines could not be
- * written, the next one that can be is preceded by their number.
+ * The time is local. An event is one line: line ends in it, which a client may have sent, are written as `\n`. After
+ * failed writes, the log reports how many lines were lost.
  */
 export class TextRunLog implements RunLog {
   readonly #myid: number | undefined;
@@ -61,7 +61,7 @@ export class TextRunLog implements RunLog {
   }
 }
 
-/** A program's own run log: if it fails, the server goes on, and Node prints one warning. */
+/** Wraps a program's run log. If the log throws or rejects, the server continues and Node prints one warning. */
 export function withoutFailures(runLog: RunLog): RunLog {
   let hasFailed = false;
   const onFailure = (error: unknown): void => {
@@ -70,7 +70,7 @@ export function withoutFailures(runLog: RunLog): RunLog {
   };
   const guarded = (level: RunLogLevel, line: string, fields: RunLogFields = {}): void => {
     try {
-      // One that writes to a file may well be asynchronous.
+      // A logger may be asynchronous.
       const result = runLog.logWithFields ? runLog.logWithFields(level, line, fields) : runLog[level](line);
       void Promise.resolve(result).catch(onFailure);
     } catch (error) {

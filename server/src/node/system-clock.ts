@@ -40,7 +40,7 @@ export class SystemClock implements Clock {
     this.#timers.setImmediate(run);
   }
 
-  /** A timer may be early by a fraction of a millisecond, or the alarm too far away for one timer: then it goes on waiting. */
+  /** Rearms the timer if it fired slightly early, or if the alarm was too far away for one timer. */
   #onTimer(): void {
     letGo(this.#timer);
     const alarm = this.#alarm;

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import type { Machine, Millis } from '../ports.ts';
 
-/** The {@link Machine} of a real one. Asked by administrators only: it may take a ms. */
+/** The real {@link Machine}. Only admin requests call it, so a call may take a millisecond. */
 export class SystemMachine implements Machine {
-  /** Made when it is first asked for: it takes 7 MB of resident memory, and few ask. */
+  /** Created on first use, because it takes 7 MB of resident memory and is rarely needed. */
   #timeFormat: Intl.DateTimeFormat | undefined;
 
-  /** The original's names; in place of those about Java, Node's version and program. */
+  /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. */
   environment(): readonly (readonly [name: string, value: string])[] {
     const heap = getHeapStatistics();
     return [
@@ -34,7 +34,7 @@ export class SystemMachine implements Machine {
       const max = Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1);
       return { now: readdirSync('/proc/self/fd').length, max };
     } catch {
-      // A system without /proc doesn't tell.
+      // The system has no /proc.
       return { now: -1, max: -1 };
     }
   }
@@ -56,7 +56,7 @@ export class SystemMachine implements Machine {
   folderBytes(folder: string): number {
     let bytes = 0;
     for (const name of namesIn(folder)) {
-      // One may be removed meanwhile.
+      // The file may have been removed meanwhile.
       const entry = statSync(join(folder, name), { throwIfNoEntry: false });
       if (entry?.isFile() === true) bytes += entry.size;
     }
@@ -89,7 +89,7 @@ function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
-    // It isn't there: nothing is in it.
+    // A missing folder counts as empty.
     return [];
   }
 }

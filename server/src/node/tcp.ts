@@ -18,15 +18,15 @@ import { clearTimeout, nextTick, setTimeout } from './real-timers.ts';
 export interface TcpNetworkOptions {
   /** Connections that the system keeps until they are accepted (`clientPortListenBacklog`). Default, and -1: Node's. */
   readonly backlog?: number;
-  /** Whether the system looks after connections that are silent (`clientTcpKeepAlive`). Default: false. */
+  /** Whether accepted connections use TCP keepalive (`clientTcpKeepAlive`). Default: false. */
   readonly keepAlive?: boolean;
   /** How long connecting to another server may take (`cnxTimeout`). Default: 5000. */
   readonly dialMsMax?: Millis;
 }
 
 /**
- * The {@link Network} of a real machine: TCP. Of a name with several addresses it listens on the first one, IPv4 before IPv6, as
- * Java does. It dials them one after the other.
+ * The {@link Network} over TCP. If a name has several addresses, it listens on the first usable one, IPv4 before IPv6
+ * as in Java. When dialling, it tries them in order.
  */
 export class TcpNetwork implements Network {
   readonly #backlog: number | undefined;
@@ -43,7 +43,7 @@ export class TcpNetwork implements Network {
     const server = net.createServer({ allowHalfOpen: false, noDelay: true, keepAlive: this.#keepAlive });
     let state: 'starting' | 'listening' | 'ended' = 'starting';
     const fail = (error: Error): void => {
-      // Once it listens, an error is about one connection that could not be accepted: its client sees it and tries again.
+      // Once the server listens, an error concerns only one failed accept. That client will retry.
       if (state !== 'starting') return;
       state = 'ended';
       handler.onFailure(error);
@@ -127,7 +127,7 @@ const lookup: net.LookupFunction = (host, { all }, done) => {
 const isForeign = (error: Error): boolean =>
   'code' in error && ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EINVAL'].includes(String(error.code));
 
-/** Where several addresses have failed, the error of the first one: that of all of them has no message. */
+/** Returns the first error if several addresses failed, because the aggregate error has no message. */
 const oneOf = (error: Error): Error => errorsIn(error)[0] ?? error;
 
 function boundAddress(server: net.Server, asked: Address): Address {
@@ -146,19 +146,19 @@ function accept(socket: net.Socket, handler: Pick<ListenHandler, 'onStream'>): b
   return true;
 }
 
-/** An IPv4 client of an IPv6 socket, by the address that it has itself. */
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 const withoutMapping = (host: string): string => (/^::ffff:\d+\./.test(host) ? host.slice('::ffff:'.length) : host);
 
-/** How long a stream that was closed may stand still, and how long it waits for its client when all is sent. */
+/** How long a closed stream may stall, and how long it waits for the client after all bytes are sent. */
 const LINGER_MS = 2000;
-/** How long in all, whatever its client reads meanwhile: nobody counts what it holds any more. */
+/** The total time that a closed stream may take to send. Its buffers no longer count toward any memory limit. */
 const LINGER_MAX_MS = 10_000;
 
 class TcpStream implements Stream {
   readonly remote: Address;
   readonly #socket: net.Socket;
   #handler: StreamHandler | undefined;
-  /** By this side: nothing more is written or handed to the handler, but its end. */
+  /** This side closed the stream. Writes are ignored, and the handler receives only `onClose`. */
   #ended = false;
   #error: Error | undefined;
 
@@ -167,7 +167,7 @@ class TcpStream implements Stream {
     this.remote = remote;
   }
 
-  /** Begins to read. Without a handler it ends at once, unless it was closed already, with what was written last. */
+  /** Starts reading. Without a handler it destroys the stream, unless `close` is already sending the last bytes. */
   attach(handler: StreamHandler | undefined): void {
     holdProcess(this.#socket);
     if (handler === undefined && !this.#ended) this.destroy();
@@ -190,7 +190,7 @@ class TcpStream implements Stream {
 
   write(bytes: Uint8Array): void {
     if (this.#ended) return;
-    // What one turn of the server writes leaves in one call of the system.
+    // Send all writes of one turn in one system call.
     if (this.#socket.writableCorked === 0) {
       this.#socket.cork();
       nextTick(() => this.#socket.uncork());
@@ -198,7 +198,7 @@ class TcpStream implements Stream {
     this.#socket.write(bytes, this.#onWritten);
   }
 
-  /** Not the stream's own `drain`: that one comes only after more was queued than its mark, whatever the server's is. */
+  /** Used instead of Node's `drain`, which fires only after the queue has exceeded Node's own high-water mark. */
   readonly #onWritten = (): void => {
     if (!this.#ended && this.#socket.writableLength === 0) this.#handler?.onDrain();
   };
@@ -212,8 +212,8 @@ class TcpStream implements Stream {
   }
 
   /**
-   * Ends this side and waits for the other to end its own: a socket that is closed with bytes unread, or still to come, makes
-   * the system reset the connection, and the client may lose the last reply. A client that doesn't go is cut off.
+   * Half-closes the socket and waits, for a limited time, until the peer closes. A full close with unread input would
+   * reset the connection, and the client could lose the last reply.
    */
   close(): void {
     if (this.#ended) return;
@@ -227,7 +227,7 @@ class TcpStream implements Stream {
       clearTimeout(cut);
       if (!socket.destroyed) cut = setTimeout(() => socket.destroy(), LINGER_MS);
     };
-    // Not at once: that would send the last bytes before what was written to other streams earlier in this turn.
+    // Wait a tick, or the last bytes would overtake this turn's earlier writes to other streams.
     nextTick(() => socket.end(onEnded));
   }
 

@@ -3,9 +3,9 @@ import * as nodeTest from 'node:test';
 import { codeOf, setHoldsProcess } from 'zookeeper-protocol-ts';
 
 /**
- * Runners wait until nothing keeps the process alive: a failed test that skips `close()` would hang them. So when all tests are over,
- * servers and clients no longer do. Before that they must: nothing else keeps a test alive that only awaits an event. A process
- * without a runner is left alone.
+ * Stops servers and clients from keeping the process alive after the last test. Otherwise a failed test that skips
+ * `close()` would hang the runner. During the tests they must keep it alive, because a test may only await an event.
+ * Does nothing without a test runner.
  */
 export function endWithTestRun(): void {
   const { after, afterAll, __vitest_worker__ } = globalThis as RunnerGlobals;
@@ -15,7 +15,7 @@ export function endWithTestRun(): void {
       setHoldsProcess(false);
       clearInterval(check);
     };
-    // Jest takes no hooks once it runs tests and hooks. It doesn't need them then: the time limit of each keeps the process alive.
+    // Jest accepts no new hooks once tests run. None is needed then: each test's timeout keeps the process alive.
     if (runsTests()) release();
     else afterAll(release);
   } else if (after !== undefined) {
@@ -35,17 +35,14 @@ export function endWithTestRun(): void {
 }
 
 interface RunnerGlobals {
-  /** That of mocha. */
+  /** Mocha's hook. */
   readonly after?: (run: () => void) => void;
   readonly afterAll?: (run: () => void) => void;
   readonly expect?: { getState?(): { readonly currentTestName?: string } };
   readonly __vitest_worker__?: object;
 }
 
-/**
- * A runner that is killed leaves the processes of its test files behind, and a test that hangs in one keeps it. From then on, servers and
- * clients don't.
- */
+/** Releases the process when its runner dies. Otherwise a hanging test would leave an orphan process. */
 function endWithRunner(): NodeJS.Timeout | undefined {
   // Without either, this process is the runner itself.
   if (!process.connected && process.env.NODE_TEST_CONTEXT === undefined) return;
@@ -72,12 +69,12 @@ function runsTests(): boolean {
 }
 
 /**
- * `node:test` has no way to ask whether it runs, and asking for a hook makes it run. Its environment variable is inherited by the
- * processes that a test starts. So it is known by its listener.
+ * Detects `node:test` by its listener. It has no API for this, and registering a hook would start it. Its environment
+ * variable is unreliable, because child processes of a test inherit it.
  */
 const isNodeTest = (listener: unknown): boolean => typeof listener === 'function' && listener.name === 'exitHandler';
 
-/** With a trigger outside of all tests, the hooks are those of the whole run, also when a test starts the server. */
+/** Registers the hooks outside any test's async context, so they cover the whole run even if a test calls this. */
 function endWithNodeTest(): void {
   endWithRunner();
   new AsyncResource('TestingServer', { triggerAsyncId: 0 }).runInAsyncScope(() => {
@@ -93,7 +90,7 @@ function endWithNodeTest(): void {
       setHoldsProcess(true);
     });
     nodeTest.afterEach(() => {
-      // The first one may have begun before.
+      // The first test may have started before the hooks were registered.
       running = Math.max(0, running - 1);
       releaseIfOver();
     });
@@ -104,11 +101,11 @@ function endWithNodeTest(): void {
   });
 }
 
-/** For the runner, the run is over when no test is left that it knows: a file that awaits each test may have more. */
+/** Grace period after the last known test. A file that awaits each test may still declare more. */
 const MORE_TESTS_MS = 1000;
 
 const RUNNER_CHECK_MS = 1000;
 
-/** The real ones, also when a test has left fake timers behind. */
+/** The real timers, in case a test leaves fake ones installed. */
 const timeout = setTimeout;
 const interval = setInterval;

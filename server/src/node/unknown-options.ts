@@ -1,7 +1,7 @@
 import { areSimilar, isMisreadFlag } from 'zookeeper-protocol-ts';
 import { ConfigError, completeConfig } from '../config/config.ts';
 
-/** What zoo.cfg, Curator and other servers call the options of ours. */
+/** Maps option names from zoo.cfg, Curator and other servers to ours. */
 const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ['port', 'clientPort'],
   ['host', 'clientPortAddress'],
@@ -21,18 +21,18 @@ const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
 
 const DEFAULTS = completeConfig({ dataDir: '', clientPort: 0 });
 
-/** What a server can be told by a program. */
+/** The option names that a server accepts. */
 export const SERVER_OPTIONS: ReadonlySet<string> = new Set([...Object.keys(DEFAULTS), 'runLog']);
 
-/** A server has too many options for one line. */
+/** A warning lists the valid options only up to this count. */
 const NAMES_TOLD_MAX = 10;
 
 const told = new Set<string>();
 
 /**
- * Emits one warning of the process for each option that has an unknown name, or a value of the wrong type.
+ * Emits one process warning for each option that has an unknown name, or a value of the wrong type.
  * @throws ConfigError for a value that would be misread, such as `skipAcl: 'false'`
- * @param start what was called with them, whose caller the warning names
+ * @param start the function that received the options; the warning's stack starts at its caller
  */
 export function warnOfUnknownOptions(
   call: string,

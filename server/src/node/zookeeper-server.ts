@@ -13,10 +13,10 @@ import { SystemRandom } from './system-random.ts';
 import { TcpNetwork } from './tcp.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
 
-/** What a server can be told; only the folder of its data must be. The port is 2181 unless another is given, 0 a free one. */
+/** The options of a server. Only `dataDir` is required. `clientPort` defaults to 2181, and 0 picks a free port. */
 export type ZooKeeperServerOptions = Omit<ServerConfigOptions, 'clientPort'> &
   Partial<Pick<ServerConfig, 'clientPort'>> & {
-    /** Where the lines go that an operator reads. Default: nowhere. */
+    /** Receives the server's log lines. Default: they are discarded. */
     readonly runLog?: RunLog;
   };
 
@@ -34,7 +34,7 @@ const openAdminWarning = ({ port }: Address): string =>
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
- * A ZooKeeper server on this machine: files, sockets and clock around the server's core.
+ * A ZooKeeper server that runs in this process, with real files, sockets and timers.
  *
  * ```ts
  * await using server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 2181 });
@@ -63,12 +63,13 @@ export class ZooKeeperServer implements AsyncDisposable {
   }
 
   /**
-   * Recovers what is in the folder and listens.
+   * Recovers the stored data and starts listening.
    * @returns once clients can connect
-   * @throws ConfigError for an option that is out of its limits
-   * @throws StorageError when the folder can't be used, another server uses it, or what is in it can't be read whole
-   * @throws AdminServerError when a port for administrators can't be had; a member of an ensemble goes on without its AdminServer
-   * @throws Error with a system code (`EADDRINUSE`, …) when the port can't be had
+   * @throws ConfigError for an option that is out of range
+   * @throws StorageError if the folder is unusable, is in use by another server, or holds damaged data
+   * @throws AdminServerError if the admin or metrics port can't be opened; an ensemble member continues without its
+   *   AdminServer
+   * @throws Error with a system code (`EADDRINUSE`, …) if the client port can't be opened
    */
   static async start(given: ZooKeeperServerOptions): Promise<ZooKeeperServer> {
     warnOfUnknownOptions('ZooKeeperServer.start(options)', given, {
@@ -129,7 +130,7 @@ export class ZooKeeperServer implements AsyncDisposable {
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
         if (!isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
-        // An ensemble needs its member more than its AdminServer, whose port another member on this machine may have.
+        // The member matters more than its AdminServer. Another member on this machine may be using the port.
         if (ensemble === undefined || !(error instanceof AdminServerError)) throw error;
         runLog.warn(`${error.message}; this server goes on without it`);
       }
@@ -140,24 +141,24 @@ export class ZooKeeperServer implements AsyncDisposable {
     }
   }
 
-  /** Where the AdminServer listens, if it was asked for. */
+  /** The AdminServer's address, if it is running. */
   get adminAddress(): ServerAddress | undefined {
     return this.#admin?.address;
   }
 
-  /** Where the metrics for Prometheus are, if they were asked for. */
+  /** The address of the Prometheus endpoint, if it is enabled. */
   get prometheusAddress(): ServerAddress | undefined {
     return this.#prometheus?.address;
   }
 
-  /** What clients of this machine connect to. */
+  /** The connect string for clients on this machine. */
   get connectString(): string {
     const { host, port } = this.address;
     const reachable = host === '::' || host === '0.0.0.0' ? '127.0.0.1' : host;
     return reachable.includes(':') ? `[${reachable}]:${port}` : `${reachable}:${port}`;
   }
 
-  /** Stops accepting, makes everything durable, ends the connections. Sessions go on when it is started again. */
+  /** Stops accepting requests, closes the connections and syncs all data. Sessions survive a restart. */
   close(): Promise<void> {
     this.#admin?.close();
     this.#prometheus?.close();

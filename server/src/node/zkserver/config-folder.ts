@@ -5,14 +5,14 @@ import { readProperties } from '../../config/properties-file.ts';
 import type { FolderKey } from '../../config/zoo-cfg.ts';
 
 /**
- * Which folder a zoo.cfg means by a name outside of ASCII that is written in UTF-8. The original reads it as ISO-8859-1, and opens
- * `/srv/donnÃ©es` for `/srv/données`. So that is where its data is; earlier versions of this server have theirs in the other folder.
+ * Resolves a non-ASCII folder name in a UTF-8 zoo.cfg. Apache ZooKeeper reads the file as ISO-8859-1, so it stores its
+ * data in `/srv/donnÃ©es` instead of `/srv/données`. Earlier versions of this server used the name as written.
  */
 export class FolderChoice {
   readonly #file: string;
   readonly #inLatin1: string;
 
-  /** @param inLatin1 the file as the original reads it, where that is not what it says */
+  /** @param inLatin1 the file decoded as ISO-8859-1, if that gives a different text */
   constructor(file: string, inLatin1 = '') {
     this.#file = file;
     this.#inLatin1 = inLatin1;
@@ -36,7 +36,7 @@ export class FolderChoice {
   }
 }
 
-/** A server has written there, or is to run there as a member of an ensemble. */
+/** Whether the folder holds server data or a `myid` file. */
 const isUsed = (folder: string): boolean => ['version-2', 'myid'].some((name) => existsSync(join(folder, name)));
 
 function canBeMade(folder: string): boolean {
@@ -46,11 +46,11 @@ function canBeMade(folder: string): boolean {
     accessSync(existing, constants.W_OK);
     return true;
   } catch {
-    // Read-only, or somebody else's.
+    // The folder is read-only or belongs to another user.
     return false;
   }
 }
 
-/** As Java's properties files write it. */
+/** Escapes a name for a Java properties file. */
 const escaped = (name: string): string =>
   name.replace(/[\\]/g, '\\\\').replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

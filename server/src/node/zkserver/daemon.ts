@@ -11,20 +11,21 @@ import { modeOf } from './status.ts';
 import { outputFile, pidFileIn, readDataDir, readZooCfg } from './zoo-cfg-file.ts';
 
 /**
- * A server in the background: `zkserver start` and `stop`, with the messages of `zkServer.sh`. The run log goes to `zookeeper.out`.
- * The data folder says which process serves it (`running-server.ts`); the pid file is for operators and their scripts.
+ * A server in the background: `zkserver start` and `stop`, with the messages of `zkServer.sh`. The run log goes to
+ * `zookeeper.out`. The data folder says which process serves it (`running-server.ts`); the pid file is for operators
+ * and their scripts.
  */
 
-/** What a server in the background tells its starter: clients can connect, or why it does not start. */
+/** A background server's report to its parent process: it is serving, or it failed to start. */
 export type StartReport = { readonly kind: 'serving' } | { readonly kind: 'failed'; readonly reason: string };
 
-/** Where this command is: what a server in the background is started with. */
+/** The path of this command, used to start the background server. */
 const program = (): string => process.argv[1] ?? '';
 
 /** The program and its arguments for a server in the foreground. */
 const foreground = (file: string): string[] => [...process.execArgv, program(), FOREGROUND, file];
 
-/** How long the server before may take to leave the data folder. */
+/** How long the previous server may take to release the data folder. */
 const LEAVE_MS = 5000;
 
 /** Starts a server and waits until it serves. @returns the exit code */
@@ -59,7 +60,7 @@ export async function start(file: string): Promise<number> {
     console.error(whyFailed(report.reason, output, outputStart));
     return child.exitCode ?? ExitCode.FAILED;
   }
-  // From here on it is on its own.
+  // Detach from the server.
   if (child.connected) child.disconnect();
   child.unref();
   console.log('STARTED');
@@ -67,7 +68,7 @@ export async function start(file: string): Promise<number> {
   return ExitCode.OK;
 }
 
-/** Whether it makes room for the next one. A server that answers its clients does not. */
+/** Whether the running server exits in time. A server that still answers clients is not exiting. */
 async function isLeaving({ peer }: RunningServer, config: ServerConfig): Promise<boolean> {
   if (peer === undefined) return false;
   const stays = new Promise<false>((resolve) => {
@@ -92,7 +93,7 @@ async function reportOf(child: ChildProcess): Promise<StartReport> {
 /** How long a server that does not start may take to end. */
 const END_MS = 10_000;
 
-/** Nothing goes on running that is reported as failed. */
+/** Makes sure that a server which is reported as failed has exited. */
 async function end(child: ChildProcess): Promise<void> {
   const hasEnded = (): boolean => child.pid === undefined || child.exitCode !== null || child.signalCode !== null;
   if (await isTrueWithin(END_MS, hasEnded)) return;
@@ -100,14 +101,14 @@ async function end(child: ChildProcess): Promise<void> {
   await isTrueWithin(END_MS, hasEnded);
 }
 
-/** What the server has said in the run log, and the reason if a full disk has kept it out of there. */
+/** Returns the server's log output, plus the reason if a full disk kept that out of the log. */
 function whyFailed(reason: string, output: string, outputStart: number): string {
   // Reading a device, such as a link to /dev/stdout, may never end.
   const said = isRegularFile(output) ? readFrom(output, outputStart).trimEnd() : '';
   return said.includes(reason) ? said : `${said}\n${reason}`.trimStart();
 }
 
-/** The run log of years is not read for its last lines. */
+/** Limit for reading the run log, which may be huge. */
 const READ_BYTES_MAX = 64 * 1024;
 
 function readFrom(file: string, start: number): string {
@@ -120,7 +121,7 @@ function readFrom(file: string, start: number): string {
   }
 }
 
-/** The server runs and can be stopped, whether its number can be written or not. */
+/** A failure is only reported: the server runs and can be stopped without its pid file. */
 function writePid(pidFile: PidFile, pid: number): void {
   try {
     mkdirSync(dirname(pidFile.path), { recursive: true });
@@ -151,13 +152,13 @@ export async function stop(file: string): Promise<number> {
     return ExitCode.FAILED;
   }
   process.kill(pid, 'SIGTERM');
-  // A frozen process takes the signal when it goes on. Windows has neither.
+  // A stopped process handles SIGTERM only after SIGCONT. Windows has no SIGCONT.
   if (process.platform !== 'win32') process.kill(pid, 'SIGCONT');
   if (!(await isTrueWithin(STOP_MS, () => !isRunning(pid)))) {
     console.log(`${description} is still running`);
     return ExitCode.FAILED;
   }
-  // Another one may have been started since.
+  // Another server may have started meanwhile.
   if ((pidFile.read() ?? pid) === pid) pidFile.remove();
   console.log('STOPPED');
   return ExitCode.OK;

@@ -12,7 +12,7 @@ import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
-/** What the server runs with when it is given no file. */
+/** The configuration when no file is given. */
 const WITHOUT_FILE: ServerConfigOptions = { dataDir: 'zookeeper-data', clientPort: 2181 };
 
 /** Serves until the process is asked to end, or the server fails. @returns the exit code */
@@ -48,7 +48,7 @@ export async function startForeground(file: string | undefined): Promise<number>
   return failure === undefined ? ExitCode.OK : ExitCode.FAILED;
 }
 
-/** A server in the background has a starter that waits for it. It may have gone. */
+/** Reports to the waiting `zkserver start` process, if there still is one. */
 function tellStarter(report: StartReport): Promise<void> {
   return new Promise((resolve) => {
     if (process.send === undefined || !process.connected) return resolve();
@@ -59,7 +59,7 @@ function tellStarter(report: StartReport): Promise<void> {
   });
 }
 
-/** On Windows the last two say that the console was closed, or Ctrl-Break pressed; nobody can send SIGTERM there. */
+/** On Windows, SIGHUP means a closed console and SIGBREAK means Ctrl-Break. SIGTERM can't be sent there. */
 const ENDING_SIGNALS: readonly NodeJS.Signals[] =
   process.platform === 'win32' ? ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGBREAK'] : ['SIGTERM', 'SIGINT'];
 
@@ -69,7 +69,7 @@ const interrupted = (): Promise<undefined> =>
     for (const signal of ENDING_SIGNALS) process.once(signal, () => resolve(undefined));
   });
 
-/** The line of zoo.cfg that a start failed on, in front of the reason. */
+/** Prefixes a start-up error with the responsible line of zoo.cfg. */
 function placed(error: unknown, zooCfg: ParsedZooCfg | undefined): string {
   const key = keyOf(error, zooCfg);
   const place = zooCfg?.places.get(key);

@@ -8,8 +8,8 @@ import { status } from './status.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
 /**
- * The command `zkserver`, with the words of the original's `zkServer.sh`. What can't be done is told in one line on stderr,
- * and ends with an exit code other than 0.
+ * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
+ * and gives a non-zero exit code.
  */
 
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
@@ -52,7 +52,7 @@ export async function main(words: readonly string[]): Promise<number> {
   return ExitCode.BAD_INVOCATION;
 }
 
-/** A file that a server can't be started with stops none. */
+/** Validates the file first, so that a broken configuration doesn't stop the running server. */
 async function restart(file: string): Promise<number> {
   await readZooCfg(file);
   const stopped = await stop(file);

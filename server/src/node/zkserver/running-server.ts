@@ -10,15 +10,15 @@ import { isServerOf, type PidFile } from '../pid-file.ts';
 export interface RunningServer {
   /** For messages: `process 4711`. */
   readonly description: string;
-  /** Undefined if it is not for `zkserver` to end: a program that contains the server, or a process of another container. */
+  /** Undefined if `zkserver` must not stop the process: it embeds the server, or runs in another container. */
   readonly pid: number | undefined;
-  /** The connection to it, which its end closes; undefined if it has no socket in its data folder. */
+  /** A connection that closes when the server exits; undefined if the server has no lock socket. */
   readonly peer: LocalPeer | undefined;
 }
 
 /**
- * Finds it by its data folder. Earlier versions and Apache ZooKeeper's own server don't show themselves there: they are known by the pid
- * file, if that process was started with the same zoo.cfg.
+ * Finds the server by its folder lock. Earlier versions and Apache ZooKeeper take no lock. For them the pid file
+ * counts, if that process was started with the same zoo.cfg.
  */
 export async function findServer(
   zooCfg: string,
@@ -41,7 +41,7 @@ export async function findServer(
 
 const AGAIN_MS: Millis = 20;
 
-/** Looks again and again. */
+/** Polls until the condition holds or `ms` have passed. */
 export async function isTrueWithin(ms: Millis, condition: () => boolean): Promise<boolean> {
   const deadline = performance.now() + ms;
   while (!condition()) {

@@ -5,7 +5,7 @@ import { ExitCode } from './exit-code.ts';
 import { findServer } from './running-server.ts';
 import { pidFileIn, readZooCfg } from './zoo-cfg-file.ts';
 
-/** A server that doesn't answer within this time is as good as none. */
+/** A server that doesn't answer within this time counts as not running. */
 const PATIENCE_MS = 10_000;
 
 /** Asks the server of a zoo.cfg for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
@@ -48,7 +48,7 @@ async function ask(
   socket.setTimeout(patienceMs, () => socket.destroy());
   const chunks: Buffer[] = [];
   socket.on('data', (bytes) => chunks.push(bytes));
-  // Nobody there, or gone in the middle: what has arrived is what there is.
+  // After a connection error, return the bytes received so far.
   socket.on('error', () => undefined);
   const closed = new Promise((resolve) => socket.once('close', resolve));
   socket.write(word);

@@ -43,8 +43,8 @@ function readDynamicConfig(list: string, zooCfg: string): string {
 }
 
 /**
- * Only the data folder: a server has to be found, too, when its file has become wrong since it was started.
- * @throws ConfigError if the file doesn't even say that
+ * Reads only `dataDir`, so that a running server can be found even if its file has become invalid.
+ * @throws ConfigError if the file has no `dataDir`
  */
 export async function readDataDir(file: string): Promise<string> {
   try {
