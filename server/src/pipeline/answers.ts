@@ -37,10 +37,10 @@ export interface AnswersOptions {
 }
 
 /**
- * What clients are answered: reads and what concerns only their connection, executed as they are answered, and the outcome of
- * writes (the original's `FinalRequestProcessor`). When a request's turn comes is decided before, in `pipeline.ts`.
+ * Writes the replies to clients (Apache ZooKeeper's `FinalRequestProcessor`). It executes reads and connection-level
+ * requests, and reports the results of writes. `pipeline.ts` decides when each request runs.
  *
- * What must hold: a request gets one reply, in its session's order (REQ-2), and what it is told of before comes before.
+ * Invariant: each request gets one reply, in session order (REQ-2). Earlier watch events precede the reply.
  */
 export class Answers {
   readonly #clock: Clock;
@@ -65,7 +65,7 @@ export class Answers {
     this.#watches = options.watches;
   }
 
-  /** Executes what needs no agreement: reads, and what concerns only the connection. */
+  /** Executes a request that needs no quorum: a read or a connection-level request. */
   execute(request: ClientRequest<ClientConnection>): void {
     if (request.origin.cutOffIfOverrun()) return;
     this.#executeAndAnswer(request);
@@ -95,14 +95,14 @@ export class Answers {
     this.record(request, connection, this.#metrics.summaries.readlatency);
   }
 
-  /** It waited too long to be worth executing (`throttled_op_wait_time`). */
+  /** Rejects a request that waited longer than `throttled_op_wait_time`. */
   refuseLate({ origin: connection, xid }: ClientRequest<ClientConnection>): void {
     if (connection.cutOffIfOverrun()) return;
     connection.startReply(xid, ZERO_ZXID);
     connection.endReply(ErrorCode.THROTTLED_OP);
   }
 
-  /** The outcome of a write. */
+  /** Replies with the result of a write. */
   answerWrite(request: ClientRequest<ClientConnection>, applied: Applied): void {
     const { origin: connection, xid } = request;
     if (connection.isClosed) return this.#countStale();
@@ -112,7 +112,7 @@ export class Answers {
     this.record(request, connection, this.#metrics.summaries.updatelatency);
   }
 
-  /** Everything proposed before the sync has been applied. */
+  /** Replies to a sync, after all earlier proposals have been applied. */
   answerSync(request: ClientRequest<ClientConnection>): void {
     this.#answer(request, (writer) => {
       operations.sync.response.write(writer, operations.sync.request.read(request.body));
@@ -120,12 +120,12 @@ export class Answers {
     });
   }
 
-  /** The session is over. */
+  /** Replies to closeSession. */
   answerClose(request: ClientRequest<ClientConnection>): void {
     this.#answer(request);
   }
 
-  /** Who proves nothing, or sends what can't be read, has the connection ended. */
+  /** Handles an auth packet. Invalid or malformed credentials close the connection. */
   authenticate({ origin: connection, xid, body }: ClientRequest<ClientConnection>): void {
     if (connection.isClosed) return;
     const packet = readOrUndefined(operations.auth.request, body);
@@ -147,7 +147,7 @@ export class Answers {
     });
   }
 
-  /** There is no SASL: like a server without a JAAS section, it answers that all is well and proves nothing. */
+  /** SASL is not supported. Like a server without a JAAS section, this replies OK and adds no identity. */
   answerSasl({ origin: connection, xid, body }: ClientRequest<ClientConnection>): void {
     if (connection.isClosed) return;
     if (readOrUndefined(operations.sasl.request, body) === undefined) {
@@ -158,7 +158,10 @@ export class Answers {
     connection.endReply(ErrorCode.OK);
   }
 
-  /** Counts an answer, for `srvr`, `cons` and the metrics. @param byKind of reads or of writes */
+  /**
+   * Records a reply for `srvr`, `cons` and the metrics.
+   * @param byKind the latency summary for reads or for writes
+   */
   record({ type, xid, arrivedAt }: Request, { statistics }: ClientConnection, byKind: Summary): void {
     const now = this.#clock.now();
     this.#statistics.latency.record(now - arrivedAt);
@@ -166,7 +169,7 @@ export class Answers {
     statistics.recordAnswer(type, xid, this.#database.lastZxid, arrivedAt, now);
   }
 
-  /** No client may ask for it: the protocol's own answer, and the end of the connection. */
+  /** Replies UNIMPLEMENTED to an operation that clients may not send, and closes the connection. */
   #refuse({ origin: connection, xid, type }: ClientRequest<ClientConnection>): void {
     connection.startReply(xid, UNIMPLEMENTED_ZXID);
     connection.endReply(ErrorCode.UNIMPLEMENTED);
@@ -183,15 +186,15 @@ export class Answers {
     });
   }
 
-  /** Answers what concerns only the connection; a malformed body is answered with the protocol's code for it. */
+  /** Replies to a connection-level request. A malformed body gets MARSHALLING_ERROR. */
   #answer(request: ClientRequest<ClientConnection>, act?: (writer: JuteWriter) => ErrorCode): void {
     const { origin: connection, xid } = request;
     if (connection.isClosed) return this.#countStale();
-    // A ping, of which there are many, has no body.
+    // Pings are frequent and have no body, so they allocate no writer.
     const body = act && new JuteWriter();
     let error: ErrorCode = ErrorCode.OK;
     try {
-      // First the act, for what it tells the connection comes before the reply.
+      // Run `act` first: the events that it sends must precede the reply.
       if (act !== undefined && body !== undefined) error = act(body);
     } catch (failure) {
       if (!(failure instanceof MarshallingError)) throw failure;
@@ -203,16 +206,16 @@ export class Answers {
     this.record(request, connection, this.#metrics.summaries.readlatency);
   }
 
-  /** Whom the answer is for has gone. */
+  /** Counts a reply whose connection has closed. */
   #countStale(): void {
     this.#metrics.counters.stale_replies++;
   }
 }
 
-/** A client's text for the run log: it may have a megabyte. */
+/** Shortens client-supplied text for the run log. It may be a megabyte long. */
 const excerpt = (text: string): string => (text.length > 200 ? `${text.slice(0, 200)}…` : text);
 
-/** What the original answers with to an operation that it doesn't know. */
+/** The zxid in Apache ZooKeeper's reply to an unknown operation. */
 const UNIMPLEMENTED_ZXID = toZxid(-1n);
 
 /** A request, or undefined if it is malformed. */

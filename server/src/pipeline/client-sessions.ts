@@ -41,17 +41,17 @@ export interface ClientSessionsOptions {
   readonly passwords: Pick<SecretExchange, 'mode' | 'secret'>;
   /** Connect requests that arrive from this time on wait until the lease is renewed. */
   readonly leaseEnd: () => Millis;
-  /** Asks the leader whether there is such a session; undefined for who knows it: the leader, or a server alone. */
+  /** Asks the leader whether a session is valid. Undefined on a leader or standalone server. */
   readonly revalidate?: ((sessionId: SessionId, timeoutMs: Millis) => void) | undefined;
 }
 
-/** A server that clients are on: this one, or one that follows it, by its stream. */
+/** The server that a client is connected to: this one, or a learner identified by its link. */
 export type Home = 'here' | LinkId;
 
 /**
- * The sessions of clients, from the connect request to the end: who gets one, on which connection, and when it is over (the
- * original's `ZooKeeperServer.processConnectRequest`, `finishSessionInit` and `closeSession`). That a session begins and ends
- * is agreed on like a write; when it has been silent for too long, only the tracker knows.
+ * Creates, resumes and ends client sessions (Apache ZooKeeper's `ZooKeeperServer.processConnectRequest`,
+ * `finishSessionInit` and `closeSession`). Creating and closing a session are replicated like writes. Only the session
+ * tracker knows the expiry deadlines.
  */
 export class ClientSessions {
   readonly #options: ClientSessionsOptions;
@@ -62,13 +62,16 @@ export class ClientSessions {
   readonly #throttle: ConnectionThrottle;
   /** Connections whose session is being created. */
   readonly #joining = new Map<SessionId, ClientConnection>();
-  /** Connections that want a session back of which the leader must say whether it is there. */
+  /** Connections that wait for the leader to validate their session. */
   readonly #revalidating = new Map<SessionId, { readonly connection: ClientConnection; readonly timeoutMs: Millis }>();
   /** On which server each session's client was seen last, as far as a leader knows. */
   readonly #homes = new Map<SessionId, Home>();
-  /** When sessions have ended, oldest first: what their clients asked of other servers may still arrive. */
+  /** End times of recent sessions, oldest first. Learners may still forward requests for them. */
   readonly #endedAt = new Map<SessionId, Millis>();
-  /** Connect requests that wait for the lease or for the secret, oldest first. They end like any connection without a session. */
+  /**
+   * Connect requests that wait for the lease or for the secret, oldest first. They end like any connection without a
+   * session.
+   */
   readonly #held = new Map<ClientConnection, { readonly request: ConnectRequest; readonly arrivedAt: Millis }>();
   #nextSessionId: SessionId;
 
@@ -89,7 +92,10 @@ export class ClientSessions {
     return this.#throttle.dropChance;
   }
 
-  /** A request of the session arrived: it has its whole timeout again, unless it is closing. @returns whether it is there */
+  /**
+   * Restarts the session's timeout, unless it is closing.
+   * @returns whether the session exists
+   */
   touch(sessionId: SessionId, arrivedAt: Millis): boolean {
     return this.#tracker.touch(sessionId, arrivedAt) || this.#tracker.has(sessionId);
   }
@@ -98,29 +104,29 @@ export class ClientSessions {
     return this.#tracker.isClosing(sessionId);
   }
 
-  /** Its end is under way: from now on it can't be touched. */
+  /** Marks a session as closing. Requests no longer extend it. */
   setClosing(sessionId: SessionId): void {
     this.#tracker.setClosing(sessionId);
   }
 
-  /** Whether it may still write: known, and not about to be closed. */
+  /** Whether the session may still write: it exists and is not closing. */
   readonly isOpen = (sessionId: SessionId): boolean =>
     this.#tracker.has(sessionId) && !this.#tracker.isClosing(sessionId);
 
-  /** Whether it is there, or was until a moment ago. */
+  /** Whether the session exists or ended recently. */
   isKnown(sessionId: SessionId): boolean {
     return this.#tracker.has(sessionId) || this.#endedAt.has(sessionId);
   }
 
-  /** The session's client is on this server now: what it asked for on others counts no more. */
+  /** Records the server that the client now uses. Its writes through other servers are rejected from now on. */
   setHome(sessionId: SessionId, home: Home): void {
     this.#homes.set(sessionId, home);
   }
 
-  /** Whether the session's client has gone to another server than the one that asks. */
+  /** Whether the session's client has moved away from `home`. */
   hasMoved(sessionId: SessionId, home: Home): boolean {
     const known = this.#homes.get(sessionId);
-    // After a change of leaders the first one who asks has it.
+    // After a leader change, the first server to submit a write owns the session.
     if (known === undefined) this.#homes.set(sessionId, home);
     return known !== undefined && known !== home;
   }
@@ -176,7 +182,10 @@ export class ClientSessions {
     else this.#reattach(connection, request, timeoutMs);
   }
 
-  /** A session has been agreed on. @param request what asked for it here; undefined if it was asked for elsewhere */
+  /**
+   * Handles a committed createSession.
+   * @param request undefined if the request didn't pass through this server
+   */
   onCreated({ header, body }: Txn, request: Request<ClientConnection | ForwardedOrigin> | undefined): void {
     const { sessionId } = header;
     assert(body.type === OpCode.createSession, 'SES-1: a session is created by its own transaction');
@@ -195,7 +204,10 @@ export class ClientSessions {
     );
   }
 
-  /** The end of a session has been agreed on. @returns the connection that served it, which has nothing left to serve */
+  /**
+   * Handles a committed closeSession.
+   * @returns the session's connection, which the caller must close
+   */
   onClosed(sessionId: SessionId): ClientConnection | undefined {
     this.#tracker.remove(sessionId);
     this.#homes.delete(sessionId);
@@ -203,7 +215,7 @@ export class ClientSessions {
     return this.#connections.of(sessionId);
   }
 
-  /** For as long as a server can follow that has not heard of it. */
+  /** Remembers the session for as long as a learner could still follow without knowing that it ended. */
   #rememberEnd(sessionId: SessionId): void {
     const { syncLimit, tickTimeMs } = this.#options.config;
     const now = this.#clock.now();
@@ -234,8 +246,8 @@ export class ClientSessions {
   }
 
   /**
-   * Ends what is over: sessions that were silent, and connections that have not got one.
-   * @param lateMs so much later than was asked for, because the process was held up. Default: 0
+   * Expires silent sessions, and closes connections that got no session in time.
+   * @param lateMs how late this call is because the process was stalled. Default: 0
    */
   wake(now: Millis, lateMs: Millis = 0): void {
     const { config, metrics, ask } = this.#options;
@@ -251,7 +263,7 @@ export class ClientSessions {
     }
   }
 
-  /** Which limit keeps a client from a session, or from its own, if one does. */
+  /** Returns the limit that prevents creating or resuming a session, if any. */
   #limitInTheWay(isNew: boolean, now: Millis): 'connection_throttle_tokens' | 'sessionsMax' | undefined {
     if (isNew && this.#tracker.size >= this.#options.config.sessionsMax) return 'sessionsMax';
     return this.#throttle.take(isNew ? 'created' : 'renewed', now) ? undefined : 'connection_throttle_tokens';

@@ -2,9 +2,9 @@ import type { Id } from 'zookeeper-protocol-ts';
 import type { Origin } from '../request/request.ts';
 import type { LinkId } from '../zab/contract.ts';
 
-/** The client of another server, which has forwarded what it asks, and answers it. */
+/** A client of a learner. The learner forwards its requests and sends the replies. */
 export class ForwardedOrigin implements Origin {
-  /** The stream that its server is on. */
+  /** The link to the learner. */
   readonly link: LinkId;
   readonly identities: readonly Id[];
   readonly isSuperuser: boolean;

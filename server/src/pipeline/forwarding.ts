@@ -8,9 +8,9 @@ import type { Proposal } from '../zab/proposal.ts';
 import type { Delivered, Writes } from './writes.ts';
 
 /**
- * The writes of a server that follows or observes: the leader orders them, and their outcome comes back with what is committed
- * (`FollowerRequestProcessor`, `CommitProcessor`). A transaction belongs to the oldest request of its session that is under way,
- * if it has its xid: whatever else a session's transactions are, they were asked for elsewhere (ZOOKEEPER-1863).
+ * The write path of a learner (`FollowerRequestProcessor`, `CommitProcessor`). It forwards writes to the leader and
+ * matches committed transactions to them. A transaction answers its session's oldest outstanding request only if the
+ * xids match. Otherwise another server submitted it (ZOOKEEPER-1863).
  */
 export class Forwarding<R extends Request> implements Writes<R> {
   readonly #agreement: Pick<QuorumDriver, 'toLeader'>;
@@ -19,7 +19,7 @@ export class Forwarding<R extends Request> implements Writes<R> {
   readonly #forwarded = new Map<SessionId, Fifo<R>>();
   readonly #syncs = new Fifo<R>();
 
-  /** @param hasSession whether there is such a session, after all that was delivered so far */
+  /** @param hasSession whether a session exists after all transactions delivered so far */
   constructor(agreement: Pick<QuorumDriver, 'toLeader'>, hasSession: (sessionId: SessionId) => boolean) {
     this.#agreement = agreement;
     this.#hasSession = hasSession;
@@ -56,7 +56,7 @@ export class Forwarding<R extends Request> implements Writes<R> {
     const oldest = line?.peek();
     const isOurs = oldest !== undefined && oldest.xid === cxid;
     if (isOurs) line?.shift();
-    // Also when its session has ended: what was asked for behind that comes back as refusals, each in its turn.
+    // Keep a non-empty queue even if the session has ended: its later requests come back as errors, in order.
     if (line?.length === 0) this.#forwarded.delete(sessionId);
     return { txn, request: isOurs ? oldest : undefined };
   }
@@ -72,7 +72,7 @@ export class Forwarding<R extends Request> implements Writes<R> {
   }
 }
 
-/** Whether the transaction shows that its session was there. */
+/** Whether the transaction proves that its session existed. */
 function isWriteOfSession({ header: { sessionId }, body }: Txn): boolean {
   if (sessionId === NO_SESSION) return false;
   switch (body.type) {

@@ -17,14 +17,13 @@ export interface MaintenanceOptions {
   readonly database: Database;
   readonly rollLog: () => void;
   readonly snapshots: Snapshots;
-  /** Undefined for a learner: what is to be deleted the leader sees to. */
+  /** Undefined on a learner, because only the leader deletes expired znodes. */
   readonly ask: Ask | undefined;
 }
 
 /**
- * What a server does of itself, now and then: it takes snapshots when the log has become long, removes old ones with their
- * logs, and has containers and TTL znodes deleted whose time has come (the original's part of `SyncRequestProcessor`, its
- * `DatadirCleanupManager` and `ContainerManager`).
+ * The server's periodic tasks: taking snapshots, purging old snapshots and logs, and deleting expired containers and
+ * TTL znodes. Apache ZooKeeper does these in `SyncRequestProcessor`, `DatadirCleanupManager` and `ContainerManager`.
  */
 export class Maintenance {
   readonly #options: MaintenanceOptions;
@@ -48,7 +47,7 @@ export class Maintenance {
     this.#nextPurge = purgeIntervalMs === 0 ? Number.POSITIVE_INFINITY : now;
   }
 
-  /** The newest snapshot that is whole; its time is -1 if it was there at the start. */
+  /** The newest complete snapshot. Its time is -1 if it existed at the start. */
   get lastSnapshot(): ServerView['lastSnapshot'] {
     const zxid = this.#options.snapshots.newest;
     if (zxid === undefined) return undefined;
@@ -56,7 +55,7 @@ export class Maintenance {
     return { zxid, takenAtSeconds: takenAt === undefined ? -1 : Math.floor(takenAt / 1000) };
   }
 
-  /** A transaction of so many bytes is in the log. */
+  /** Counts an appended transaction, and starts a snapshot if one is due. */
   onAppended(bytes: number): void {
     if (!this.#schedule.isDueAfter(bytes)) return;
     this.#options.rollLog();
@@ -71,7 +70,10 @@ export class Maintenance {
     });
   }
 
-  /** A snapshot is whole. @param ms how long it took */
+  /**
+   * Records a completed snapshot.
+   * @param ms how long it took
+   */
   onSnapshotTaken(ms: Millis): void {
     this.#options.metrics.summaries.snapshottime.record(ms);
     this.#snapshotTakenAt = this.#options.clock.wallTime();
@@ -82,7 +84,7 @@ export class Maintenance {
     return Math.min(this.#nextContainerCheck, this.#nextPurge);
   }
 
-  /** Does what is due. */
+  /** Runs the tasks that are due. */
   wake(now: Millis): void {
     if (now >= this.#nextContainerCheck) this.#removeContainers(now);
     if (now < this.#nextPurge) return;

@@ -24,11 +24,11 @@ export interface PipelineOptions {
   readonly metrics: ServerMetrics;
   readonly database: Database;
   readonly writes: PipelineWrites;
-  /** A sync of another server's client is completed. */
+  /** Notifies a learner that its client's sync is complete. */
   readonly tellSynced: (client: ForwardedOrigin) => void;
-  /** Of the log: what is not durable yet. */
+  /** Bytes of log that are not durable yet. */
   readonly queuedBytes: () => number;
-  /** What was proposed so far leaves for the disk and the other servers. */
+  /** Flushes the proposals so far to the disk and the learners. */
   readonly flushProposals: () => void;
   /** Requests of clients that arrive from this time on wait until the lease is renewed. */
   readonly leaseEnd: () => Millis;
@@ -40,10 +40,11 @@ export interface PipelineOptions {
 }
 
 /**
- * The way of a request through the server: arrival → its session's line → a write: prepare → propose → log → deliver → answer;
- * a read: answer. One pipeline for clients and for what the server asks of itself. It decides nothing that the parts it joins
- * decide: what a write becomes (`request/prepare.ts`), what is agreed on (`quorum-peer.ts`), what it changes (`database.ts`),
- * what is answered (`answers.ts`).
+ * Routes requests from clients and from the server itself. A client's request first joins its session's queue. A read
+ * is then answered, and a write continues: prepare → propose → log → deliver → answer.
+ *
+ * Other modules make the decisions. `request/prepare.ts` builds the transaction, `quorum-peer.ts` commits it,
+ * `database.ts` applies it, and `answers.ts` replies.
  */
 export class Pipeline {
   readonly #config: ServerConfig;
@@ -63,15 +64,18 @@ export class Pipeline {
   readonly #throttle: RequestThrottle;
   readonly #requests = new SessionRequests<PipelineRequest>();
 
-  /** What arrived since the last turn, and what the throttle keeps back. */
+  /** Requests that arrived since the last turn, or that the throttle holds back. */
   #inbox: PipelineRequest[] = [];
   /** The end of the lease, as of the last turn. */
   #admitsUntil = Number.NEGATIVE_INFINITY;
-  /** Requests of clients that arrived after that, oldest first. Any answer would confirm a session that may have expired. */
+  /**
+   * Requests of clients that arrived after that, oldest first. Any answer would confirm a session that may have
+   * expired.
+   */
   readonly #held = new Fifo<PipelineRequest>();
   /** Requests that are answered with THROTTLEDOP when their turn comes. */
   readonly #late = new Set<ClientRequest<ClientConnection>>();
-  /** Connections of which a request was dropped: none behind it may be executed. Empty while nothing is kept back. */
+  /** Connections with a dropped request. Their later requests must not run. Cleared when the inbox drains. */
   readonly #dropped = new Set<ClientConnection>();
   #stopped = false;
 
@@ -98,20 +102,20 @@ export class Pipeline {
     return this.#requests.outstanding;
   }
 
-  /** By requests in process, as in the original (`globalOutstandingLimit`), and by bytes that wait for the disk. */
+  /** Whether outstanding requests exceed `globalOutstandingLimit`, or the log's backlog exceeds its limit. */
   get isOverloaded(): boolean {
     const { globalOutstandingLimit, logQueuedBytesMax } = this.#config;
     if (this.#held.length + this.#inbox.length + this.#requests.outstanding > globalOutstandingLimit) return true;
     return this.#queuedBytes() > logQueuedBytesMax;
   }
 
-  /** Whether a turn would take something; what the throttle keeps back is taken when something else is done. */
+  /** Whether a turn could admit a request. Throttled requests wait until others complete. */
   get wantsTurn(): boolean {
     if (this.#held.length > 0 && this.#leaseEnd() > this.#admitsUntil) return true;
     return this.#inbox.length > 0 && !this.#throttle.isFull(this.#requests.outstanding);
   }
 
-  /** A request has arrived: it is taken in the next turn, if the lease covers it. */
+  /** Queues a request. The next turn admits it if the lease covers it. */
   add(request: PipelineRequest): void {
     if (request.arrivedAt < this.#admitsUntil || !isFromClient(request)) {
       this.#inbox.push(request);
@@ -121,7 +125,7 @@ export class Pipeline {
     this.#sessions.touch(request.sessionId, request.arrivedAt);
   }
 
-  /** Something that the server asks of itself. */
+  /** Submits a request on the server's own behalf. */
   ask(type: OpCode, sessionId: SessionId, writeBody: (writer: JuteWriter) => void = nothingToWrite): void {
     const writer = new JuteWriter(64);
     writeBody(writer);
@@ -129,7 +133,7 @@ export class Pipeline {
     this.add({ origin: undefined, sessionId, xid: toXid(0), type, body, arrivedAt: this.#clock.now() });
   }
 
-  /** Takes all that has arrived, as far as the throttle lets it. */
+  /** Admits the queued requests, as far as the throttle allows. */
   turn(): void {
     this.#releaseHeld();
     const inbox = this.#inbox;
@@ -138,7 +142,7 @@ export class Pipeline {
     let taken = 0;
     for (const request of inbox) {
       if (this.#throttle.isFull(this.#requests.outstanding)) break;
-      // The disk is at work on the first half while the second is prepared; else the two take turns.
+      // Let the disk write the first half while the second is prepared. Otherwise disk and CPU would alternate.
       if (taken === inbox.length >> 1 && taken >= HALF_MIN) this.#flushProposals();
       taken++;
       if (!this.#dropIfStale(request, now)) this.#admit(request, now);
@@ -166,16 +170,16 @@ export class Pipeline {
     }
   }
 
-  /** The server stops: nothing more is done, also of what is being done. */
+  /** Stops submitting writes and syncs, even in the middle of a turn. */
   stop(): void {
     this.#stopped = true;
   }
 
-  // --- before agreement ---------------------------------------------------------------------------------------------
+  // --- before the proposal ---
 
   /**
-   * Who is to be answered has gone, or has waited too long, while the request stood in front of the pipeline. Then nothing
-   * behind it may be executed either: the connection ends.
+   * Drops a queued request that is too old or whose connection has closed. Later requests of that connection must not
+   * run either, so it is closed.
    */
   #dropIfStale(request: PipelineRequest, now: Millis): boolean {
     if (!isFromClient(request)) return false;
@@ -192,7 +196,7 @@ export class Pipeline {
     return true;
   }
 
-  /** Takes a request in its session's order. */
+  /** Admits a request in session order. */
   #admit(request: PipelineRequest, now: Millis): void {
     const { sessionId, type } = request;
     if (!isFromClient(request)) {
@@ -200,7 +204,7 @@ export class Pipeline {
       else this.#submit(request);
       return;
     }
-    // Credentials don't wait for the writes in front of them, and count from here on.
+    // Credentials don't wait for earlier writes. They take effect immediately.
     if (type === OpCode.auth) return this.#answers.authenticate(request);
     if (type === OpCode.sasl) return this.#answers.answerSasl(request);
     if (request.origin.defer(request)) return;
@@ -214,7 +218,7 @@ export class Pipeline {
       if (this.#requests.accept(sessionId, request, false)) this.#execute(request);
       return;
     }
-    // Behind the session's own end everything is refused, in its order, as a write is.
+    // Requests after closeSession take the write path, so that they are rejected in order.
     const isWrite = requestKindOf(type) === 'write' || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
     const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync);
     if (isWrite) this.#submit(request);
@@ -231,9 +235,9 @@ export class Pipeline {
     if (!this.#stopped) this.#writes.sync(request);
   }
 
-  // --- what was agreed on -------------------------------------------------------------------------------------------
+  // --- after the commit ---
 
-  /** A proposal was agreed on. */
+  /** Applies a committed proposal, fires its watches and replies. */
   deliver(proposal: Proposal): void {
     const { txn, request } = this.#writes.onDeliver(proposal);
     const applied = this.#database.apply(txn);
@@ -261,7 +265,7 @@ export class Pipeline {
     connection?.close(`session ${toHex(sessionId)} is closed`);
   }
 
-  /** All that was agreed on before the sync was asked for has arrived. */
+  /** Completes a sync, after all transactions committed before it have been delivered. */
   completeSync(request: PipelineRequest): void {
     if (request.origin instanceof ForwardedOrigin) this.#tellSynced(request.origin);
     if (!isFromClient(request)) return;
@@ -269,7 +273,7 @@ export class Pipeline {
     this.#complete(request);
   }
 
-  /** A request that others of its session may have waited for has been answered. */
+  /** Removes an answered request from its session's queue, and executes the reads that waited for it. */
   #complete(request: ClientRequest<ClientConnection>): void {
     for (const ready of this.#requests.complete(request.sessionId, request)) {
       if (isFromClient(ready)) this.#execute(ready);
@@ -277,18 +281,18 @@ export class Pipeline {
   }
 
   #execute(request: ClientRequest<ClientConnection>): void {
-    // Not only at the end of the turn: many may ask for large answers in one.
+    // Check the limit here too: a single turn may produce many large replies.
     while (this.#connectionMemory.isOutboundOver) this.#connections.cutOffSlowest();
     if (this.#late.size > 0 && this.#late.delete(request)) this.#answers.refuseLate(request);
     else this.#answers.execute(request);
   }
 }
 
-/** Of a client of this server, of another server's, or the server's own. */
+/** A request from a local client, from a learner's client, or from the server itself. */
 export type PipelineRequest = Request<ClientConnection | ForwardedOrigin>;
 export type PipelineWrites = Writes<PipelineRequest>;
 
-/** So many requests make half of a turn that is worth a sync of its own. */
+/** The first half of a turn gets its own log sync if it has at least this many requests. */
 const HALF_MIN = 16;
 
 const isFromClient = (request: PipelineRequest): request is ClientRequest<ClientConnection> =>

@@ -41,16 +41,16 @@ export interface ProposalsOptions {
   readonly agreement: Pick<QuorumDriver, 'role' | 'nextZxid' | 'step'>;
   readonly sessions: ClientSessions;
   readonly refusals: RateLimitedLog;
-  /** What would be larger is refused. */
+  /** A larger transaction is rejected. */
   readonly txnBytesMax: number;
 }
 
-/** The writes of a server that leads, or is alone: what each becomes is decided here, and proposed. */
+/** The write path of a leader or standalone server. It turns each write into a transaction and proposes it. */
 export class Proposals<R extends Request> implements Writes<R> {
   readonly #options: ProposalsOptions;
   readonly #changes: OutstandingChanges;
   readonly #txnWriter = new JuteWriter(TXN_CHUNK_BYTES);
-  /** What was proposed and is not delivered yet, oldest first: the transactions behind the proposals' bytes. */
+  /** The decoded transactions of undelivered proposals, oldest first. */
   readonly #proposed = new Fifo<{ readonly txn: Txn; readonly request: R | undefined }>();
   readonly #syncs = new Map<number, R>();
   #nextSync = 0;
@@ -102,7 +102,7 @@ export class Proposals<R extends Request> implements Writes<R> {
       const { nextZxid: zxid } = agreement;
       const deletes = prepareEphemeralsDelete(paths, { zxid, changes: this.#changes });
       this.#propose(sessionId, SESSION_ENDS, deletes, undefined);
-      // The zxids of its epoch may be used up: the next leader goes on.
+      // The epoch may have run out of zxids. The next leader finishes closing the session.
       if (agreement.role === undefined) return;
     }
     this.#propose(sessionId, cxid, this.#prepare(request), request);

@@ -53,8 +53,8 @@ export interface ServingOptions {
 }
 
 /**
- * What a server does for clients while it has a role: one reign of a leader, seen from here. The parts are the same in every role;
- * what differs is how writes get to agreement, and who knows when a session is over.
+ * The components that serve clients. The server creates them anew each time it gains a role. Roles differ only in the
+ * write path (propose or forward) and in whether they track session expiry.
  */
 export class Serving {
   readonly role: Role;
@@ -122,7 +122,7 @@ export class Serving {
     this.pipeline.turn();
   }
 
-  /** Another leader has deleted some ephemerals of the session. */
+  /** Finishes closing a session whose ephemerals an earlier leader has partly deleted. */
   #goOnEnding(sessionId: SessionId, ask: Ask): void {
     this.sessions.setClosing(sessionId);
     ask(OpCode.closeSession, sessionId);
@@ -130,22 +130,25 @@ export class Serving {
 
   /** For testing servers. @returns the zxid of the transaction; undefined if this server doesn't lead */
   replaceTree(znodes: readonly SavedZnode[]): Zxid | undefined {
-    // All that arrived before comes first.
+    // Process earlier requests first.
     this.pipeline.turn();
     return this.#writes instanceof Proposals ? this.#writes.replaceTree(znodes) : undefined;
   }
 
-  /** @param id of the leader's own sync; a learner's are answered in their order */
+  /** @param id identifies a sync on the leader; a learner's syncs complete in order */
   onSyncCompleted(id: number): void {
     this.pipeline.completeSync(this.#writes.onSyncCompleted(id));
   }
 
-  /** Clients of a learner were heard. */
+  /** A learner reports its active sessions. */
   onTouched(sessions: readonly TouchedSession[], now: Millis): void {
     for (const { sessionId } of sessions) this.sessions.touch(sessionId, now);
   }
 
-  /** A client has come to a learner with a session. @returns whether it can have it */
+  /**
+   * A client wants to resume its session on a learner.
+   * @returns whether the session is valid
+   */
   isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis | undefined, now: Millis): boolean {
     if (!this.sessions.isOpen(sessionId)) return false;
     // The client relies on the timeout that the learner grants, which may differ from the one before.
@@ -162,24 +165,24 @@ export class Serving {
       this.#sessionClock.addHost(sessionId, lease, now);
   }
 
-  /** A learner's client asks for something that only a leader can order. */
+  /** Handles a request that a learner forwarded. */
   onAsked(link: LinkId, { sessionId, cxid, type, body, identities }: ForwardedRequest, options: AskedOptions): void {
     if (type === OpCode.createSession) this.#moveTo(link, sessionId, options.now);
-    // That a session begins or ends is its server's own business.
+    // createSession and closeSession count as requests of a server, so they have no origin.
     const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
     const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options);
-    // The bytes are a view of what was received.
+    // Copy the body, which is a view of the receive buffer.
     const reader = new JuteReader(Buffer.from(body));
     this.pipeline.add({ origin, sessionId, xid: cxid, type, body: reader, arrivedAt: options.now });
   }
 
-  /** The clients that a learner has heard since the last time. */
+  /** On a learner: returns the sessions that were active since the last call. */
   takeTouched(): TouchedSession[] {
     return this.#sessionClock instanceof TouchedSessions ? this.#sessionClock.take() : [];
   }
 }
 
-/** What a server alone logs nobody else has to take: there it is about memory. */
+/** No peer has to accept a standalone server's transactions, so its limit only protects memory. */
 function txnBytesMaxOf(role: Role, { frameBytesMax }: ServerConfig): number {
   const bytesMax = proposalBytesMax(frameBytesMax);
   return role === 'standalone' ? Math.max(bytesMax, 64 * 1024 * 1024) : bytesMax;
@@ -191,7 +194,8 @@ interface AskedOptions {
 }
 
 /**
- * Every client gets its whole timeout to come back. In an ensemble, the former leader and its learners may still be answering.
+ * Every client gets its whole timeout to come back. In an ensemble, the former leader and its learners may still be
+ * answering.
  * @param allObeyLeases whether they stop when their leases end; Apache's servers go on for `syncLimit` ticks
  */
 function trackerOf({ role, config, clock, database }: ServingOptions, allObeyLeases: boolean): SessionTracker {

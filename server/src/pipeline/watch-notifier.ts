@@ -6,16 +6,16 @@ import { isAllowed } from '../tree/permissions.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 
 /**
- * Tells watchers of what changed, and counts them. A watcher that may not read the znode is told nothing, but its one-shot
- * watch is gone (CVE-2024-23944).
+ * Sends and counts watch events. A watcher that may not read the znode gets no event, but still loses its one-shot
+ * watch (CVE-2024-23944).
  */
 export class WatchNotifier {
   readonly #watches: WatchTable<ClientConnection>;
   readonly #metrics: ServerMetrics;
-  /** The change whose watches are being told. */
+  /** The change whose watches are firing. */
   #change: Change | undefined;
   #zxid: Zxid = ZERO_ZXID;
-  /** Watchers that were told of it, of the znode and of its parent's children. 0 between changes. */
+  /** Watches fired on the znode and on its parent's children. 0 between changes. */
   #told = 0;
   #toldOfChildren = 0;
 

@@ -2,22 +2,22 @@ import type { Txn } from 'zookeeper-protocol-ts';
 import type { Request } from '../request/request.ts';
 import type { Proposal } from '../zab/proposal.ts';
 
-/** How writes get to agreement, and what of it comes back to whom: as the server's role has it. */
+/** The write path of a role: `Proposals` on a leader or standalone server, `Forwarding` on a learner. */
 export interface Writes<R extends Request> {
-  /** Has a write agreed on. */
+  /** Submits a write for commit. */
   submit(request: R): void;
-  /** Has everything that was agreed on so far arrive here. */
+  /** Starts a sync, which completes once all earlier commits are delivered here. */
   sync(request: R): void;
   /** @returns the request that asked for it */
   onSyncCompleted(id: number): R;
-  /** The transaction of a proposal that was agreed on, before it is applied. */
+  /** Returns the transaction of a committed proposal, before it is applied. */
   onDeliver(proposal: Proposal): Delivered<R>;
-  /** It was applied. */
+  /** Called after the transaction was applied. */
   onApplied(proposal: Proposal): void;
 }
 
 export interface Delivered<R extends Request> {
   readonly txn: Txn;
-  /** The request of this server's own that it answers; undefined for those of others. */
+  /** The matching request; undefined if it wasn't submitted here. */
   readonly request: R | undefined;
 }
