@@ -8,7 +8,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 
-/** An acknowledgement, or a commit: without data and identities. */
+/** The size of an ack or a commit, which has no data and no identities. */
 const BARE_PACKET_BYTES = 20;
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(QuorumPacketType));
@@ -17,21 +17,23 @@ const STRING_BYTES_MIN = 4;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Cuts a stream into quorum packets, which have no length in front: where one ends is known when its parts have arrived. What is
- * not a packet, a snapshot, can be taken out between two.
+ * Splits a stream into quorum packets. Packets have no length prefix, so the reader parses their fields to find the
+ * end. `takeRest` extracts a snapshot that lies between two packets.
  */
 export class QuorumPacketReader {
   readonly #bytesMax: number;
   #buffered: Buffer = EMPTY;
-  /** Reads `#buffered`: it stands behind the last packet that was taken out. */
+  /** Reads `#buffered`, positioned after the last returned packet. */
   #reader = new JuteReader(EMPTY);
-  /** Arrived behind `#buffered`, and not joined to it before the next packet needs it: a large one comes in hundreds of chunks. */
+  /** Chunks that follow `#buffered`. They are joined only when needed: a large packet has hundreds of chunks. */
   #chunks: Buffer[] = [];
   #chunkBytes = 0;
-  /** At least so many bytes the next packet has, as far as is known. */
+  /** A lower bound for the size of the next packet. */
   #wantedBytes = 0;
 
-  /** @param options `bytesMax`: the longest data or string that is accepted. Default: what servers of Apache's accept by default */
+  /**
+   * @param options `bytesMax`: the longest data or string that is accepted. Default: Apache ZooKeeper's default limit
+   */
   constructor({ bytesMax = proposalBytesMax(FRAME_BYTES_MAX_DEFAULT) }: { bytesMax?: number } = {}) {
     this.#bytesMax = bytesMax;
   }
@@ -41,7 +43,7 @@ export class QuorumPacketReader {
     this.#chunkBytes += bytes.length;
   }
 
-  /** All that has arrived and is no packet yet: the caller takes it. */
+  /** Removes and returns all bytes that were not yet read as packets. */
   takeRest(): Buffer {
     this.#joinChunks();
     const rest = this.#reader.peekRemaining();
@@ -51,9 +53,9 @@ export class QuorumPacketReader {
   }
 
   /**
-   * The next whole packet, or undefined until more has arrived. Its data are a view of the bytes received. Of acknowledgements and
-   * of commits in a row the last one is returned: transactions are logged and committed in order, so it says what all of them say.
-   * @throws MarshallingError for what can't be one: the stream can't be read any further
+   * Returns the next complete packet, or undefined until more has arrived. Its data is a view of the received bytes.
+   * Consecutive acks or commits collapse into the last one, because transactions are logged and committed in order.
+   * @throws MarshallingError for a malformed packet; the stream is unusable afterwards
    */
   next(): QuorumPacket | undefined {
     if (this.#reader.remaining + this.#chunkBytes < this.#wantedBytes) return undefined;
@@ -73,7 +75,7 @@ export class QuorumPacketReader {
     this.#chunkBytes = 0;
   }
 
-  /** Whether this packet and the one behind it acknowledge, or commit, two transactions that follow each other. */
+  /** Whether this packet and the next one ack, or commit, two consecutive transactions. */
   #isRepeatedByNext(): boolean {
     const at = this.#reader.offset;
     const next = at + BARE_PACKET_BYTES;
@@ -84,7 +86,7 @@ export class QuorumPacketReader {
       return false;
     const counter = bytes.readUInt32BE(at + 8);
     return (
-      // That of an epoch's beginning is about no transaction.
+      // Counter 0 marks the start of an epoch, not a transaction.
       counter > 0 &&
       bytes.readUInt32BE(next + 8) === counter + 1 &&
       bytes.readInt32BE(next + 4) === bytes.readInt32BE(at + 4) &&
@@ -102,7 +104,7 @@ export class QuorumPacketReader {
   #isWhole(): boolean {
     if (!this.#hasArrived(this.#reader.offset + 4)) return false;
     const type = this.#buffered.readInt32BE(this.#reader.offset);
-    // Something else may listen there, and what it says can be taken for any length.
+    // The peer may speak another protocol, whose bytes would be misread as lengths.
     if (!TYPES.has(type)) throw new MarshallingError(`a quorum packet of the unknown type ${type}`);
     const data = this.#endOf(this.#reader.offset + TYPE_AND_ZXID_BYTES);
     if (!this.#hasArrived(data + 4)) return false;
@@ -115,7 +117,7 @@ export class QuorumPacketReader {
     return this.#hasArrived(end);
   }
 
-  /** Where the buffer or string at `at` ends, or its length if that has not arrived. */
+  /** The end of the buffer or string at `at`, or the end of its length field if that has not arrived. */
   #endOf(at: number): number {
     if (this.#buffered.length < at + 4) return at + 4;
     const length = this.#buffered.readInt32BE(at);

@@ -8,22 +8,22 @@ import { proposalBytesMax } from '../zab/proposal.ts';
 import { QuorumPacketReader } from './quorum-packets.ts';
 import { SnapshotStream } from './snapshot-stream.ts';
 
-/** What the stream belongs to. */
+/** Receives the events of a {@link QuorumStream}. */
 export interface QuorumStreamOwner {
   /** The largest request of a client, in bytes. */
   readonly frameBytesMax: number;
   onMessage(link: LinkId, message: QuorumMessage): void;
   /** Called once, whoever ended it. */
   onLinkClosed(link: LinkId, reason: string): void;
-  /** Something was written: {@link QuorumStream.flush} at the end of the turn. */
+  /** The owner must call {@link QuorumStream.flush} at the end of the turn. */
   onLinkWritten(stream: QuorumStream): void;
-  /** A part of the history has left for the other end: {@link QuorumStream.sendMore} in a turn of its own. */
+  /** Part of the history was sent. The owner must call {@link QuorumStream.sendMore} in a later turn. */
   onHistoryTaken(stream: QuorumStream): void;
   /** All slices of {@link QuorumStream.sendHistory} were written. */
   onHistorySent(link: LinkId): void;
 }
 
-/** Takes in a snapshot as it arrives. */
+/** Receives a snapshot chunk by chunk. */
 export interface SnapshotSink {
   write(bytes: Uint8Array): void;
   /** All of it has arrived. */
@@ -31,9 +31,9 @@ export interface SnapshotSink {
 }
 
 /**
- * A stream between a leader and a learner (`LearnerHandler`, `Learner`): packets in both directions, and once, from the leader,
- * a snapshot between two of them. What is written in a turn leaves in one piece; of what is long, the history, a slice when there is
- * room for it.
+ * A stream between a leader and a learner (`LearnerHandler`, `Learner`). It carries packets in both directions, and at
+ * most one snapshot from the leader. The packets of a turn are sent in one write. History is sent slice by slice, as
+ * the stream drains.
  */
 export class QuorumStream implements StreamHandler {
   readonly link: LinkId;
@@ -48,14 +48,14 @@ export class QuorumStream implements StreamHandler {
   /** The rest of the history that is being sent. */
   #slices: Generator<Uint8Array, void, void> | undefined;
   #isPaused = false;
-  /** Arrived, and not read because the stream is paused. */
+  /** Bytes that were received but not read, because the stream is paused. */
   #unread = EMPTY;
   #isClosed = false;
 
-  /** Messages that wait for the network, as far as it has told. */
+  /** Messages written since the stream last drained. */
   #queuedPackets = 0;
 
-  /** @param sender who is at the other end */
+  /** @param sender the role of the other end */
   constructor(link: LinkId, owner: QuorumStreamOwner, stream: Stream, sender: Sender, establishedAt: Millis = 0) {
     this.link = link;
     this.statistics = new LearnerStatistics(establishedAt);
@@ -94,7 +94,7 @@ export class QuorumStream implements StreamHandler {
 
   /**
    * Sends a snapshot or a part of the log, slice by slice as the other end takes them. Nothing else may be sent before
-   * {@link QuorumStreamOwner.onHistorySent}. Slices that end in an error end the stream.
+   * {@link QuorumStreamOwner.onHistorySent}. If the generator throws, the stream closes.
    */
   sendHistory(slices: Generator<Uint8Array, void, void>): void {
     this.flush();
@@ -106,7 +106,7 @@ export class QuorumStream implements StreamHandler {
     this.sendMore();
   }
 
-  /** The next slices of the history, as far as there is room for them. */
+  /** Sends more slices of the history while the stream has room. */
   sendMore(): void {
     while (this.#slices !== undefined && !this.#isClosed && this.#stream.queuedBytes < HISTORY_BYTES_QUEUED_MAX) {
       const slice = this.#nextSlice(this.#slices);
@@ -120,7 +120,7 @@ export class QuorumStream implements StreamHandler {
     }
   }
 
-  /** A snapshot follows, behind the packet that was received last. */
+  /** Treats the bytes after the last received packet as a snapshot. */
   receiveSnapshot(sink: SnapshotSink): void {
     this.#snapshot = { stream: new SnapshotStream((bytes) => sink.write(bytes)), sink };
   }
@@ -169,7 +169,7 @@ export class QuorumStream implements StreamHandler {
   onDrain(): void {
     this.#queuedPackets = 0;
     if (this.#slices === undefined) return;
-    // Not at once: the system may take megabytes within one turn of this process, and nobody else would have theirs.
+    // Continue in a later turn. The kernel may accept megabytes at once, which would starve other work.
     this.#owner.onHistoryTaken(this);
   }
 
@@ -188,7 +188,7 @@ export class QuorumStream implements StreamHandler {
     if (this.#isPaused) this.#unread = Buffer.concat([this.#unread, rest]);
   }
 
-  /** @returns what has arrived behind the snapshot, once that is whole */
+  /** @returns the bytes after the snapshot, once it is complete */
   #readSnapshot({ stream, sink }: { stream: SnapshotStream; sink: SnapshotSink }, bytes: Buffer): Buffer | undefined {
     const behind = stream.push(bytes);
     if (behind === undefined) return undefined;
@@ -197,7 +197,7 @@ export class QuorumStream implements StreamHandler {
     return behind;
   }
 
-  /** @returns what has arrived behind the last packet, if that is not the beginning of another one that is read now */
+  /** @returns the remaining bytes, if a packet started a snapshot or paused the stream */
   #readPackets(bytes: Buffer): Buffer | undefined {
     this.#packets.push(bytes);
     while (!this.#isClosed) {
@@ -211,7 +211,7 @@ export class QuorumStream implements StreamHandler {
     return undefined;
   }
 
-  /** @returns undefined when there is none any more, or the stream is closed because there should be */
+  /** @returns undefined after the last slice, or after a read error has closed the stream */
   #nextSlice(slices: Generator<Uint8Array, void, void>): Uint8Array | undefined {
     try {
       const { done, value } = slices.next();
@@ -226,7 +226,7 @@ export class QuorumStream implements StreamHandler {
   #end(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // The tree keeps what changes until then.
+    // Release the snapshot. Until then, the tree retains the old state of changed znodes.
     this.#slices?.return();
     this.#slices = undefined;
     this.#unread = EMPTY;
@@ -234,17 +234,17 @@ export class QuorumStream implements StreamHandler {
   }
 }
 
-/** What a message is about. */
+/** The zxid that a message refers to. */
 const zxidOf = (message: QuorumMessage): Zxid | undefined =>
   'zxid' in message ? message.zxid : 'proposal' in message ? message.proposal.zxid : undefined;
 
 const EMPTY = Buffer.alloc(0);
 /**
- * The largest transaction that is taken from a leader. Apache's may propose one that its own learners refuse, such as the end of a
- * session with many ephemerals: the ensemble goes on as long as others take it.
+ * The largest transaction accepted from a leader. An Apache ZooKeeper leader may propose one that its own learners
+ * reject, such as closing a session with many ephemerals. The ensemble survives if enough others accept it.
  */
 const LEADER_BYTES_MAX = 256 * 1024 * 1024;
-/** So much of the history may wait for the network at a time: the system has as much again of it, at least. */
+/** Limit for history bytes queued in this process. The kernel buffers at least as much again. */
 const HISTORY_BYTES_QUEUED_MAX = 128 * 1024;
-/** Who leaves more unread is cut off: the leader's memory is not its. */
+/** A peer with more unread bytes is disconnected, so that it can't exhaust the leader's memory. */
 const QUEUED_BYTES_MAX = 256 * 1024 * 1024;

@@ -1,18 +1,15 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
 import { type Address, log, type Millis, type RunLog } from '../ports.ts';
 
-/** Two servers that look for a leader replace each other's connections. So one that has ended is given this time to come back. */
+/** Grace period for a lost connection. During an election, servers routinely replace each other's connections. */
 const RETURN_MS = 1000;
 
-/**
- * Tells the operator which servers can't be reached, where and why, and when they are back: a line for each change, however often they are
- * tried.
- */
+/** Logs which servers are unreachable and why, and when they return. It logs one line per change, not per attempt. */
 export class Reachability {
   readonly #runLog: RunLog;
-  /** What is wrong with each that can't be reached. */
+  /** The last logged problem of each unreachable server. */
   readonly #problems = new Map<ServerId, string>();
-  /** Those whose connection has ended, and who may come back yet. */
+  /** Disconnected servers that are still within the grace period. */
   readonly #lost = new Map<ServerId, { readonly since: Millis; readonly report: () => void }>();
 
   constructor(runLog: RunLog) {
@@ -27,12 +24,12 @@ export class Reachability {
     for (const { since, report } of [...this.#lost.values()]) if (now >= since + RETURN_MS) report();
   }
 
-  /** Its connection has ended. {@link nextDeadline} may have changed. */
+  /** Records a lost connection. {@link nextDeadline} may have changed. */
   onLost(server: ServerId, addresses: readonly Address[], reason: string, now: Millis): void {
     this.#lost.set(server, { since: now, report: () => this.onFailure(server, addresses, reason) });
   }
 
-  /** @param addresses as the list of servers has them */
+  /** @param addresses the server's configured addresses */
   onFailure(server: ServerId, addresses: readonly Address[], reason: string): void {
     const problem = `server ${server} can't be reached at ${addresses.map(textOf).join(', ')}: ${reason}`;
     this.#lost.delete(server);
@@ -47,5 +44,5 @@ export class Reachability {
   }
 }
 
-/** An IPv6 address in brackets. */
+/** Formats `host:port`, with an IPv6 address in brackets. */
 export const textOf = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;

@@ -5,9 +5,9 @@ import type { QuorumMessage } from '../zab/messages.ts';
 import type { Proposal } from '../zab/proposal.ts';
 
 /**
- * Only servers of Apache's can change the members of a running ensemble. A member of ours that went on with the old list would count
- * quorums that are none.
- * @returns why this server can't go on with its leader, if so: the leader has another list than `own`
+ * Detects a reconfiguration, which only Apache ZooKeeper servers can perform. If this server kept its old member list,
+ * it would count false quorums.
+ * @returns the reason to stop, if the leader's list differs from `own`
  */
 export function whyNotWith(message: QuorumMessage, own: Ensemble): string | undefined {
   const text = configurationIn(message);
@@ -19,7 +19,7 @@ export function whyNotWith(message: QuorumMessage, own: Ensemble): string | unde
 function configurationIn(message: QuorumMessage): string | undefined {
   switch (message.kind) {
     case 'newLeader':
-      // Lists that nobody can reconfigure have the version 0: there each server keeps its own.
+      // A static list has version 0, and each server keeps its own.
       return /^version=0*[1-9a-f]/im.test(message.configuration) ? message.configuration : undefined;
     case 'proposal':
     case 'inform':
@@ -29,7 +29,7 @@ function configurationIn(message: QuorumMessage): string | undefined {
   }
 }
 
-/** By the last byte of the type, behind session, cxid, zxid and time: no other type ends with it. */
+/** Checks the last byte of the type, which follows session, cxid, zxid and time. No other type ends in this byte. */
 const isReconfiguration = ({ bytes }: Proposal): boolean => bytes[31] === OpCode.reconfig;
 
 function proposed({ bytes }: Proposal): string {
@@ -72,7 +72,7 @@ function isSameMember(own: Member, theirs: Member | undefined): boolean {
   );
 }
 
-/** Each server may write a host in its own way: as a name or as an address, and itself as all addresses. */
+/** Servers may spell a host differently: as a name, as an address, or as the wildcard for themselves. */
 function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   if (a.port !== b.port) return false;
   const hosts = [a.host, b.host].map((host) => host.toLowerCase());

@@ -1,13 +1,14 @@
 /**
- * How the members of an ensemble agree on the secret of session passwords, during one reign. Only members that announce this
- * program take part.
+ * How the members of an ensemble agree on the secret of session passwords, under one leader. Only members that announce
+ * this program take part.
  *
- * 1. A learner reports the secret that it has, as soon as it serves. A leader that has lost the secret gets it back this way.
+ * 1. A learner reports the secret that it has, as soon as it serves. A leader that has lost the secret gets it back
+ *    this way.
  * 2. The leader sends its secret and the password mode: in reply, and after each change.
  * 3. The learner stores the secret, and confirms it with another report.
  *
- * What must hold: steps 1 and 2 precede the pings that grant the first leases. So no server checks a password before it has the
- * secret that a quorum knows.
+ * Invariant: steps 1 and 2 precede the pings that grant the first leases. So no server checks a password before it has
+ * the secret that a quorum knows.
  */
 import { type ServerId, toServerId } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -34,7 +35,9 @@ export class SecretExchange {
   readonly #members: readonly ServerId[];
   #mode: PasswordMode = 'pending';
   #lastLogged = '';
-  /** On a leader: new sessions wait for the last confirmations until then. One member's slow disk must not block them. */
+  /**
+   * On a leader: new sessions wait for the last confirmations until then. One member's slow disk must not block them.
+   */
   #pendingUntil: Millis | undefined;
   /** On a leader: the learners that have reported, and what each was sent last. */
   readonly #sent = new Map<LinkId, SecretMessage | undefined>();
@@ -87,7 +90,7 @@ export class SecretExchange {
     if (this.#options.agreement.peer.role === 'leader') this.#decide(this.#options.file.secret);
   }
 
-  /** Time has passed. A leader wakes twice a tick. */
+  /** Rechecks a pending mode. A leader wakes twice per tick. */
   wake(): void {
     if (this.#mode === 'pending') this.onLearnersChanged();
   }

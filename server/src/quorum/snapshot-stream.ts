@@ -1,6 +1,6 @@
 import { MarshallingError } from 'zookeeper-protocol-ts';
 
-/** What stands behind the contents of a snapshot that is sent to a learner. */
+/** The string that ends a snapshot sent to a learner. */
 export const SNAPSHOT_SIGNATURE = 'BenWasHere';
 
 /** The path that ends the znodes (`storage/snapshot-format.ts`). */
@@ -9,15 +9,15 @@ const EMPTY = Buffer.alloc(0);
 const SESSION_BYTES = 12;
 const ACL_NUMBER_BYTES = 8;
 const PERMISSIONS_BYTES = 4;
-/** The number of its ACL, and its stat. */
+/** A znode ends with its ACL number and its stat. */
 const ZNODE_END_BYTES = 8 + 60;
 const LENGTH_MAX = 0x4000_0000;
 
 type Part = 'sessionCount' | 'sessions' | 'aclCount' | 'acls' | 'znodes' | 'signature' | 'end';
 
 /**
- * Finds the end of a snapshot in a stream, where it has no length in front: session table, ACL table and znodes as in a file (see
- * `storage/snapshot-format.ts`), and the signature. Whether what it holds makes sense is seen when it is read.
+ * Finds the end of a streamed snapshot, which has no length prefix. It consists of sessions, ACLs and znodes as in
+ * `storage/snapshot-format.ts`, then the signature. The contents are validated later, when they are loaded.
  */
 export class SnapshotStream {
   readonly #onContents: (bytes: Uint8Array) => void;
@@ -26,14 +26,14 @@ export class SnapshotStream {
   #left = 0;
   #rest: Buffer = EMPTY;
 
-  /** @param onContents is given the contents as they arrive, without the signature */
+  /** @param onContents receives the contents as they arrive, without the signature */
   constructor(onContents: (bytes: Uint8Array) => void) {
     this.#onContents = onContents;
   }
 
   /**
-   * @returns what belongs to the stream behind the snapshot; undefined until that has been reached
-   * @throws MarshallingError for what can't be a snapshot
+   * @returns the bytes after the snapshot; undefined until the snapshot is complete
+   * @throws MarshallingError for a malformed snapshot
    */
   push(bytes: Uint8Array): Buffer | undefined {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -55,7 +55,7 @@ export class SnapshotStream {
     return behind;
   }
 
-  /** Where the element at `at` ends, all of it arrived; undefined otherwise. */
+  /** Returns the end of the element at `at`, or undefined if it is incomplete. */
   #skip(buffer: Buffer, at: number): number | undefined {
     switch (this.#part) {
       case 'sessionCount':

@@ -23,17 +23,17 @@ export interface StoredHistoryOptions {
   readonly logDisk: Disk;
   /** May be the same as `logDisk`. */
   readonly snapshotDisk: Disk;
-  /** Where it is noted that there is a log. Undefined: a missing one is not noticed. */
+  /** Holds the note that a log exists. Without it, the server can't detect a missing log. */
   readonly noteDisk?: Disk | undefined;
   readonly gzip: Gzip | undefined;
   /** The log is durable up to here. */
   readonly onSynced: (zxid: Zxid) => void;
   readonly onSlowSync: (ms: Millis, fileBytes: number) => void;
-  /** The disk refused something, or holds what can't be: the server stops. */
+  /** A disk operation failed, or the stored data is inconsistent. The server must stop. */
   readonly onFailure: (error: Error) => void;
 }
 
-/** What is open: another one after the history was cut or replaced. */
+/** The open storage. It is recreated after the history is truncated or replaced. */
 interface Open {
   readonly database: Database;
   readonly snapshots: Snapshots;
@@ -43,8 +43,8 @@ interface Open {
 }
 
 /**
- * The history of a server on its disks, and in memory what came of it: recovered at the start, and again when a leader has it cut
- * or replaced. In between nothing may be appended or delivered, and agreement asks for nothing.
+ * A server's snapshots and logs, and the database recovered from them. Recovery runs at the start, and again after a
+ * leader truncates or replaces the history. During such a change, `QuorumPeer` must not append or deliver anything.
  */
 export class StoredHistory {
   readonly #options: StoredHistoryOptions;
@@ -52,9 +52,9 @@ export class StoredHistory {
   readonly #note: LogNote | undefined;
   /** Undefined before it is recovered, and while it is being changed. */
   #open: Open | undefined;
-  /** Of the latest recovery. */
+  /** The result of the latest recovery. */
   #database = new Database();
-  /** Of the learners that are behind, or were. */
+  /** The feeds of learners that had to catch up. */
   readonly #feeds = new Set<HistoryFeed>();
 
   constructor(options: StoredHistoryOptions) {
@@ -74,7 +74,7 @@ export class StoredHistory {
     return this.#open !== undefined;
   }
 
-  /** Whether more should wait for the disk before it comes: the history is being changed, or the log is behind. */
+  /** Whether input should pause, because the history is being changed or the log has a backlog. */
   get isBusy(): boolean {
     return this.#open === undefined || this.#open.log.queuedBytes > this.#options.config.logQueuedBytesMax;
   }
@@ -87,7 +87,7 @@ export class StoredHistory {
     return this.#opened().log;
   }
 
-  /** @param opened called once: with what was found, or with why the files can't be used */
+  /** @param opened called once, with the result of recovery or its error */
   open(opened: (outcome: Recovered | { readonly error: Error }) => void): void {
     try {
       this.#note?.requireLog();
@@ -102,7 +102,7 @@ export class StoredHistory {
     });
   }
 
-  /** Without a note nobody knows: it may be the snapshot of a leader, or one that an operator has restored. */
+  /** Without a note, a missing log may be legitimate: the snapshot may come from a leader or from a backup. */
   #warnOfMissingLog({ snapshot, files, emptyFiles }: Recovered): void {
     const { logDisk, snapshotDisk, runLog } = this.#options;
     if (logDisk === snapshotDisk || snapshot === undefined || snapshot.zxid === ZERO_ZXID) return;
@@ -120,7 +120,7 @@ export class StoredHistory {
     });
   }
 
-  /** What one learner will be sent. To be closed when the learner is gone. */
+  /** Creates the history feed for one learner. Close it when the learner disconnects. */
   feed(): HistoryFeed {
     const { logDisk: disk, clock, runLog } = this.#options;
     const feed = new HistoryFeed({
@@ -135,7 +135,10 @@ export class StoredHistory {
     return feed;
   }
 
-  /** The original's rule: a part of what a snapshot takes on the disk; as much as there is with 0, or without a snapshot. */
+  /**
+   * Apache ZooKeeper's rule: a fraction of the newest snapshot's file size. With factor 0 or without a snapshot, only
+   * `LOG_BYTES_MAX` applies.
+   */
   #logBytesMax(): number | undefined {
     const { config, snapshotDisk } = this.#options;
     const { snapshotSizeFactor: factor } = config;
@@ -157,20 +160,20 @@ export class StoredHistory {
     return needed;
   }
 
-  /** Whether the files go back so far that it can be cut there. */
+  /** Whether the files reach back far enough to truncate the history at `zxid`. */
   goesBackTo(zxid: Zxid): boolean {
     return goesBackTo(this.#folders, zxid);
   }
 
-  /** Drops what is behind `after`, to which it goes back. `done` when that is durable, and recovered. */
+  /** Drops all transactions after `after`, which must pass `goesBackTo`. Calls `done` after syncing and recovering. */
   truncate(after: Zxid, done: () => void): void {
     this.#options.runLog.warn(`the history is cut behind zxid ${toHex(after)}: the leader does not have what follows`);
     this.#change((changed) => truncateHistory(this.#folders, after, changed), after, done);
   }
 
   /**
-   * Begins to take in a snapshot from the leader; undefined if the disk refuses.
-   * @param onWritten less of it waits for the disk
+   * Starts to receive a snapshot from the leader. Returns undefined after a disk error.
+   * @param onWritten called when the write backlog shrinks
    */
   receive(zxid: Zxid, onWritten: () => void): ReceivedSnapshot | undefined {
     const { runLog } = this.#options;
@@ -183,12 +186,12 @@ export class StoredHistory {
     }
   }
 
-  /** Makes it the history. `done` when that is durable, and recovered. */
+  /** Replaces the history with the snapshot. Calls `done` after syncing and recovering. */
   install(snapshot: ReceivedSnapshot, zxid: Zxid, done: () => void): void {
     this.#change((changed) => snapshot.install(changed), zxid, done);
   }
 
-  /** Makes what was appended durable, and gives up the snapshot that is being written. */
+  /** Syncs the log and abandons any snapshot that is being written. */
   close(closed: Done): void {
     const open = this.#open;
     if (open === undefined) return closed(null);
@@ -200,7 +203,7 @@ export class StoredHistory {
     this.#open?.snapshots.close(() => undefined);
   }
 
-  /** Closes the files, has them changed, and recovers from them: the history must end at `zxid` then. */
+  /** Closes the files, runs `change` and recovers again. The history must then end at `zxid`. */
   #change(change: (changed: Done) => void, zxid: Zxid, done: () => void): void {
     const { onFailure, logDisk } = this.#options;
     const { log, snapshots } = this.#opened();
@@ -221,7 +224,7 @@ export class StoredHistory {
         onFailure(toError(error));
       }
     };
-    // Maybe no log is left.
+    // The change may remove all logs, so drop the note first.
     const dropNote = (): void => {
       if (this.#note === undefined) begin();
       else this.#note.drop((error) => (error === null ? begin() : onFailure(error)));
@@ -276,5 +279,8 @@ export class StoredHistory {
   }
 }
 
-/** So many bytes of log at the most are sent in place of a snapshot: a learner has them in memory until it serves. Ours. */
+/**
+ * The most bytes of log to send instead of a snapshot, because a learner holds them in memory until it serves. Apache
+ * ZooKeeper has no such limit.
+ */
 const LOG_BYTES_MAX = 256 * 1024 * 1024;
