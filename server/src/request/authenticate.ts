@@ -1,21 +1,21 @@
 import type { AuthPacket, Id } from 'zookeeper-protocol-ts';
 
 /**
- * What a client proves by an auth packet: identities for its connection, beside the address that it comes from (the original's
- * `DigestAuthenticationProvider` and `IPAuthenticationProvider`). Which znodes these open is up to `tree/permissions.ts`.
+ * Turns an auth packet into identities, which a connection holds in addition to its address (Apache ZooKeeper's
+ * `DigestAuthenticationProvider` and `IPAuthenticationProvider`). `tree/permissions.ts` checks them against ACLs.
  */
 
 export interface AuthenticationOptions {
   /** Where the connection comes from. */
   readonly address: string;
-  /** `super:` and the base64 of a hash: who proves to be that user passes everywhere (`superDigest`). */
+  /** The identity that passes all ACL checks: `super:` and the base64 of a hash (`superDigest`). */
   readonly superDigest: string | undefined;
   sha1(bytes: Uint8Array): Uint8Array;
 }
 
 /**
- * The identities that credentials prove, or undefined if they prove none: the scheme is unknown, or they are missing. A
- * password is never wrong: another one is another identity.
+ * Returns the identities for the credentials, or undefined for an unknown scheme or missing credentials. A wrong
+ * password doesn't fail: it gives a different identity.
  */
 export function authenticate({ scheme, auth }: AuthPacket, options: AuthenticationOptions): readonly Id[] | undefined {
   switch (scheme) {

@@ -10,14 +10,14 @@ import type { WatchTable } from '../watch/watch-table.ts';
 import type { ClientRequest, Origin } from './request.ts';
 
 /**
- * Watches as requests of their own. They concern only the connection that asks: no permission is asked for, for events are
- * checked when they are told, and the znode need not exist.
+ * Requests that add, check or remove a watch of the requesting connection. The znode need not exist. They need no
+ * permission, because ACLs are checked when an event fires.
  */
 
 /** The reply to a request whose watch exceeds a memory limit. Clients don't retry this code. */
 export const WATCH_REFUSED = ErrorCode.QUOTA_EXCEEDED;
 
-/** A watch that stays when it fires. */
+/** Adds a persistent watch. */
 export function addWatch<O extends Origin>(
   request: ClientRequest<O>,
   watches: WatchTable<O>,
@@ -33,15 +33,15 @@ export function addWatch<O extends Origin>(
 }
 
 /**
- * Whether the connection has such a watch; nothing is changed. Java's client asks this, and not for the removal, when it takes
- * away one watcher of its own.
+ * Checks whether the connection has such a watch. The Java client sends this instead of removeWatches when it removes a
+ * single watcher.
  */
 export function checkWatches<O extends Origin>(request: ClientRequest<O>, watches: WatchTable<O>): ErrorCode {
   const { path, type } = operations.checkWatches.request.read(request.body);
   return watches.has(path, watcherType(type), request.origin) ? ErrorCode.OK : ErrorCode.NO_WATCHER;
 }
 
-/** Takes a watch of the connection away, without an event. */
+/** Removes a watch of the connection without sending an event. */
 export function removeWatches<O extends Origin>(request: ClientRequest<O>, watches: WatchTable<O>): ErrorCode {
   const { path, type } = operations.removeWatches.request.read(request.body);
   return watches.remove(path, watcherType(type), request.origin) ? ErrorCode.OK : ErrorCode.NO_WATCHER;

@@ -2,7 +2,7 @@ import { JuteReader, MarshallingError, OpCode } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import type { Request } from './request.ts';
 
-/** About what a child's name or an ACL entry takes in a reply. */
+/** The approximate size of a child's name or an ACL entry in a reply. */
 const ELEMENT_BYTES = 32;
 
 /** Estimates the reply to a read of children or of an ACL, without executing it. 0 for other requests. */

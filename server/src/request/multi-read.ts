@@ -3,12 +3,12 @@ import type { DataTree } from '../tree/data-tree.ts';
 import type { Principal } from '../tree/permissions.ts';
 import { mayRead } from '../tree/read-access.ts';
 
-/** Beyond so many bytes of data and names a multiRead is refused: a small request could ask for any amount of memory. */
+/** Limit for the data and names in a multiRead result. Without it, a small request could exhaust memory. */
 const RESULT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * What each read of a multiRead gives, from one state of the tree: an error of one leaves the others alone. They leave no
- * watches, whatever they ask for, as in the original.
+ * Executes all reads against one state of the tree. A failed read doesn't affect the others. Watch flags are ignored,
+ * as in Apache ZooKeeper.
  * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX}
  */
 export function multiRead(reads: readonly MultiOperation[], tree: DataTree, principal: Principal): MultiResult[] {
@@ -35,7 +35,7 @@ function readOne({ type, request }: MultiOperation, tree: DataTree, principal: P
 const viewOf = (data: Uint8Array | null): Buffer | null =>
   data === null ? null : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 
-/** In front of each name. */
+/** The length prefix of each name. */
 const LENGTH_BYTES = 4;
 
 function bytesOf(result: MultiResult): number {

@@ -4,7 +4,7 @@ import { type Quotas, quotaGuardOf } from '../tree/quota.ts';
 import type { OutstandingChanges, ZnodeOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
-/** What a write is checked against. */
+/** The state and rules that a write is validated against. */
 export interface Outlook {
   /** The zxid that the transaction will have. */
   readonly zxid: Zxid;
@@ -17,36 +17,36 @@ export interface Outlook {
   isOpen(session: SessionId): boolean;
 }
 
-/** What the configuration says about writes; the names are those of the original's settings. */
+/** The settings that affect writes, named as in Apache ZooKeeper. */
 export interface WriteRules {
   /** Whether there may be znodes with a time to live. */
   readonly extendedTypesEnabled: boolean;
-  /** Whether a hard quota refuses what exceeds it. */
+  /** Whether writes that exceed a hard quota are rejected. */
   readonly enforceQuota: boolean;
   readonly reconfigEnabled: boolean;
 }
 
-/** A write that can't be done, with the code that the client gets. Expected, so a value and not a throw. */
+/** A rejected write and its error code. Rejections are routine, so they are returned rather than thrown. */
 export interface Refusal {
   readonly refused: ErrorCode;
 }
 
-/** A request would become a transaction of more than `txnBytesMax` bytes, because of the identities that `auth` stands for. */
+/** A transaction would exceed `txnBytesMax`, because `auth` ACL entries expand to all identities of the client. */
 export class TxnTooLargeError extends Error {
   override readonly name = 'TxnTooLargeError';
   override readonly message = 'the transaction has too many bytes';
 }
 
-/** Of a request that names the version that it is based on: any will do. */
+/** The expected version that matches any version. */
 export const ANY_VERSION = -1;
 
-/** The server itself, which asks for nothing that needs a permission. */
+/** The principal of the server's own requests, which need no permission. */
 const NOBODY: Principal = { identities: [], isSuperuser: false };
 
-/** In whose name a write is asked for. */
+/** The principal whose permissions apply to a write. */
 export const principalOf = (request: Request): Principal => request.origin ?? NOBODY;
 
-/** Whether the sender has a permission on a znode as it will be. */
+/** Whether the sender has a permission on a znode, taking outstanding changes into account. */
 export const mayDo = (request: Request, node: ZnodeOutlook, permission: number, changes: OutstandingChanges): boolean =>
   isAllowed(node.acl, permission, principalOf(request)) && passesQuotaGuard(request, node.path, permission, changes);
 

@@ -4,7 +4,7 @@ import type { DataTree } from '../tree/data-tree.ts';
 import { isEphemeralOwner } from '../tree/owner.ts';
 import type { Znode } from '../tree/znode.ts';
 
-/** A znode as it will be once everything proposed so far has been applied: what a new request is checked against. */
+/** A znode's state after all outstanding proposals. New writes are validated against it. */
 export interface ZnodeOutlook {
   readonly path: string;
   readonly exists: boolean;
@@ -20,7 +20,7 @@ export interface ZnodeOutlook {
   readonly dataLength: number;
 }
 
-/** What a proposal will make of a znode. */
+/** A znode's state after one proposal. */
 interface ProposedOutlook {
   readonly zxid: Zxid;
   readonly outlook: ZnodeOutlook;
@@ -29,18 +29,17 @@ interface ProposedOutlook {
 }
 
 /**
- * The tree as it will be: the changes of proposals that are not applied yet, layered over the tree (the original's
- * `outstandingChanges`).
+ * Layers the changes of unapplied proposals over the tree (Apache ZooKeeper's `outstandingChanges`).
  *
- * Outlooks that have come true are not deleted one by one: from time to time a new map is begun with those that have not. A map
- * that grows and shrinks with every batch leaves a trail of old tables, which the collector takes to be long-lived, and with
- * them everything that stands in them: half a kilobyte for each create, until the next full collection.
+ * Applied entries are not deleted one by one. Instead, the map is occasionally rebuilt from the unapplied ones. A map
+ * that grows and shrinks with every batch leaves old hash tables, which the garbage collector treats as long-lived.
+ * They retain half a kilobyte per create until the next full collection.
  */
 export class OutstandingChanges {
   readonly #tree: DataTree;
   /** The latest outlook of every path that a proposal under way touches, and of some that are applied. */
   #latest = new Map<string, ProposedOutlook>();
-  /** Those under way in the order of the proposals. */
+  /** The unapplied entries, in proposal order. */
   readonly #queue = new Fifo<ProposedOutlook>();
   /** Everything up to here is in the tree. */
   #applied: Zxid = ZERO_ZXID;
@@ -49,7 +48,7 @@ export class OutstandingChanges {
     this.#tree = tree;
   }
 
-  /** How the znode will be, or undefined if there will be none. */
+  /** Returns the znode's future state, or undefined if it won't exist. */
   get(path: string): ZnodeOutlook | undefined {
     const latest = this.#latest.get(path);
     if (latest !== undefined && latest.zxid > this.#applied) return latest.outlook.exists ? latest.outlook : undefined;
@@ -84,7 +83,7 @@ export class OutstandingChanges {
     return [...paths];
   }
 
-  /** All paths that there will be, parents before their children; with their znodes, as far as these are in the tree already. */
+  /** Returns all future paths, parents first, each with its znode if the tree already has it. */
   znodes(): Map<string, Znode | undefined> {
     const znodes = new Map<string, Znode | undefined>();
     for (const node of this.#tree.znodes()) znodes.set(this.#tree.pathOf(node), node);
@@ -95,14 +94,14 @@ export class OutstandingChanges {
     return znodes;
   }
 
-  /** Marks a place to return to if what follows turns out to be refused. */
+  /** Returns a position for {@link rollBack}. */
   mark(): number {
     return this.#queue.length;
   }
 
-  /** Takes back everything put since `mark`. */
+  /** Undoes all changes since `mark`. */
   rollBack(mark: number): void {
-    // Most that is refused has put nothing yet.
+    // Most rejected writes have changed nothing.
     if (this.#queue.length === mark) return;
     for (const { outlook, hidden } of this.#queue.cut(mark).reverse()) {
       if (hidden === undefined) this.#latest.delete(outlook.path);
@@ -123,7 +122,7 @@ export class OutstandingChanges {
   }
 }
 
-/** So many outlooks that are applied may stay beside those under way, and as many as there are of those. */
+/** The map is rebuilt when it exceeds twice the number of unapplied entries by more than this. */
 const APPLIED_KEPT_MAX = 1024;
 
 /** The outlook of a new znode. */
@@ -145,12 +144,12 @@ export const created = (
 /** Whether an outlook is that of an ephemeral, which can't have children. */
 export const isEphemeralOutlook = (outlook: ZnodeOutlook): boolean => isEphemeralOwner(outlook.owner);
 
-/** What a change leaves as it was is left out. */
+/** Omitted fields stay unchanged. */
 export type OutlookChange = Partial<Omit<ZnodeOutlook, 'path' | 'owner'>>;
 
 /**
- * The outlook of a znode that is changed. Every outlook is made with the same fields in the same order, here as above: writes
- * go through several of them, and objects of one shape are made and read fastest.
+ * Copies an outlook with changes. The field order must match `created`: each write uses several outlooks, and V8 is
+ * fastest with objects of one shape.
  */
 export const changed = (outlook: ZnodeOutlook, change: OutlookChange): ZnodeOutlook => ({
   path: outlook.path,

@@ -13,7 +13,7 @@ import { ANY_VERSION, mayDo, type Outlook, principalOf, type Refusal } from './o
 import { changed } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
-/** Writes to a znode that exists. Each order of checks is the original's, and visible in the codes. */
+/** Prepares writes to an existing znode. The order of checks decides the error code, and follows Apache ZooKeeper. */
 
 export function prepareSetData(
   request: Request,
@@ -37,7 +37,7 @@ export function prepareSetData(
   return { type: OpCode.setData, path, data, version: next };
 }
 
-/** The version is that of the ACL, which counts for itself. */
+/** Checks the ACL version, which is separate from the data version. */
 export function prepareSetAcl(
   request: Request,
   { path, acl, version }: SetAclRequest,
@@ -71,6 +71,6 @@ export function prepareCheck(
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
   if (!mayDo(request, node, Permission.READ, changes)) return { refused: ErrorCode.NO_AUTH };
   if (version !== ANY_VERSION && version !== node.version) return { refused: ErrorCode.BAD_VERSION };
-  // Like a version afterwards, which is what the original's log has here.
+  // Apache ZooKeeper logs the version plus one here, as for a write.
   return { type: OpCode.check, path, version: (node.version + 1) | 0 };
 }

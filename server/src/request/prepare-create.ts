@@ -27,7 +27,7 @@ export type CreateOpCode =
   | typeof OpCode.createContainer
   | typeof OpCode.createTTL;
 
-/** A create of any kind; the order of the checks is the original's, and visible in the codes. */
+/** Prepares any kind of create. The order of checks decides the error code, and follows Apache ZooKeeper. */
 export function prepareCreate(
   request: Request,
   type: CreateOpCode,
@@ -64,18 +64,18 @@ export function prepareCreate(
   changes.put(zxid, changed(parent, { cversion: parentCversion, numChildren: parent.numChildren + 1 }));
   changes.put(zxid, created(path, { owner: ownerOf(request, type, ephemeral, ttlMs), acl, dataLength: bytes }));
   if (type === OpCode.createContainer) return { type, ...added };
-  // Only createTTL has one, and it always has one.
+  // `ttlMs` is set exactly for createTTL.
   if (ttlMs !== undefined) return { type: OpCode.createTTL, ...added, ttlMs };
   return { type: type === OpCode.create2 ? type : OpCode.create, ...added, ephemeral };
 }
 
-/** A time to live goes with its two modes and no other, and these two only with createTTL. */
+/** The two TTL modes require createTTL and a valid TTL. Other modes must not have a TTL. */
 const isTtlValid = (mode: CreateMode, ttlMs: number | undefined): boolean =>
   hasTtl(mode) ? ttlMs !== undefined && ttlMs > 0 && ttlMs <= TTL_MS_MAX : ttlMs === undefined;
 
 /**
- * What the raw owner field will be. The operation decides, as in the original: createContainer makes a container of any mode
- * without a time to live, and the flag of a container with another operation is an ordinary znode.
+ * Returns the raw owner field. As in Apache ZooKeeper, the operation decides, not the mode. createContainer makes a
+ * container for any mode without a TTL. The container flag with another operation makes an ordinary znode.
  */
 function ownerOf(request: Request, type: CreateOpCode, ephemeral: boolean, ttlMs: number | undefined): bigint {
   if (type === OpCode.createContainer) return CONTAINER_OWNER;

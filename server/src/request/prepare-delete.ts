@@ -16,7 +16,7 @@ import type { Request } from './request.ts';
 /** Znodes that are part of every tree. */
 const PERMANENT = new Set(['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config']);
 
-/** A client's delete. The permission is the parent's, and asked for before anything is said of the znode. */
+/** Prepares a client's delete. It checks the parent's ACL before revealing anything about the znode. */
 export function prepareDelete(
   request: Request,
   { path, version }: DeleteRequest,
@@ -36,7 +36,7 @@ export function prepareDelete(
   return { type: OpCode.delete, path };
 }
 
-/** The reaper's own delete: only what is still an empty container, or without children at the end of its time. */
+/** Prepares the server's own delete. The znode must still be a container or TTL znode without children. */
 export function prepareDeleteContainer(path: string, { zxid, changes }: Outlook): TxnBody | Refusal {
   const node = changes.get(path);
   const parent = changes.get(parentOf(path));
@@ -47,7 +47,7 @@ export function prepareDeleteContainer(path: string, { zxid, changes }: Outlook)
   return { type: OpCode.deleteContainer, path };
 }
 
-/** The end of a session, with all the ephemerals that it will own by then. */
+/** Prepares closeSession, listing all ephemerals that the session will own by then. */
 export function prepareCloseSession(sessionId: SessionId, { zxid, changes }: Outlook): TxnBody {
   const paths = changes.ephemeralsOf(sessionId);
   putEphemeralsDeleted(zxid, paths, changes);

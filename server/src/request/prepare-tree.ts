@@ -7,7 +7,7 @@ import type { Outlook } from './outlook.ts';
 import { changed, created } from './outstanding-changes.ts';
 import { putDeleted } from './prepare-delete.ts';
 
-/** A znode as it was, or is to be. */
+/** The saved or desired state of a znode. */
 export interface SavedZnode {
   readonly path: string;
   readonly data: Uint8Array | null;
@@ -16,7 +16,7 @@ export interface SavedZnode {
   readonly aversion: number;
   /** The raw field, see `tree/owner.ts`. */
   readonly owner: bigint;
-  /** Tells whether the znode of this path is still the same one; undefined if it is to be a new one. */
+  /** Identifies the znode, to detect that it was recreated. Undefined forces a new znode. */
   readonly czxid: Zxid | undefined;
 }
 
@@ -36,11 +36,11 @@ export const saveTree = (tree: DataTree): SavedZnode[] =>
   });
 
 /**
- * The transaction that gives a testing server another tree. A znode that is still the same one stays, and gets back its data and ACL with
- * their versions; all others are deleted, and those that are missing are created. An ephemeral belongs to its client: it stays as it is,
- * and one that its client has deleted is not created again.
+ * Builds the transaction that replaces a testing server's tree. A znode with an unchanged czxid stays, and its data,
+ * ACL and versions are restored. Other znodes are deleted, and missing ones are created. A saved ephemeral belongs to
+ * its client, so it is neither restored nor recreated.
  *
- * @param wanted parents before their children; those that every tree has are among them
+ * @param wanted parents before their children, including the built-in znodes
  */
 export function prepareTree(
   wanted: readonly SavedZnode[],
@@ -87,7 +87,7 @@ export function prepareTree(
     return { type: OpCode.create, ...added, ephemeral: false };
   }
 
-  /** Data and ACL where they, or their versions, are others. */
+  /** Restores data and ACL if they or their versions differ. */
   function* restore({ path, data, acl, version, aversion }: SavedZnode, node: Znode | undefined): Generator<TxnBody> {
     const outlook = changes.get(path);
     if (outlook === undefined) return;
@@ -103,7 +103,7 @@ export function prepareTree(
   }
 }
 
-/** Says who the members are: the servers write it. */
+/** The member list, which the servers maintain themselves. */
 const CONFIG = '/zookeeper/config';
 
 const isEqual = (one: Uint8Array | null, other: Uint8Array | null): boolean =>

@@ -16,9 +16,9 @@ import { prepareCloseSession, prepareDelete, prepareDeleteContainer } from './pr
 import type { Request } from './request.ts';
 
 /**
- * Turns a write into a transaction that says what will be, checked against the tree as it will be when everything proposed
- * before has been applied (the original's PrepRequestProcessor, with its order of checks). A refused write becomes an error
- * transaction: it takes a zxid and is logged, as in the original.
+ * Validates a write against the tree plus all outstanding changes, and turns it into a transaction. The order of checks
+ * follows Apache ZooKeeper's `PrepRequestProcessor`. As there, a rejected write becomes an error transaction, which
+ * takes a zxid and is logged.
  */
 export function prepare(request: Request, outlook: Outlook): TxnBody {
   const mark = outlook.changes.mark();
@@ -67,16 +67,15 @@ function prepareChecked(request: Request, outlook: Outlook): TxnBody | Refusal {
   }
 }
 
-/** What no client may ask for, or anything that is no write behind the end of its session. */
+/** Rejects a server-only operation, or a read that follows its session's closeSession. */
 const refuseUnknown = ({ sessionId }: Request, { isOpen }: Outlook): Refusal => ({
   refused: isOpen(sessionId) ? ErrorCode.UNIMPLEMENTED : ErrorCode.SESSION_EXPIRED,
 });
 
 /**
- * All of the parts, each checked against what the ones before it will have done, or none: then the transaction keeps the parts
- * before the one that fails as they are, and has errors from there on, as the original's log has them. Whoever applies it
- * executes nothing.
- * @throws TxnTooLargeError as soon as that is clear: a part of 50 bytes may stand for kilobytes
+ * Prepares a multi. Each part sees the changes of the parts before it. If a part fails, the transaction keeps the
+ * earlier parts and has errors for the rest, as in Apache ZooKeeper's log. Applying such a transaction changes nothing.
+ * @throws TxnTooLargeError as early as possible, because a part of 50 bytes may expand to kilobytes
  */
 function prepareMulti(request: Request, parts: readonly MultiOperation[], outlook: Outlook): TxnBody {
   if (parts.some(hasUnknownMode)) throw new MarshallingError('a multi holds a create of an unknown mode');
@@ -97,11 +96,11 @@ function prepareMulti(request: Request, parts: readonly MultiOperation[], outloo
   return { type: OpCode.multi, txns };
 }
 
-/** Then no part of the multi is looked at; a mode with a time to live fails for itself. */
+/** An unknown mode rejects the whole multi unchecked. In createTTL it fails only that part. */
 const hasUnknownMode = ({ type, request }: MultiOperation): boolean =>
   type !== OpCode.createTTL && 'flags' in request && !isCreateMode(request.flags);
 
-/** At least so many bytes does it take in a transaction. */
+/** A lower bound for the encoded size of an ACL. */
 const bytesOfAcl = (acl: readonly Acl[]): number =>
   acl.reduce((sum, { id }) => sum + ACL_BYTES_MIN + (id.scheme?.length ?? 0) + (id.id?.length ?? 0), 0);
 
@@ -120,14 +119,15 @@ function preparePart(request: Request, part: MultiOperation, outlook: Outlook): 
     case OpCode.getChildren:
       throw new MarshallingError('a multi of writes holds a read');
     case OpCode.create2:
-      // As the original logs it: 3.8 passes over a create2 in a multi when it replays, and loses the znode.
+      // Log it as create, as Apache ZooKeeper does. Version 3.8 skips a create2 in a multi on replay, and loses the
+      // znode.
       return prepareCreate(request, OpCode.create, part.request, outlook);
     default:
       return prepareCreate(request, part.type, part.request, outlook);
   }
 }
 
-/** A server alone can't be given other members; without `reconfigEnabled` nobody may ask. */
+/** The error code for reconfig, which this server doesn't implement. */
 const whyNoReconfig = ({ sessionId }: Request, { rules, isOpen }: Outlook): ErrorCode => {
   if (!rules.reconfigEnabled) return ErrorCode.RECONFIG_DISABLED;
   return isOpen(sessionId) ? ErrorCode.UNIMPLEMENTED : ErrorCode.SESSION_EXPIRED;

@@ -17,9 +17,9 @@ import { multiRead } from './multi-read.ts';
 import type { ClientRequest, Origin } from './request.ts';
 
 /**
- * Answers at once what needs no agreement: reads from the tree, and what concerns only the connection. A read leaves its watch
- * in the same step, so that no change can pass between the answer and the watch.
- * @returns the error code; what was written behind a non-zero one must be dropped
+ * Executes a read or a connection-level request. A read sets its watch in the same step, so the watch can't miss a
+ * change.
+ * @returns the error code; the caller must drop the written body unless it is OK
  */
 export function read<O extends Origin>(
   request: ClientRequest<O>,
@@ -70,7 +70,7 @@ export interface ReadTraffic {
   recordAt(path: string, bytes: number): void;
 }
 
-/** Where there is no znode, nobody is asked for a permission, and the watch waits for one. */
+/** A missing znode needs no permission, and its watch fires on creation. */
 function exists<O extends Origin>(
   request: ClientRequest<O>,
   tree: DataTree,
@@ -143,7 +143,7 @@ function getAcl(request: ClientRequest<Origin>, tree: DataTree, writer: JuteWrit
   return ErrorCode.OK;
 }
 
-/** Of the session that asks; the prefix is one of the text, not of the path. */
+/** Lists the requesting session's ephemerals. The prefix matches characters, not whole path components. */
 function getEphemerals(request: ClientRequest<Origin>, tree: DataTree, writer: JuteWriter): ErrorCode {
   const { prefixPath } = operations.getEphemerals.request.read(request.body);
   const ephemerals = ephemeralsWith(prefixPath ?? '', request.sessionId, tree);

@@ -4,8 +4,8 @@ import { assert } from '../invariant.ts';
 import type { Request } from './request.ts';
 
 /**
- * Writes the body of the answer to a write that has just been applied. The Stat is that of the moment: nothing may have been
- * applied in between. Sessions are answered elsewhere; errors have no body.
+ * Writes the reply body for a write. It reads the current Stat, so call it before the next transaction is applied.
+ * Session requests are answered elsewhere, and errors have no body.
  */
 export function writeReplyBody(
   { type, body }: Pick<Request, 'type' | 'body'>,
@@ -31,7 +31,7 @@ export function writeReplyBody(
   }
 }
 
-/** Of a failed multi only codes are told: 0 for the parts before the one that failed. */
+/** A failed multi returns only error codes, with 0 for the parts before the failed one. */
 function multiResults(parts: readonly AppliedPart[], request: JuteReader): MultiResult[] {
   if (parts.some(({ error }) => error !== ErrorCode.OK)) {
     return parts.map(({ error }) => ({ type: OpCode.error, err: error }));
@@ -41,18 +41,18 @@ function multiResults(parts: readonly AppliedPart[], request: JuteReader): Multi
 }
 
 /**
- * Which parts of a multi were asked for as create2, and are answered with a Stat. The transaction doesn't say it: there they are
- * creates, because members before 3.8.2 lose a znode that is logged as create2 in a multi.
+ * Finds the parts of a multi that were sent as create2 and need a Stat in the reply. The transaction stores them as
+ * create, because members before 3.8.2 lose a znode that is logged as create2 in a multi.
  */
 function create2Parts(request: JuteReader): ReadonlySet<number> {
   const bytes = request.peekRemaining();
-  // Mostly there is none, and nothing has to be read again.
+  // Fast path: most multis have no create2, and need no second decoding.
   if (!bytes.includes(CREATE2_HEADER)) return NONE;
   const parts = operations.multi.request.read(new JuteReader(bytes));
   return new Set(parts.flatMap(({ type }, index) => (type === OpCode.create2 ? [index] : [])));
 }
 
-/** How the header of such a part begins: the type, and that it is not the last header. */
+/** The start of a create2 part's header: the type, and a false `done` flag. */
 const CREATE2_HEADER = Buffer.from([0, 0, 0, OpCode.create2, 0]);
 const NONE: ReadonlySet<number> = new Set();
 

@@ -2,11 +2,11 @@ import { OpCode } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 import type { Origin, Request } from './request.ts';
 
-/** What the throttle is told; the names are those of `ServerConfig`. */
+/** The throttle's settings, named as in `ServerConfig`. */
 export interface RequestThrottleLimits {
-  /** With so many requests in process, others stay in front of the pipeline; 0 is off. */
+  /** At this many outstanding requests, new ones wait; 0 is off. */
   readonly requestThrottleMaxRequests: number;
-  /** What waited there is dropped if it is stale. */
+  /** Whether stale requests are dropped. */
   readonly requestThrottleDropStale: boolean;
   /** A request is stale when its connection has gone. */
   readonly staleConnectionCheck: boolean;
@@ -16,16 +16,16 @@ export interface RequestThrottleLimits {
   readonly throttledOpWaitMs: Millis;
 }
 
-/** What the throttle asks of who is to be answered. */
+/** The connection of a request, as the throttle sees it. */
 export interface ThrottledOrigin extends Origin {
   readonly isClosed: boolean;
   readonly sessionTimeoutMs: Millis;
 }
 
 /**
- * Decides which requests wait in front of the pipeline, and which of those are no longer worth executing (the original's
- * `RequestThrottler`, and `Request.isStale`). Where the original sleeps and looks again after `request_throttle_stall_time`,
- * what waits here goes on as soon as there is room.
+ * Decides which requests must wait, and which are no longer worth executing (Apache ZooKeeper's `RequestThrottler` and
+ * `Request.isStale`). Apache ZooKeeper polls every `request_throttle_stall_time`. Here a request continues as soon as
+ * there is room.
  */
 export class RequestThrottle {
   readonly #limits: RequestThrottleLimits;
@@ -34,7 +34,7 @@ export class RequestThrottle {
     this.#limits = limits;
   }
 
-  /** As many requests are in process as may be. Those that are never wait for one that isn't. */
+  /** Whether the limit is reached. This can't deadlock: an admitted request never waits for a throttled one. */
   isFull(inProcess: number): boolean {
     const { requestThrottleMaxRequests } = this.#limits;
     return requestThrottleMaxRequests > 0 && inProcess >= requestThrottleMaxRequests;
@@ -45,7 +45,7 @@ export class RequestThrottle {
     return this.#limits.requestThrottleMaxRequests > 0 && this.#limits.requestThrottleDropStale;
   }
 
-  /** Nobody waits for its answer any more. The end of a session is never too late, and the server's own requests aren't. */
+  /** Whether the client no longer awaits the reply. closeSession and the server's own requests are never stale. */
   isStale({ origin, type, arrivedAt }: Request<ThrottledOrigin>, now: Millis): boolean {
     if (origin === undefined || type === OpCode.closeSession) return false;
     const { staleConnectionCheck, staleLatencyCheck } = this.#limits;
@@ -53,7 +53,7 @@ export class RequestThrottle {
     return staleLatencyCheck && now - arrivedAt > origin.sessionTimeoutMs;
   }
 
-  /** Too old to be worth executing: answered in its session's order all the same. */
+  /** Whether the request is too old to execute. It still gets an error reply, in session order. */
   isTooLate({ type, arrivedAt }: Request, now: Millis): boolean {
     const { throttledOpWaitMs } = this.#limits;
     if (throttledOpWaitMs === 0 || type === OpCode.ping || type === OpCode.closeSession) return false;

@@ -1,25 +1,25 @@
 import type { JuteReader, JuteWriter, OpCode, SessionId, Xid } from 'zookeeper-protocol-ts';
 import type { Principal } from '../tree/permissions.ts';
 
-/** Who asked, and is to be answered: a connection, with the identities that it has proved, its address among them. */
+/** The sender of a request: a connection with its identities, which include its address. */
 export type Origin = Principal;
 
-/** Something asked for, by a client or by the server itself. */
+/** A request from a client or from the server itself. */
 export interface Request<O extends Origin = Origin> {
-  /** Undefined for what the server asks of itself: expiring a session, removing a container. */
+  /** Undefined for the server's own requests, such as expiring a session or removing a container. */
   readonly origin: O | undefined;
   readonly sessionId: SessionId;
   readonly xid: Xid;
-  /** The operation code, as sent: not known to be one of ours. */
+  /** The operation code as sent. It may be invalid. */
   readonly type: number;
-  /** The body, read up to behind the header. */
+  /** The body, positioned after the header. */
   readonly body: JuteReader;
   /** When it arrived, on the server's clock. */
   readonly arrivedAt: number;
 }
 
-/** One that a client asked for, over a connection. */
+/** A request from a client connection. */
 export type ClientRequest<O extends Origin> = Request<O> & { readonly origin: O };
 
-/** Asks for something in the server's own name; it has its turn behind what arrived before. */
+/** Submits a request on the server's own behalf. It queues behind earlier requests. */
 export type Ask = (type: OpCode, sessionId: SessionId, writeBody?: (writer: JuteWriter) => void) => void;

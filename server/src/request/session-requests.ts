@@ -2,21 +2,21 @@ import type { SessionId } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 
 /**
- * The order within each session: requests are executed and answered in the order in which they were sent, so a read waits
- * behind the session's own writes, and only behind those (the original's CommitProcessor). Writes are handed on at once;
- * they don't wait for each other.
+ * Executes and answers each session's requests in the order they were sent (Apache ZooKeeper's `CommitProcessor`). A
+ * read waits only for earlier writes of its own session. Writes are submitted immediately and don't wait for each
+ * other.
  */
 export class SessionRequests<R> {
-  /** Requests of each session that are not answered yet, in order; the first is always one that waits for its outcome. */
+  /** The unanswered requests of each session, in order. The first is always a write or a sync. */
   readonly #lines = new Map<SessionId, { readonly request: R; readonly waits: boolean }[]>();
 
   /** How many requests are waiting, in all sessions. */
   outstanding = 0;
 
   /**
-   * Takes the next request of a session.
-   * @param waits it is answered later, by {@link complete}: a write, or a sync
-   * @returns true if it may be executed now: always so for one that waits, which is only handed on
+   * Adds the next request of a session.
+   * @param waits true for a write or a sync, which {@link complete} finishes later
+   * @returns whether the request may run now; always true if `waits` is set
    */
   accept(session: SessionId, request: R, waits: boolean): boolean {
     const line = this.#lines.get(session);
@@ -33,8 +33,8 @@ export class SessionRequests<R> {
   }
 
   /**
-   * The request at the head of its session's line has its outcome and was answered.
-   * @returns what waited only for it, in order: to be executed and answered now
+   * Removes the answered request from the head of its session's queue.
+   * @returns the reads that may run now, in order
    */
   complete(session: SessionId, request: R): readonly R[] {
     const line = this.#lines.get(session);
@@ -54,5 +54,5 @@ export class SessionRequests<R> {
   }
 }
 
-/** Mostly nothing is. */
+/** Saves an allocation in the usual case that no read is waiting. */
 const NONE: readonly never[] = [];

@@ -12,13 +12,14 @@ import type { WatchTable } from '../watch/watch-table.ts';
 import { WATCH_REFUSED } from './change-watches.ts';
 
 /**
- * Takes over the watches of a client that has reconnected: what changed since the last zxid that it saw is told now, the rest
- * is watched again (the original's `DataTree.setWatches`). Persistent watches are not caught up.
+ * Restores the watches of a reconnected client. A watch fires now if its znode changed after the client's last zxid.
+ * The others are set again (Apache ZooKeeper's `DataTree.setWatches`). Persistent watches are not caught up.
  *
- * Of a znode that the client may not read it is told nothing, as by any other event: else it could ask which znodes there are.
+ * As with other events, the client gets none for a znode that it may not read. Otherwise it could probe which znodes
+ * exist.
  *
- * A one-shot watch that exceeds a memory limit fires now, so that its owner reads again and gets the error. Java's client ignores
- * the reply to this request, and would otherwise wait for ever.
+ * A one-shot watch that exceeds a memory limit fires now, so that its owner reads again and gets the error. Java's
+ * client ignores the reply to this request, and would otherwise wait for ever.
  * @returns an error if a persistent watch exceeds a limit; all watches that fit are set
  */
 export function setWatches<W extends Principal>(
