@@ -1,4 +1,4 @@
-/** Which ACL a znode gets when its maker names none (Curator's `ACLProvider`). */
+/** Provides the ACL for a znode that is created without one (Curator's `ACLProvider`). */
 import { type Acl, OPEN_ACL } from 'zookeeper-protocol-ts';
 
 export interface ACLProvider {

@@ -1,6 +1,6 @@
 /**
- * Data that is compressed on its way to the servers and decompressed on its way back (Curator's `CompressionProvider`). What a
- * znode holds doesn't tell whether it is compressed: writers and readers agree, call by call or for the whole client.
+ * Compresses data on writes and decompresses it on reads (Curator's `CompressionProvider`). A znode does not record
+ * whether it is compressed. Writers and readers must agree, per call or for the whole client.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { ZooKeeperError } from '../errors.ts';
@@ -9,17 +9,17 @@ import { toBytes } from '../zookeeper/arguments.ts';
 export interface CompressionProvider {
   /** @param path as the caller gave it */
   compress(path: string, data: Uint8Array): Uint8Array | Promise<Uint8Array>;
-  /** Fails for what `compress` can't have made: it must not return garbage. */
+  /** Must throw, and not return garbage, for data that `compress` cannot have produced. */
   decompress(path: string, data: Uint8Array): Uint8Array | Promise<Uint8Array>;
 }
 
 export interface Compression {
   readonly provider: CompressionProvider;
-  /** For calls that don't say. */
+  /** Whether calls compress by default. */
   readonly isDefault: boolean;
 }
 
-/** The client's part in it. */
+/** The client settings that compression needs. */
 export interface CompressionScope {
   readonly compression: Compression;
   readonly defaultData: Uint8Array;
@@ -34,7 +34,7 @@ export class DataInconsistencyError extends ZooKeeperError {
 shareClasses({ DataInconsistencyError });
 
 /**
- * What is written for this data. Nothing is put off for data that is not compressed, so that requests leave in the order of the calls.
+ * Returns the bytes to store. Uncompressed data is returned synchronously, so that requests are sent in call order.
  * @throws InvalidArgumentError if it is neither bytes nor a string
  */
 export function toStored(
@@ -55,7 +55,7 @@ export const toGiven = (
   data: Uint8Array | string | undefined,
 ): Uint8Array => toBytes(data ?? defaultData);
 
-/** What a caller wants to have written. */
+/** The data that a caller passes to a write. */
 export interface StoredData {
   /** Strings are written in UTF-8. The client's default data when absent. */
   readonly data?: Uint8Array | string | undefined;
@@ -64,7 +64,7 @@ export interface StoredData {
 }
 
 /**
- * The data that was written. A znode without data was made by somebody who had nothing to compress.
+ * Decompresses stored data. Empty data is returned as it is.
  * @throws DataInconsistencyError if it was not compressed, or is damaged
  */
 export async function fromStored(

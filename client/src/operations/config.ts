@@ -1,4 +1,7 @@
-/** The configuration of the ensemble: read and changed (Curator's `GetConfigBuilder`, `ReconfigBuilder`). No namespace applies. */
+/**
+ * Reads and changes the configuration of the ensemble (Curator's `GetConfigBuilder`, `ReconfigBuilder`). No namespace
+ * applies.
+ */
 
 import { WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
@@ -34,15 +37,15 @@ const OPTIONS = optionNames<keyof ReconfigOptions>({
 });
 
 /**
- * Changes the members of the ensemble; resolves to the new configuration. With `fromConfig`, the retry after a lost answer may reject with
- * `BadVersionError` because of its own first attempt.
+ * Changes the members of the ensemble; resolves to the new configuration. With `fromConfig`, the retry after a lost
+ * answer may reject with `BadVersionError` because of its own first attempt.
  */
 export async function reconfigEnsemble(scope: OperationScope, options: ReconfigOptions): Promise<ZnodeData> {
   checkOptions('reconfig(options)', options, OPTIONS);
   return scope.retry((zk) => zk.reconfig(options), options.signal);
 }
 
-/** Fluent form of {@link ReadOptions} for the configuration; `forEnsemble` does it. */
+/** Fluent form of {@link ReadOptions} for the configuration; `forEnsemble` runs it. */
 export class GetConfigBuilder<Result = Buffer> extends ReadBuilder<ReadOptions> {
   readonly #toResult: (read: ZnodeData) => Result;
 
@@ -61,7 +64,7 @@ export class GetConfigBuilder<Result = Buffer> extends ReadBuilder<ReadOptions> 
   }
 }
 
-/** Fluent form of {@link ReconfigOptions}; `forEnsemble` does it. */
+/** Fluent form of {@link ReconfigOptions}; `forEnsemble` runs it. */
 export class ReconfigBuilder<Result = Buffer> extends Modifiers<ReconfigOptions> {
   readonly #scope: OperationScope;
   readonly #toResult: (read: ZnodeData) => Result;

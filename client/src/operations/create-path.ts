@@ -1,20 +1,20 @@
-/** Making a znode together with the ancestors that it lacks (Curator's `ZKPaths.mkdirs`). */
+/** Creates a znode together with its missing ancestors (Curator's `ZKPaths.mkdirs`). */
 import { type Acl, CreateMode, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ContainerSupport } from './operation-scope.ts';
 
-/** How znodes on the way are made. */
+/** How missing znodes are created. */
 export interface CreatePathOptions {
   readonly containers: ContainerSupport | undefined;
-  /** Asked for each that is made. */
+  /** Called for each znode that is created. */
   readonly aclOf: (path: string) => readonly Acl[];
   readonly signal: AbortSignal | undefined;
 }
 
 /**
- * Makes sure that `path` and all its ancestors exist. New ones are empty; with `containers`, they are containers, or persistent
- * if the servers don't know those.
+ * Makes sure that `path` and all its ancestors exist. New ones are empty; with `containers`, they are containers, or
+ * persistent if the servers don't know those.
  */
 export async function createPath(zk: ZooKeeper, path: string, options: CreatePathOptions): Promise<void> {
   for (let attempt = 1; ; attempt++) {
@@ -26,7 +26,7 @@ export async function createPath(zk: ZooKeeper, path: string, options: CreatePat
   }
 }
 
-/** How often parents are created that somebody else deletes again while they are empty. */
+/** Limit on the attempts to create parents, which others may delete again while they are empty. */
 export const PARENT_ATTEMPTS = 10;
 
 /** At the top of the tree the missing parent is the chroot, which no further attempt creates. */
@@ -44,7 +44,10 @@ async function createMissing(zk: ZooKeeper, path: string, options: CreatePathOpt
   }
 }
 
-/** `path` and its missing ancestors, leaf first: from there upwards no rights on higher ancestors are needed (CURATOR-715). */
+/**
+ * `path` and its missing ancestors, leaf first. Searching upwards needs no permissions on higher ancestors
+ * (CURATOR-715).
+ */
 async function missingAncestry(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<string[]> {
   const missing: string[] = [];
   for (let ancestor = path; ancestor !== '/'; ancestor = parentOf(ancestor)) {

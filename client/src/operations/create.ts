@@ -1,4 +1,4 @@
-/** create: makes a znode (Curator's `CreateBuilder`). */
+/** create: creates a znode (Curator's `CreateBuilder`). */
 
 import {
   type Acl,
@@ -22,25 +22,28 @@ import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteIfExists, deleteProtected, findProtected, randomUuid, toProtectedPath } from './protection.ts';
 
-/** How to make a znode. */
+/** How to create a znode. */
 export interface CreateOptions extends NewZnodeOptions {
-  /** Give `acl` to the parents that are made as well; by default they get what the ACL provider says (CURATOR-362). */
+  /** Applies `acl` to created parents too. By default they get the ACL provider's ACL (CURATOR-362). */
   readonly applyAclToParents?: boolean | undefined;
-  /** Make missing parents too, as persistent znodes. Tried only when the server says that the parent is missing. */
+  /** Create missing parents too, as persistent znodes. Tried only when the server says that the parent is missing. */
   readonly parents?: boolean | undefined;
   /** As `parents`, but as containers, which the server deletes when their last child has gone. */
   readonly containers?: boolean | undefined;
   /**
-   * Put `_c_<uuid>-` in front of the name, so that a lost answer can't leave an unknown znode behind: the next attempt looks
-   * for it first, and when the call fails for good or is aborted, it is found and deleted in the background.
+   * Put `_c_<uuid>-` in front of the name, so that a lost answer can't leave an unknown znode behind. A retry looks for
+   * the znode first. If the call finally fails or is aborted, the znode is deleted in the background.
    */
   readonly protect?: boolean | undefined;
-  /** Where the znode exists, write the data to it instead; with a version, only to that one. The result has the `Stat` of that. */
+  /**
+   * If the znode exists, sets its data instead. With a version, the znode must have that version. The result has the
+   * updated `Stat`.
+   */
   readonly orSetData?: boolean | { readonly version: number } | undefined;
   /**
-   * That the znode exists with these data, unchanged since it was made, counts as success, so that an attempt after a lost answer
-   * doesn't fail because of the one before. An ephemeral one must belong to this session. It says that the znode is there, not who
-   * made it: somebody else may have made the same. `orSetData` goes first.
+   * Succeeds if the znode exists with the same data at version 0, so that a retry does not fail on its own first
+   * attempt. An ephemeral znode must belong to this session. Success does not prove that this call created the znode.
+   * `orSetData` takes precedence.
    */
   readonly idempotent?: boolean | undefined;
   /** Aborting rejects with the signal's reason. A request already sent is not undone, unless `protect` is set. */
@@ -63,22 +66,22 @@ const OPTIONS = optionNames<keyof CreateOptions | 'storingStat'>({
   storingStat: 'flag',
 });
 
-/** A znode that was made, or found to have been made by an earlier attempt. */
+/** A znode that this attempt or an earlier one has created. */
 export interface CreatedZnode {
-  /** With the protection and the server's sequence number, if asked for. */
+  /** Includes the protection prefix and the sequence number, if requested. */
   readonly path: string;
   readonly stat: Stat;
 }
 
 /**
- * Makes a znode. Retried like everything else: without `protect`, an attempt after a lost answer may make a second
- * sequential znode, or fail with `NodeExistsError` because of the first one, exactly as in Curator.
+ * Creates a znode. Without `protect`, a retry after a lost reply may create a second sequential znode or fail with
+ * `NodeExistsError`, as in Curator.
  */
 export async function createZnode(scope: OperationScope, path: string, options: CreateOptions): Promise<CreatedZnode> {
   checkOptions('create(path, options)', options, OPTIONS);
   const mode = toCreateMode(options.mode);
   const target = scope.namespace.toServer(path, { sequential: isSequential(mode) });
-  // Here, because a call that can't be right must not wait for a connection first.
+  // Validate now, so that an invalid call does not wait for a connection first.
   checkTtl(mode, options.ttlMs);
   checkOrSetData(options.orSetData);
   if (options.acl !== undefined) checkAcl(options.acl);
@@ -104,8 +107,8 @@ function checkOrSetData(orSetData: CreateOptions['orSetData']): void {
 }
 
 /**
- * The same on every attempt: the mode as a number, the data as they are written. Not spread over a copy of the options: an object whose
- * `data` is defined twice is slow to make and lives long (a third of a create's CPU time).
+ * The resolved mode and data, shared by all attempts. They are not spread into a copy of the options. An object that
+ * defines `data` twice is slow to build and lives long, which cost a third of a create's CPU time.
  */
 interface CreateRequest {
   readonly mode: CreateMode;
@@ -113,14 +116,14 @@ interface CreateRequest {
   readonly options: CreateOptions;
 }
 
-/** @throws InvalidArgumentError for a name that is none: types promise more than callers keep */
+/** @throws InvalidArgumentError for an unknown mode */
 export function toCreateMode(mode: CreateMode | CreateModeName = CreateMode.PERSISTENT): CreateMode {
   if (typeof mode === 'number') return checkMode(mode);
   if (Object.hasOwn(CreateMode, mode)) return CreateMode[mode];
   throw new InvalidArgumentError('mode', `${String(mode)} is not a CreateMode`);
 }
 
-/** One attempt: makes it, or makes do with the one that exists, if that was asked for. */
+/** One attempt: creates the znode, or uses the existing one if the options allow that. */
 async function createOnce(
   scope: OperationScope,
   zk: ZooKeeper,
@@ -131,7 +134,7 @@ async function createOnce(
     try {
       return await createWithParents(scope, zk, path, request);
     } catch (error) {
-      // Also from the second create, behind the parents (CURATOR-719).
+      // The second create, after the parents, can also find the znode (CURATOR-719).
       if (!hasCode<NodeExistsError>(error, 'NODE_EXISTS')) throw error;
       const existing = await useExisting(zk, path, request, error);
       if (existing !== undefined) return existing;
@@ -139,7 +142,7 @@ async function createOnce(
   }
 }
 
-/** Parents are made only when the server has missed them. */
+/** Creates parents only after the server has reported a missing one. */
 async function createWithParents(
   scope: OperationScope,
   zk: ZooKeeper,
@@ -167,8 +170,8 @@ async function createWithParents(
 }
 
 /**
- * Undefined if it has vanished in the meantime.
- * @throws the refusal, if the znode that exists will not do
+ * Applies `orSetData` or `idempotent` to an existing znode. Returns undefined if it has been deleted meanwhile.
+ * @throws the refusal, if the existing znode is not acceptable
  */
 async function useExisting(
   zk: ZooKeeper,
@@ -200,9 +203,9 @@ async function useExisting(
 }
 
 /**
- * Makes a znode whose name carries an id. The id is fixed before the first attempt (CURATOR-489). Once a create was sent and
- * its outcome is unknown, each further attempt looks for the znode first. An ephemeral one that belongs to another session
- * than the present one will vanish with it: it is not ours any more, and deleted (CURATOR-498).
+ * Creates a znode whose name carries an id. The id is fixed before the first attempt (CURATOR-489). Once a create was
+ * sent and its outcome is unknown, each further attempt looks for the znode first. An ephemeral znode of an earlier
+ * session would vanish with that session, so it is deleted and not reused (CURATOR-498).
  */
 async function createProtected(scope: OperationScope, path: string, request: CreateRequest): Promise<CreatedZnode> {
   const {
@@ -212,7 +215,7 @@ async function createProtected(scope: OperationScope, path: string, request: Cre
   const id = randomUuid(scope.random);
   const parent = parentOf(path);
   const target = toProtectedPath(path, id);
-  // The answer must be heard also when nobody waits for it any more: it names the znode that is to be deleted then.
+  // The reply is needed even after an abort, because it names the znode to delete.
   const unsignalled = { ...request, options: { ...request.options, signal: undefined } };
   let latest: Promise<CreatedZnode> | undefined;
   let outcomeUnknown = false;
@@ -254,7 +257,7 @@ async function createProtected(scope: OperationScope, path: string, request: Cre
   }
 }
 
-/** Fluent form of {@link CreateOptions}; `forPath` does it. The order of the modifiers doesn't matter. */
+/** Fluent form of {@link CreateOptions}; `forPath` runs it. The order of the modifiers doesn't matter. */
 export class CreateBuilder<Result = string> extends CreateModifiers<CreateOptions> {
   readonly #scope: OperationScope;
   readonly #toResult: (created: CreatedZnode) => Result;
@@ -265,12 +268,12 @@ export class CreateBuilder<Result = string> extends CreateModifiers<CreateOption
     this.#toResult = toResult;
   }
 
-  /** @param applyToParents of those that are made on the way, too */
+  /** @param applyToParents also applies the ACL to created parents */
   withACL(acl: readonly Acl[], applyToParents = false): this {
     return this.with({ acl, applyAclToParents: applyToParents });
   }
 
-  /** @param version of the data that may be replaced; any without it */
+  /** @param version the version that the existing znode must have; any by default */
   orSetData(version?: number): this {
     return this.with({ orSetData: version === undefined ? true : { version } });
   }
@@ -300,7 +303,7 @@ export class CreateBuilder<Result = string> extends CreateModifiers<CreateOption
     return new CreateBuilder(this.#scope, (created) => created, this.options);
   }
 
-  /** Makes the znode; resolves to its path, as the server completed it. */
+  /** Creates the znode. Resolves to its path, including any sequence number. */
   async forPath(path: string, data?: Uint8Array | string): Promise<Result> {
     const options = data === undefined ? this.options : { ...this.options, data };
     return this.#toResult(await createZnode(this.#scope, path, options));

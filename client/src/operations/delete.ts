@@ -17,12 +17,12 @@ export interface DeleteOptions {
   readonly version?: number | undefined;
   /** Delete what is below it first. */
   readonly children?: boolean | undefined;
-  /** That there is no such znode counts as success. */
+  /** Succeeds if the znode does not exist. */
   readonly quietly?: boolean | undefined;
   /**
-   * When the call fails without an answer, or is aborted, go on in the background until the znode is gone, the server refuses
-   * (then there is an `error` event) or the client is closed. The call itself still rejects. Give a version where the path may
-   * be used again: without one, what is deleted later may be somebody else's new znode.
+   * If the call fails without a reply or is aborted, the client keeps trying in the background. It stops when the znode
+   * is gone, the server refuses (an `error` event) or the client closes. The call itself still rejects. Give a version
+   * if the path may be reused, or a late delete may remove another client's new znode.
    */
   readonly guaranteed?: boolean | undefined;
   /** Aborting rejects with the signal's reason. A request already sent is not undone. */
@@ -38,7 +38,8 @@ const OPTIONS = optionNames<keyof DeleteOptions>({
 });
 
 /**
- * Deletes a znode. After a lost answer the retry may find it gone and reject with `NoNodeError`, unless `quietly` is set.
+ * Deletes a znode. After a lost answer the retry may find it gone and reject with `NoNodeError`, unless `quietly` is
+ * set.
  */
 export async function deleteZnode(scope: OperationScope, path: string, options: DeleteOptions): Promise<void> {
   checkOptions('delete(path, options)', options, OPTIONS);
@@ -72,7 +73,7 @@ async function deleteOnce(
   }
 }
 
-/** The same delete without its caller: the version still holds, and a znode that is gone is what was wanted. */
+/** Repeats the delete in the background. The version still applies, and a missing znode counts as success. */
 async function deleteLater(scope: OperationScope, zk: ZooKeeper, path: string, options: DeleteOptions): Promise<void> {
   try {
     await deleteOnce(scope, zk, path, options, undefined);
@@ -106,7 +107,10 @@ function checkUnprotected({ schemaSet, namespace }: OperationScope, path: string
   }
 }
 
-/** Deletes what is below a znode, then the znode; again while others keep adding children. Whatever is gone already is fine. */
+/**
+ * Deletes the descendants and then the znode, and repeats while others add children. Ignores znodes that are already
+ * gone.
+ */
 async function deleteTree(
   scope: OperationScope,
   zk: ZooKeeper,
@@ -129,7 +133,7 @@ async function deleteTree(
   }
 }
 
-/** Fluent form of {@link DeleteOptions}; `forPath` does it. */
+/** Fluent form of {@link DeleteOptions}; `forPath` runs it. */
 export class DeleteBuilder extends Modifiers<DeleteOptions> {
   readonly #scope: OperationScope;
 

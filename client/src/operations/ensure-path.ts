@@ -8,7 +8,7 @@ import type { OperationScope } from './operation-scope.ts';
 
 /** How to create the missing znodes of a path. */
 export interface EnsurePathOptions {
-  /** Of every znode that is created. By default what the client's ACL provider says. */
+  /** The ACL of every created znode. By default, the client's ACL provider supplies it. */
   readonly acl?: readonly Acl[] | undefined;
   /** Aborting rejects with the signal's reason. Znodes that were created stay. */
   readonly signal?: AbortSignal | undefined;

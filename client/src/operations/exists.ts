@@ -10,11 +10,11 @@ import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
 
 /** How to look for a znode. */
 export interface ExistsOptions extends ReadOptions {
-  /** Make the parents that are missing first, as persistent znodes: for a watch that waits for the znode itself. */
+  /** First creates missing parents as persistent znodes. Useful for a watch that waits for the znode itself. */
   readonly parents?: boolean | undefined;
   /** As `parents`, but as containers. */
   readonly containers?: boolean | undefined;
-  /** Of the parents that are made; by default what the client's ACL provider says. */
+  /** The ACL of created parents. By default, the client's ACL provider supplies it. */
   readonly acl?: readonly Acl[] | undefined;
 }
 
@@ -50,7 +50,7 @@ export async function existsZnode(
   });
 }
 
-/** Fluent form of {@link ExistsOptions}; `forPath` does it. */
+/** Fluent form of {@link ExistsOptions}; `forPath` runs it. */
 export class ExistsBuilder extends ReadBuilder<ExistsOptions> {
   constructor(scope: OperationScope) {
     super(scope, {});
@@ -64,7 +64,7 @@ export class ExistsBuilder extends ReadBuilder<ExistsOptions> {
     return this.with({ containers: true });
   }
 
-  /** Of the parents that are made. */
+  /** Sets the ACL of created parents. */
   withACL(acl: readonly Acl[]): this {
     return this.with({ acl });
   }

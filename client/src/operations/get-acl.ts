@@ -1,9 +1,9 @@
-/** getACL: who may do what with a znode (Curator's `GetACLBuilder`). */
+/** getACL: reads a znode's ACL (Curator's `GetACLBuilder`). */
 import type { Acl, Stat } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { OperationScope } from './operation-scope.ts';
 
-/** A znode's ACL and `Stat`, of the same moment. */
+/** A znode's ACL and `Stat`, read atomically. */
 export interface ZnodeAcl {
   readonly acl: readonly Acl[];
   readonly stat: Stat;
@@ -16,7 +16,7 @@ export interface GetAclOptions {
 
 const OPTIONS = optionNames<keyof GetAclOptions>({ signal: true });
 
-/** Needs the right to read the znode or to set its ACL; without the second, passwords' hashes are crossed out. */
+/** Needs the READ or ADMIN permission. Without ADMIN, password hashes are masked. */
 export async function getZnodeAcl(scope: OperationScope, path: string, options: GetAclOptions): Promise<ZnodeAcl> {
   checkOptions('getACL(path, options)', options, OPTIONS);
   const { signal } = options;
@@ -24,7 +24,7 @@ export async function getZnodeAcl(scope: OperationScope, path: string, options: 
   return scope.retry((zk) => zk.getACL(target, { signal }), signal);
 }
 
-/** Fluent form of {@link GetAclOptions}; `forPath` does it. */
+/** Fluent form of {@link GetAclOptions}; `forPath` runs it. */
 export class GetAclBuilder<Result = readonly Acl[]> {
   readonly #scope: OperationScope;
   readonly #toResult: (read: ZnodeAcl) => Result;

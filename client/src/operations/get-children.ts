@@ -5,7 +5,7 @@ import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
 
-/** A znode's children and its own `Stat`, of the same moment. */
+/** A znode's children and its own `Stat`, read atomically. */
 export interface ZnodeChildren {
   /** Names, not paths, in no order. */
   readonly children: string[];
@@ -39,7 +39,7 @@ export async function getZnodeChildren(
   return readZnode(scope, target, options, (zk, call) => zk.getChildren(target.path, { ...call, replyBytesMax }));
 }
 
-/** Fluent form of {@link ReadOptions} for getChildren; `forPath` does it. */
+/** Fluent form of {@link ReadOptions} for getChildren; `forPath` runs it. */
 export class GetChildrenBuilder<Result = string[]> extends ReadBuilder<ReadOptions> {
   readonly #toResult: (read: ZnodeChildren) => Result;
 

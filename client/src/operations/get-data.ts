@@ -6,7 +6,7 @@ import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
 
-/** A znode's data and `Stat`, of the same moment. */
+/** A znode's data and `Stat`, read atomically. */
 export interface ZnodeData {
   /** Empty where the znode has none. */
   readonly data: Buffer;
@@ -16,8 +16,8 @@ export interface ZnodeData {
 /** How to read a znode's data. */
 export interface GetDataOptions extends ReadOptions {
   /**
-   * Decompress it; what was not compressed is a `DataInconsistencyError`. False by default, unless compression is enabled for the
-   * whole client. The `Stat` is that of the compressed data.
+   * Decompresses the data. Uncompressed data causes a `DataInconsistencyError`. False by default, unless compression is
+   * enabled for the whole client. The `Stat` is that of the compressed data.
    */
   readonly decompressed?: boolean | undefined;
 }
@@ -39,7 +39,7 @@ export async function getZnodeData(scope: OperationScope, path: string, options:
   return decompressed ? { data: await fromStored(scope, path, read.data), stat: read.stat } : read;
 }
 
-/** Fluent form of {@link GetDataOptions}; `forPath` does it. */
+/** Fluent form of {@link GetDataOptions}; `forPath` runs it. */
 export class GetDataBuilder<Result = Buffer> extends ReadBuilder<GetDataOptions> {
   readonly #toResult: (read: ZnodeData) => Result;
 

@@ -26,7 +26,10 @@ export interface NewZnodeOptions extends DataOptions {
   readonly mode?: CreateMode | CreateModeName | undefined;
   /** Strings are written in UTF-8. The client's default data when absent. */
   readonly data?: Uint8Array | string | undefined;
-  /** Of the znode itself. By default what the client's ACL provider says, which is open to all unless configured. */
+  /**
+   * The ACL of the znode itself. By default, the client's ACL provider supplies it, and the default provider allows
+   * everything.
+   */
   readonly acl?: readonly Acl[] | undefined;
   /** For the modes with a time to live, ms. */
   readonly ttlMs?: number | undefined;

@@ -1,15 +1,18 @@
 /**
- * A namespace (Curator's `NamespaceImpl`): a path that is put in front of all paths of a client, so that it sees its part
- * of the tree as the whole.
+ * A namespace (Curator's `NamespaceImpl`): a path that is put in front of all paths of a client, so that it sees its
+ * part of the tree as the whole.
  *
- * What must always hold: a path is prefixed once on its way to the server and stripped once on its way back, here and
- * nowhere else (CURATOR-666), and only at a boundary between names: in namespace `foo`, `/foobar` is not ours (CURATOR-236).
+ * Invariant: only this class adds and removes the prefix, once in each direction (CURATOR-666). It matches whole
+ * components: `/foobar` is not in the namespace `foo` (CURATOR-236).
  */
 import { InvalidArgumentError } from '../errors.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkPath } from '../zookeeper/arguments.ts';
 
-/** Wrapped watchers by watcher and namespace: a watcher that is given twice must be the same for the server (Curator too). */
+/**
+ * Wrapped watchers, by watcher and namespace. The same function must get the same wrapper to count as one watch, as in
+ * Curator.
+ */
 const wrappedWatchers = new WeakMap<Watcher, Map<string, Watcher>>();
 
 export class Namespace {
@@ -18,7 +21,7 @@ export class Namespace {
 
   /**
    * @param name without a slash in front; `a/b` is two levels; null or empty for none
-   * @throws InvalidArgumentError when `/name` is no path
+   * @throws InvalidArgumentError when `/name` is not a valid path
    */
   constructor(name: string | null) {
     if (name !== null && typeof name !== 'string') throw new InvalidArgumentError('namespace', 'not a string');
@@ -42,7 +45,7 @@ export class Namespace {
     return path.startsWith(`${this.root}/`) ? path.slice(this.root.length) : path;
   }
 
-  /** A watcher that tells `watcher` of events with the user's paths; the same one each time. */
+  /** Wraps `watcher` so that it receives the user's paths. Returns the same wrapper each time. */
   toServerWatcher(watcher: Watcher): Watcher {
     if (this.root === '') return watcher;
     const byRoot = wrappedWatchers.get(watcher) ?? new Map<string, Watcher>();

@@ -1,6 +1,6 @@
 /**
- * Protected znodes (Curator's `ProtectedUtils`): the name carries an id of its maker's choosing, so that the maker can find
- * out whether a create with a lost answer happened. Java programs on the same path rely on the form:
+ * Protected znodes (Curator's `ProtectedUtils`). The creator puts an id in the name, so that it can find the znode
+ * after a lost reply. Java programs on the same path rely on the form:
  *
  *     protected-name = "_c_" uuid "-" name          ; uuid: 36 characters, lower case
  */
@@ -14,14 +14,14 @@ const protectedName = /^_c_([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9
 /** The id in a protected znode's name, or undefined if it isn't protected. */
 export const protectedIdOf = (name: string): string | undefined => protectedName.exec(name)?.[1];
 
-/** The name as it was asked for: without the protection, if there is any. */
+/** The name without its protection prefix. */
 export const withoutProtection = (name: string): string => protectedName.exec(name)?.[2] ?? name;
 
 /** The path with protection in front of its last name. */
 export const toProtectedPath = (path: string, id: string): string =>
   joinPath(parentOf(path), prefixOf(id) + nameOf(path));
 
-/** A random UUID (version 4). The randomness is handed in, so that a simulated run repeats itself. */
+/** A random UUID (version 4). The randomness is injected, so that simulations are reproducible. */
 export function randomUuid(random: () => number): string {
   const digits = Array.from({ length: 32 }, () => Math.floor(random() * 16));
   digits[12] = 4;
@@ -37,8 +37,8 @@ export interface ProtectedZnode {
 }
 
 /**
- * The znodes under `parent` that were made with this id: none or one, as a rule; two when a session ended between two
- * attempts to make an ephemeral one. No parent means none.
+ * Finds the znodes under `parent` with this id. There is usually at most one, and none if the parent is missing. There
+ * can be two if a session ended between two attempts to create an ephemeral znode.
  */
 export async function findProtected(
   zk: ZooKeeper,
@@ -54,14 +54,14 @@ export async function findProtected(
   return found;
 }
 
-/** Deletes in the background what was made under `parent` with this id, if anything was. */
+/** Deletes any znode under `parent` with this id, in the background. */
 export function deleteProtected(scope: OperationScope, parent: string, id: string): void {
   const waiting = scope.unwantedZnodes.get(parent);
   if (waiting !== undefined) return void waiting.add(id);
   const ids = new Set([id]);
   scope.unwantedZnodes.set(parent, ids);
   scope.guarantee(async (zk) => {
-    // Until there is a connection again, others join.
+    // Other ids can join this batch until the connection is back.
     await zk.sync(parent);
     scope.unwantedZnodes.delete(parent);
     const paths = await listProtected(zk, parent, ids, undefined);
@@ -69,7 +69,7 @@ export function deleteProtected(scope: OperationScope, parent: string, id: strin
   });
 }
 
-/** Deletes a znode; that there is none is as good. */
+/** Deletes a znode, and succeeds if it does not exist. */
 export async function deleteIfExists(zk: ZooKeeper, path: string): Promise<void> {
   try {
     await zk.delete(path);
@@ -85,7 +85,7 @@ async function listProtected(
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   try {
-    // The answer that was lost may have been another server's. This one must catch up first, or it may not know the znode.
+    // The create may have gone to another server. This server must catch up, or it may not know the znode.
     await zk.sync(parent, { signal });
     const { children } = await zk.getChildren(parent, { signal });
     return children.filter((name) => ids.has(protectedIdOf(name) ?? '')).map((name) => joinPath(parent, name));

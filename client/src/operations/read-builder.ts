@@ -2,7 +2,7 @@ import type { Watcher } from '../session/watch-registry.ts';
 import type { OperationScope } from './operation-scope.ts';
 import type { ReadOptions } from './read-options.ts';
 
-/** What the fluent forms of reads have in common: options that are collected call by call, a watcher and a signal among them. */
+/** The base of the read builders. It collects options, including a watcher and a signal. */
 export abstract class ReadBuilder<Options extends ReadOptions> {
   protected readonly scope: OperationScope;
   protected options: Options;

@@ -1,4 +1,4 @@
-/** What exists, getData and getChildren have in common: they can leave a watch behind. */
+/** The watch options that exists, getData and getChildren share. */
 import type { WatcherType } from 'zookeeper-protocol-ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkWatcher } from '../zookeeper/arguments.ts';
@@ -8,12 +8,12 @@ import type { OperationScope } from './operation-scope.ts';
 /** How to read a znode. */
 export interface ReadOptions {
   /**
-   * Told once of the next change, and of what happens to the connection (type `None`) until then. The same function given
-   * twice for one path and kind of read is called once per event. exists sets the watch also when there is no such znode;
-   * getData and getChildren set none when they fail.
+   * Called once: on the next change, or when a new session replaces a lost one (type `None`). The same function given
+   * twice for one path and kind of read is called once per event. exists sets the watch also when there is no such
+   * znode; getData and getChildren set none when they fail.
    */
   readonly watcher?: Watcher | undefined;
-  /** Without a watcher: the client's `watched` event tells of the next change. */
+  /** Without a `watcher`, reports the next change as the client's `watched` event. */
   readonly watched?: boolean | undefined;
   /** Aborting rejects with the signal's reason. The watch may have been set. */
   readonly signal?: AbortSignal | undefined;
@@ -22,7 +22,10 @@ export interface ReadOptions {
 /** Whether the read leaves a watch. */
 export const isWatching = ({ watcher, watched = false }: ReadOptions): boolean => watched || watcher !== undefined;
 
-/** The watcher as the session takes it: events are translated back into the namespace, and noted where that is wanted. */
+/**
+ * Wraps a watcher for the session. The wrapper removes the namespace from paths and updates the view's watcher record,
+ * if any.
+ */
 export function toServerWatcher(scope: OperationScope, watcher: Watcher): Watcher {
   const inNamespace = scope.namespace.toServerWatcher(watcher);
   return scope.watcherRecord?.toRecorded(inNamespace) ?? inNamespace;
@@ -30,7 +33,7 @@ export function toServerWatcher(scope: OperationScope, watcher: Watcher): Watche
 
 /**
  * A read in the retry loop, with its watch if it leaves one.
- * @param path the server's
+ * @param path the path on the server
  */
 export async function readZnode<T>(
   scope: OperationScope,

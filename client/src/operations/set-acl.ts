@@ -32,7 +32,7 @@ export async function setZnodeAcl(
   return scope.retry((zk) => zk.setACL(target, acl, { signal, version }), signal);
 }
 
-/** Fluent form of {@link SetAclOptions}; `forPath` does it. */
+/** Fluent form of {@link SetAclOptions}; `forPath` runs it. */
 export class SetAclBuilder extends Modifiers<SetAclOptions> {
   readonly #scope: OperationScope;
   #acl: readonly Acl[] = OPEN_ACL;

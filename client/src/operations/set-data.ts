@@ -12,8 +12,8 @@ import type { OperationScope } from './operation-scope.ts';
 /** How to replace a znode's data. */
 export interface SetDataOptions extends NewDataOptions {
   /**
-   * That the znode has these data at the next version counts as success, so that an attempt after a lost answer doesn't fail because
-   * of the one before. It says that the data are there, not who wrote them: somebody else may have written the same.
+   * Succeeds if the znode has the same data at the next version, so that a retry does not fail on its own first
+   * attempt. Success does not prove that this call wrote the data.
    */
   readonly idempotent?: boolean | undefined;
   /** Aborting rejects with the signal's reason. A request already sent is not undone. */
@@ -28,8 +28,8 @@ const OPTIONS = optionNames<keyof SetDataOptions>({
 });
 
 /**
- * Replaces a znode's data; never makes one. With a version, the retry after a lost answer may reject with `BadVersionError`
- * because of its own first attempt, unless `idempotent` is set.
+ * Replaces a znode's data; never creates the znode. With a version, the retry after a lost answer may reject with
+ * `BadVersionError` because of its own first attempt, unless `idempotent` is set.
  */
 export async function setZnodeData(
   scope: OperationScope,
@@ -71,7 +71,7 @@ async function findWritten(
   throw refusal;
 }
 
-/** Fluent form of {@link SetDataOptions}; `forPath` does it. */
+/** Fluent form of {@link SetDataOptions}; `forPath` runs it. */
 export class SetDataBuilder extends SetDataModifiers<SetDataOptions> {
   readonly #scope: OperationScope;
 

@@ -1,9 +1,9 @@
 /**
- * transaction: several writes and checks that are applied together, or not at all (Curator's `CuratorMultiTransaction`, and
- * `inTransaction()` for the fluent form).
+ * transaction: several writes and checks that are applied together, or not at all (Curator's `CuratorMultiTransaction`,
+ * and `inTransaction()` for the fluent form).
  *
  * An attempt after a lost answer may be refused because of its own first attempt (`NodeExistsError`, `BadVersionError`,
- * `NoNodeError`). Who must know puts a create of a znode with a name of its own among the operations, and looks for it.
+ * `NoNodeError`). To learn the outcome, include a create with a unique name and look for that znode.
  */
 
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
@@ -24,7 +24,7 @@ import {
 } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 
-/** How to make a znode in a transaction. Parents must be there, or be made by an earlier operation. */
+/** How to create a znode in a transaction. Its parent must exist, or be created by an earlier operation. */
 export interface TransactionCreateOptions extends NewZnodeOptions {}
 
 const CREATE_OPTIONS = optionNames<keyof TransactionCreateOptions>({
@@ -37,12 +37,12 @@ const CREATE_OPTIONS = optionNames<keyof TransactionCreateOptions>({
 const SET_DATA_OPTIONS = optionNames<'version' | 'compressed'>({ version: true, compressed: 'flag' });
 const VERSION_OPTIONS = optionNames<'version'>({ version: true });
 
-/** On an operation that can't be right: why. Known to every copy of this package. */
+/** The key under which an invalid operation carries its error. All copies of this package share it. */
 const MISTAKE = Symbol.for('curator-ts.mistake');
 
 /**
- * An operation is made in the middle of the call that runs it, and that call refuses what can't be right, as a promise. One that is never run
- * would hide its mistake: so there is a warning as well.
+ * Defers a validation error, so that the transaction rejects and nothing throws synchronously. Also emits a warning, in
+ * case the operation is never run.
  */
 function checked<Options extends object>(call: string, options: Options, names: ReadonlySet<string>): Options {
   try {
@@ -66,7 +66,9 @@ export type TransactionOp =
     }
   | { readonly kind: 'delete' | 'check'; readonly path: string; readonly version?: number | undefined };
 
-/** Makes the operations of a transaction. They belong to no client: the one that runs them adds namespace and defaults. */
+/**
+ * Makes the operations of a transaction. They belong to no client: the one that runs them adds namespace and defaults.
+ */
 export const transactionOp = {
   create: (path: string, options: TransactionCreateOptions = {}): TransactionOp => ({
     ...checked('create(path, options)', options, CREATE_OPTIONS),
@@ -94,9 +96,9 @@ export const transactionOp = {
 } as const;
 
 /**
- * Applies all operations or none. Resolves to the result of each, in their order; rejects with the error of the one that failed, whose
- * `operationCodes` tell what the server said of each.
- * @throws InvalidArgumentError if there are none
+ * Applies all operations or none. Resolves to the result of each, in their order. Rejects with the error of the one
+ * that failed, whose `operationCodes` hold the server's code for each operation.
+ * @throws InvalidArgumentError if there are no operations
  */
 export async function runTransaction(
   scope: OperationScope,
@@ -118,7 +120,7 @@ export async function runTransaction(
   );
 }
 
-/** The server removes an empty namespace, and a create directly below it then fails: creates the namespace again. */
+/** Recreates the namespace if a create directly below it fails because the server has removed the empty container. */
 async function multiInNamespace(
   scope: OperationScope,
   zk: ZooKeeper,
@@ -135,7 +137,7 @@ async function multiInNamespace(
   }
 }
 
-/** With the server's path and the bytes to be written. A promise only where something is compressed. */
+/** Resolves the server path and the bytes to write. Returns a promise only if the data is compressed. */
 function toMultiOperation(
   scope: OperationScope,
   op: TransactionOp,
@@ -183,7 +185,8 @@ const withBytes = (
   stored instanceof Uint8Array ? toOperation(stored) : stored.then(toOperation);
 
 /**
- * Fluent form: `client.transaction().create().forPath('/a').and().delete().forPath('/b').and().commit()`. Each `forPath` adds an
+ * Fluent form:
+ * `client.transaction().create().forPath('/a').and().delete().forPath('/b').and().commit()`. Each `forPath` adds an
  * operation; nothing is sent before `commit`.
  */
 export class TransactionBuilder {
@@ -211,12 +214,12 @@ export class TransactionBuilder {
     return new TransactionVersionBuilder('check', (op) => this.#add(op));
   }
 
-  /** For the reader. */
+  /** Does nothing. It only makes a chain easier to read. */
   and(): this {
     return this;
   }
 
-  /** Applies all of it or nothing. Once only. */
+  /** Applies all operations or none. May be called only once. */
   async commit(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<MultiResult[]> {
     this.#assertOpen();
     this.#committed = true;

@@ -1,12 +1,11 @@
 /**
- * The one-shot watches that a view of a client has left and that have not fired (Curator's `WatcherRemovalManager`), so that
- * whoever made the view can take them away when it is done: a watch that nobody waits for costs the server memory until it
- * fires, which may be never.
+ * Records the pending one-shot watches of a client view, so that its owner can remove them (Curator's
+ * `WatcherRemovalManager`). An abandoned watch uses server memory until it fires, which may be never.
  */
 import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
-/** One watch: who waits for what, where. The path is the server's, the watcher what the session was given. */
+/** One watch, with the server's path and the wrapped watcher that the session received. */
 export interface LeftWatch {
   readonly path: string;
   readonly type: typeof WatcherType.Data | typeof WatcherType.Children;
@@ -14,11 +13,14 @@ export interface LeftWatch {
 }
 
 export class WatcherRecord {
-  /** Watcher → what it waits for. No longer than what the view watches. */
+  /** Watcher → its pending watches. */
   readonly #left = new Map<Watcher, LeftWatch[]>();
   readonly #recorded = new WeakMap<Watcher, Watcher>();
 
-  /** A watcher that takes note of what it hears; the same one each time, so that two watches of one function stay one. */
+  /**
+   * Wraps a watcher so that its events update this record. Returns the same wrapper each time, so that duplicate
+   * watches merge.
+   */
   toRecorded(watcher: Watcher): Watcher {
     const known = this.#recorded.get(watcher);
     if (known !== undefined) return known;
@@ -37,7 +39,7 @@ export class WatcherRecord {
     this.#left.set(watch.watcher, [...left, watch]);
   }
 
-  /** All of them, and forgets them. */
+  /** Returns all recorded watches and clears the record. */
   take(): LeftWatch[] {
     const left = [...this.#left.values()].flat();
     this.#left.clear();
@@ -51,11 +53,11 @@ export class WatcherRecord {
   }
 }
 
-/** Whether the event was the last that the watch hears. */
+/** Whether the event ends the watch. */
 function isUsedUp({ path, type }: LeftWatch, event: WatchedEvent): boolean {
   switch (event.type) {
     case EventType.None:
-      // The session is over, and its watches with it; or it was another one, and this is the watcher's call.
+      // Either a new session reports the watch as lost, or the session has ended.
       return (
         event.path === path ||
         event.state === KeeperState.Expired ||

@@ -1,4 +1,6 @@
-/** Watches that stay, and taking watches away (Curator's `WatchesBuilder`, `AddWatchBuilder`, `RemoveWatchesBuilder`). */
+/**
+ * Adds persistent watches and removes watches (Curator's `WatchesBuilder`, `AddWatchBuilder`, `RemoveWatchesBuilder`).
+ */
 
 import { AddWatchMode, type WatcherType } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
@@ -9,9 +11,9 @@ import { Modifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';
 
-/** How to leave a watch that is not used up. */
+/** The options of a persistent watch. */
 export interface AddWatchOptions {
-  /** Also on all below the path: then changes of children are told by their own events. */
+  /** Also watches all descendants. Each child then has its own events. */
   readonly recursive?: boolean | undefined;
   /** Aborting rejects with the signal's reason. The watch may have been set. */
   readonly signal?: AbortSignal | undefined;
@@ -20,8 +22,8 @@ export interface AddWatchOptions {
 const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: true });
 
 /**
- * Leaves a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it does not tell what
- * changed during an outage. The znode need not exist.
+ * Sets a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it
+ * does not report what changed during an outage. The znode need not exist.
  */
 export async function addWatch(
   scope: OperationScope,
@@ -34,22 +36,22 @@ export async function addWatch(
   const target = scope.namespace.toServer(path);
   checkWatcher(watcher, { isRequired: true });
   scope.schemaSet?.checkWatch(path, true);
-  // Not noted for removal: who leaves a watch that stays takes it away by name, as in Curator.
+  // Persistent watches are not recorded. The caller removes them explicitly, as in Curator.
   const onServer = toServerWatcher(scope, watcher);
   await scope.retry((zk) => zk.addWatch(target, onServer, { recursive, signal }), signal);
 }
 
-/** Which watches of a path to take away. */
+/** Which watches of a path to remove. */
 export interface RemoveWatchesOptions {
-  /** The one to take away; all of the path without it. */
+  /** The watcher to remove. By default, all watchers of the path. */
   readonly watcher?: Watcher | undefined;
   /** `WatcherType.Any` by default. */
   readonly type?: WatcherType | undefined;
-  /** Say nothing to the server. */
+  /** Removes the watch only in the client. */
   readonly local?: boolean | undefined;
-  /** That there is no such watch counts as success. */
+  /** Succeeds if there is no such watch. */
   readonly quietly?: boolean | undefined;
-  /** Aborting rejects with the signal's reason. The watchers are called no more all the same. */
+  /** Aborting rejects with the signal's reason. The watchers are still removed. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -62,8 +64,8 @@ const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
 });
 
 /**
- * Takes watches away, at once and for good, whether or not there is a connection: without one the server has none of this client's
- * watches, and the next connection starts with those that are left.
+ * Removes watches immediately, even without a connection. The server drops a lost connection's watches, and the next
+ * connection restores only the remaining ones.
  * @throws NoWatcherError unless `quietly` is set
  */
 export async function removeWatches(scope: OperationScope, path: string, options: RemoveWatchesOptions): Promise<void> {
@@ -100,7 +102,7 @@ export class WatchesBuilder {
   }
 }
 
-/** Fluent form of {@link AddWatchOptions}. Recursive unless told otherwise, as in Curator. */
+/** Fluent form of {@link AddWatchOptions}. Recursive by default, as in Curator. */
 export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
   readonly #scope: OperationScope;
   #watcher: Watcher | undefined;
@@ -118,7 +120,7 @@ export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
     return this.with({ recursive: value === AddWatchMode.PERSISTENT_RECURSIVE });
   }
 
-  /** Without it, the client's `watched` event tells. */
+  /** Without a watcher, changes are reported as the client's `watched` event. */
   usingWatcher(watcher: Watcher): this {
     this.#watcher = watcher;
     return this;
@@ -133,7 +135,7 @@ export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
   }
 }
 
-/** Fluent form of {@link RemoveWatchesOptions}; `forPath` does it. */
+/** Fluent form of {@link RemoveWatchesOptions}; `forPath` runs it. */
 export class RemoveWatchesBuilder extends Modifiers<RemoveWatchesOptions> {
   readonly #scope: OperationScope;
 
