@@ -1,8 +1,8 @@
 /**
- * What happens to a znode or its tree as an `AsyncIterable`: the changes of a view, for loops.
+ * Exposes the changes of a znode or its tree as an `AsyncIterable`.
  *
- * What must always hold: a call of `next()` is answered in its turn, also when the stream ends; and whichever way it ends,
- * its watch goes with it, and nothing stays at the signal.
+ * Invariants: calls of `next()` settle in order, even when the stream ends. However the stream ends, it removes its
+ * watch and its abort listener.
  */
 import { onAbort } from '../on-abort.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
@@ -16,14 +16,14 @@ import { dataAspect, ZnodeView } from './znode-view.ts';
 export interface WatchStreamOptions {
   /** The znode and all below it. */
   readonly recursive?: boolean | undefined;
-  /** Of a tree: which part is wanted. The rest is neither read nor told. All of it by default. */
+  /** With `recursive`: selects a part of the tree. The rest is neither read nor reported. The whole tree by default. */
   readonly selector?: TreeSelector | undefined;
   /**
-   * Of a tree: keep the data of all of it, for the `oldNode` of changes to come. True by default; otherwise only the new of a
-   * change has data.
+   * With `recursive`: keeps all data in memory for the `oldNode` of later changes. True by default. If false, only
+   * `node` has data.
    */
   readonly keepData?: boolean | undefined;
-  /** The data are compressed. By default as it is for the whole client. */
+  /** Decompresses the data. Defaults to the client's compression setting. */
   readonly decompressed?: boolean | undefined;
   /** Aborting ends the loop with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -45,9 +45,9 @@ export function watchChanges(
 }
 
 /**
- * The changes of a view, one for each call of `next()`: what has happened since the one before, melted into one where
- * it concerns the same path. Whoever is slow sees the latest state, and nothing is kept but the difference. Each
- * iterator has its own subscription, from the first call of `next()` on.
+ * Yields one change of a view per call of `next()`. Pending changes of the same path are merged, so a slow consumer
+ * sees the latest state. Only the difference is buffered. Each iterator starts its own subscription on the first
+ * `next()`.
  */
 class ChangeStream<Change> implements AsyncIterable<Change> {
   readonly #open: () => ChangeIterator<Change>;
@@ -72,10 +72,10 @@ class ChangeIterator<Change> implements AsyncIterator<Change, undefined> {
   readonly #signal: AbortSignal | undefined;
   #subscription: WatchSubscription<Change> | undefined;
   #forgetSignal: (() => void) | undefined;
-  /** Calls of `next()` without an answer, oldest first: as many as the caller has made. */
+  /** Pending calls of `next()`, oldest first. */
   readonly #calls: WaitingCall<Change>[] = [];
   #isDone = false;
-  /** For the next call: why it ended. */
+  /** The error with which the next call rejects. */
   #failure: { readonly reason: unknown } | undefined;
 
   constructor(scope: WatchScope, makeView: () => WatchView<Change>, signal: AbortSignal | undefined) {
@@ -92,7 +92,7 @@ class ChangeIterator<Change> implements AsyncIterator<Change, undefined> {
     });
   }
 
-  /** Ends it. Resolves when the watch has been removed. */
+  /** Ends the stream. Resolves when the watch has been removed. */
   async return(): Promise<IteratorResult<Change, undefined>> {
     this.#isDone = true;
     this.#failure = undefined;
@@ -115,7 +115,7 @@ class ChangeIterator<Change> implements AsyncIterator<Change, undefined> {
     if (this.#isDone) return;
     this.#isDone = true;
     this.#failure = { reason };
-    // Never rejects; the watch goes while the caller is already told.
+    // Never rejects. The caller gets the error without waiting for the watch to be removed.
     void this.#stop();
   }
 

@@ -1,8 +1,8 @@
 /**
  * The children of a znode with their data: a tree of depth 1, as a list.
  *
- * What must always hold: a list is whole. While a tree is read for the first time, or again after an outage, there is none; and what one read
- * has brought makes one list, however many children have changed.
+ * Invariant: every emitted list is complete. Nothing is emitted during the first read of the tree, or a reread after an
+ * outage. One round of reads produces one list, however many children have changed.
  */
 
 import type { WatchedEvent } from '../session/watch-registry.ts';
@@ -20,7 +20,7 @@ export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
   readonly #tree: TreeView;
   /** By name, in the order in which they came. */
   readonly #entries = new Map<string, Znode>();
-  /** The list is another one than that which was told last. The first is told even if it is empty. */
+  /** Whether the list differs from the last emitted one. The first list is emitted even if it is empty. */
   #hasChanged = true;
 
   constructor(scope: WatchScope, path: WatchedPath) {

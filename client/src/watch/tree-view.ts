@@ -1,15 +1,15 @@
 /**
- * A znode and what is wanted of all below it, kept as it is read. A recursive persistent watch tells which paths to read
- * again; where there is none, each znode carries its own one-shot watches. The whole tree is read in the beginning, and
- * again whenever events may have been missed (Curator's `CuratorCache` and `TreeCache`).
+ * An in-memory copy of a znode and its selected descendants. A recursive persistent watch reports which paths to read
+ * again. Without one, each znode has its own one-shot watches. The whole tree is read in the beginning, and again
+ * whenever events may have been missed (Curator's `CuratorCache` and `TreeCache`).
  *
  * What must always hold:
- * - A znode is known only while its parent is. Parents are read before their children, and told before them; of what is
- *   deleted, children are told first.
- * - What waits to be told is at most one change for each path that was told, or is known: changes of one path melt into
- *   one, and a znode that came and went leaves only the mark of a gap.
- * - What may not be read doesn't hold up the rest (as in Curator's caches): it is reported once, and is no part of the tree
- *   until it can be read. Only of the root that is the end.
+ * - A znode is known only while its parent is. Parents are read and reported before their children. Deletions report
+ *   children first.
+ * - At most one change is pending for each reported or known path. Changes of one path are merged. A znode that came
+ *   and went shows only as a gap.
+ * - An unreadable znode does not block the rest, as in Curator's caches. It is reported once and omitted until it is
+ *   readable. An unreadable root ends the stream.
  * - After an outage everything that was known is compared with what is there (a znode by its czxid and mzxid, not by
  *   its version, which starts over).
  */
@@ -26,20 +26,19 @@ import type { WatchedPath } from './znode-view.ts';
 /** How many reads are under way at a time. */
 const READS_MAX = 64;
 /**
- * When events name more paths than that before they are read, the whole tree is read: what waits must not grow with the
- * speed of others.
+ * If more paths than this await a read, the whole tree is reread. This bounds the backlog however fast others write.
  */
 const NAMED_PATHS_MAX = 10_000;
 
-/** Which part of a tree is wanted (Curator's `TreeCacheSelector`). The answers for a path must always be the same. */
+/** Selects a part of a tree (Curator's `TreeCacheSelector`). The answers for a path must always be the same. */
 export interface TreeSelector {
-  /** Whether the children of that znode may belong to it; if not, they are not even listed. */
+  /** Whether the children of this znode may be selected. If not, they are not even listed. */
   traverseChildren(path: string): boolean;
-  /** Whether that child belongs to it; if not, it is never read, and nothing below it is. */
+  /** Whether this child is selected. If not, neither it nor its descendants are read. */
   acceptChild(path: string): boolean;
 }
 
-/** What of a tree is kept. */
+/** Which znodes and data a tree view keeps. */
 export interface TreeViewOptions {
   readonly selector?: TreeSelector | undefined;
   readonly keepData?: boolean | undefined;
@@ -59,7 +58,7 @@ interface KnownZnode {
   readonly children: Set<string>;
 }
 
-/** What reading a path has come to. */
+/** The result of reading a path. */
 type FoundZnode =
   | { readonly kind: 'missing' }
   | { readonly kind: 'refused'; readonly error: NoAuthError }
@@ -67,27 +66,27 @@ type FoundZnode =
       readonly kind: 'there';
       readonly data: Buffer;
       readonly stat: Stat;
-      /** Their names, sorted, where they were asked for. */
+      /** The sorted names of the children, if they were listed. */
       readonly children: readonly string[] | undefined;
     };
 
-/** What is to be read again of a path. */
+/** A path that must be read again. */
 interface StalePath {
-  /** That were not read yet. */
+  /** The number of events since the last read. */
   events: number;
-  /** Everything below it as well, since events may have been missed. */
+  /** Whether to read the descendants too, because events may have been missed. */
   rescan: boolean;
 }
 
 /** How a path came to its present state. */
 interface Cause {
-  /** That led to it. */
+  /** The number of events that led to the state. */
   events: number;
   /** Whether each change had its event. */
   isContinuous: boolean;
 }
 
-/** What a path's next change starts from, and how it came to what it is since. */
+/** The old value of a path's next change, and the events since then. */
 interface PendingChange extends Cause {
   readonly old: Znode | undefined;
 }
@@ -100,18 +99,18 @@ export class TreeView implements WatchView<TreeChange> {
   readonly #keepsData: boolean;
   /** By the server's path. */
   readonly #known = new Map<string, KnownZnode>();
-  /** Children that may not be read, by their parents, which are known. */
+  /** Known parent → its children that the ACL forbids reading. */
   readonly #unreadable = new Map<string, Set<string>>();
-  /** In the order in which they are to be read: a parent stands before its children. */
+  /** In reading order: a parent comes before its children. */
   readonly #stale = new Map<string, StalePath>();
-  /** In the order in which they are to be told. */
+  /** In reporting order. */
   readonly #pending = new Map<string, PendingChange>();
-  /** Of znodes that were there when they were read last, and of the root. */
+  /** Paths with one-shot watches: the root, and the znodes that existed at their last read. */
   readonly #oneShotPaths = new Set<string>();
-  /** How many of `#stale` only events have named. */
+  /** The number of `#stale` entries that come from events and not from a rescan. */
   #named = 0;
   #isSynced = false;
-  /** To be told when all changes have been. */
+  /** Whether a `synced` follows the pending changes. */
   #isSyncedDue = false;
   #wasToldSynced = false;
 
@@ -140,7 +139,7 @@ export class TreeView implements WatchView<TreeChange> {
     try {
       if (!this.#isWanted(path)) return;
     } catch {
-      // The selector's. Reading the tree asks it again, and ends the stream with its error.
+      // The selector threw. Rereading the tree calls it again and ends the stream with its error.
       return this.onContactLost();
     }
     switch (type) {
@@ -149,7 +148,7 @@ export class TreeView implements WatchView<TreeChange> {
       case EventType.NodeDataChanged:
         return this.#markStale(path, { events: 1, rescan: false });
       case EventType.NodeChildrenChanged:
-        // Of a one-shot watch, in whose place every read lists the children.
+        // This comes from a one-shot watch. In that mode, every read lists the children.
         return this.#markStale(path, { events: 0, rescan: false });
       default:
         return;
@@ -170,7 +169,7 @@ export class TreeView implements WatchView<TreeChange> {
       if (!stale.rescan) this.#named--;
       if (reads.push(this.#readPath(pass, path, stale)) === READS_MAX) break;
     }
-    // Of all of them: one that goes on by itself might leave a watch behind that nobody removes.
+    // Wait for all reads. One that kept running could set a watch that is never removed.
     const outcomes = await Promise.allSettled(reads);
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
     if (this.#stale.size > 0 || this.#isSynced) return;
@@ -183,7 +182,7 @@ export class TreeView implements WatchView<TreeChange> {
       this.#pending.delete(path);
       const known = this.#known.get(path);
       const now = known?.znode;
-      // From here on the data are for whoever takes the change to keep.
+      // From now on, only the consumer of the change holds the data.
       if (known !== undefined && !this.#keepsData) known.znode = withoutData(known.znode);
       if (now === old || (now !== undefined && old !== undefined && !isOtherData(old.stat, now.stat))) continue;
       const isProven =
@@ -210,7 +209,7 @@ export class TreeView implements WatchView<TreeChange> {
     return this.#scope.namespace.toUser(path);
   }
 
-  /** Whether it is selected, and all between the root and it. */
+  /** Whether the path and all its ancestors up to the root are selected. */
   #isWanted(path: string): boolean {
     if (this.#selector === WHOLE_TREE) return true;
     for (let at = path; at.length > this.path.length; at = parentOf(at)) {
@@ -240,12 +239,12 @@ export class TreeView implements WatchView<TreeChange> {
   }
 
   async #readPath(pass: ReadPass, path: string, stale: StalePath): Promise<void> {
-    // What is below one that could not be read no event has brought in: it has to be listed.
+    // Events below an unreadable znode were ignored, so its children must be listed.
     const rescan = stale.rescan || this.#isUnreadable(path);
     const isContinuous = !rescan && pass.watcher === undefined;
     if (pass.watcher !== undefined) this.#oneShotPaths.add(path);
     const found = await this.#readZnode(pass, path, { lists: !isContinuous && this.#isTraversed(path) });
-    // What arrived during the reads has gone into their answers.
+    // The replies already reflect the events that arrived during the reads.
     const meanwhile = this.#stale.get(path);
     const cause = { events: stale.events + (meanwhile?.events ?? 0), isContinuous };
     if (meanwhile !== undefined) meanwhile.events = 0;
@@ -258,12 +257,12 @@ export class TreeView implements WatchView<TreeChange> {
     if (found.children !== undefined) this.#onChildren(path, { names: found.children, rescan });
   }
 
-  /** @throws NoAuthError if it is the root that may not be read */
+  /** @throws NoAuthError if the root is unreadable */
   async #readZnode(pass: ReadPass, path: string, { lists }: { lists: boolean }): Promise<FoundZnode> {
     const read = (options: Parameters<typeof pass.zk.getData>[1]) => pass.zk.getData(path, options);
     const isRoot = path === this.path;
     try {
-      // Only the root is waited for: the others are found by their parents.
+      // Only the root needs a watch for its creation. Other znodes are found through their parents.
       const found = await readUnlessMissing(pass, path, { read, awaitsCreation: isRoot });
       if (found === undefined) return { kind: 'missing' };
       const { children } = lists ? await pass.zk.getChildren(path, { watcher: pass.watcher }) : { children: undefined };
@@ -279,7 +278,7 @@ export class TreeView implements WatchView<TreeChange> {
   #onFound(path: string, znode: Znode, cause: Cause): void {
     this.#forgetRefusal(path);
     const known = this.#known.get(path);
-    // The same: what was told stays, so that it is the old of the next change.
+    // Unchanged: keep the reported object, so that it becomes the `oldNode` of the next change.
     if (known !== undefined && !isOtherData(known.znode.stat, znode.stat)) return;
     this.#expectChange(path, known?.znode, cause);
     this.#known.set(path, { znode, children: known?.children ?? new Set() });
@@ -297,7 +296,7 @@ export class TreeView implements WatchView<TreeChange> {
     }
   }
 
-  /** Its ACL forbids it, since now or always: of a change of the ACL no event tells. */
+  /** The ACL forbids reading the znode. It may have changed at any time, because ACL changes send no event. */
   #onRefused(path: string, error: NoAuthError): void {
     const wasUnreadable = this.#isUnreadable(path);
     this.#leave(path, { events: 0, isContinuous: false });
@@ -317,24 +316,24 @@ export class TreeView implements WatchView<TreeChange> {
   }
 
   #onMissing(path: string, cause: Cause): void {
-    // Watches were used up when it went; the root waits for its return.
+    // The deletion has fired the watches. The root keeps one that waits for its creation.
     for (const gone of this.#below(path)) if (gone !== this.path) this.#oneShotPaths.delete(gone);
     this.#leave(path, cause);
   }
 
-  /** It, and all that is known below it. */
+  /** The path and its known descendants. */
   *#below(path: string): Generator<string, undefined> {
     yield path;
     for (const child of this.#known.get(path)?.children ?? []) yield* this.#below(child);
   }
 
-  /** It and all below it is no part of the tree any more. */
+  /** Removes the path and its descendants from the tree. */
   #leave(path: string, cause: Cause): void {
     this.#forgetRefusal(path);
     this.#unreadable.delete(path);
     const known = this.#known.get(path);
     if (known === undefined) {
-      // It came and went: there is no znode whose change could say so.
+      // The znode came and went unseen, so no change can report it.
       if (cause.events > 0) this.#onUnseen();
       return;
     }
@@ -344,13 +343,13 @@ export class TreeView implements WatchView<TreeChange> {
     this.#expectChange(path, known.znode, cause);
     const pending = this.#pending.get(path);
     if (pending === undefined) return;
-    // Behind its children. One that was never told has nothing to be told of any more.
+    // Move the deletion after those of its children. Drop it if the znode was never reported.
     this.#pending.delete(path);
     if (pending.old !== undefined) this.#pending.set(path, pending);
     else this.#onUnseen();
   }
 
-  /** A `synced` with a gap says so; while the tree is being read, one will come anyway. */
+  /** Reports an unseen znode as a `synced` with a gap. A rescan in progress ends with one anyway. */
   #onUnseen(): void {
     if (this.#isSynced) this.#isSyncedDue = true;
   }

@@ -1,20 +1,18 @@
 /**
- * A subscription to what happens to a znode, its children or its tree (Curator's `PersistentWatcher`, and what its caches
- * do with it). It reads, then watches, then reads again whatever an event
- * names, as long as it is not closed.
+ * A subscription to the changes of a znode, its children or its tree (Curator's `PersistentWatcher`, and what its
+ * caches do with it). It sets a watch, reads the state, and rereads whatever an event names until it is closed.
  *
  * What must always hold:
- * - The watch is in place before the read that relies on it. On servers without persistent watches (`PersistentWatchSupport`) each
- *   read leaves a one-shot one.
- * - Servers restore persistent watches after an outage, and say nothing of what was missed: so everything is read again
- *   after each outage, and in each new session, where the watch is set anew.
- * - Nothing ends a subscription but its closing, and failures that waiting doesn't cure: the client is closed, reading
- *   is not permitted.
- * - Closing removes the watches here and on the server, unless others need them. Calls that may leave one are not given
- *   up before, so that none stays behind.
+ * - The watch is in place before the read that relies on it. On servers without persistent watches
+ *   (`PersistentWatchSupport`) each read leaves a one-shot one.
+ * - Servers restore persistent watches after an outage, but do not report missed changes. Everything is therefore
+ *   reread after each outage. A new session also sets the watch again.
+ * - A subscription ends only when it is closed or fails permanently, for example on a closed client or a denied read.
+ * - Closing removes the watches here and on the server, unless others need them. It first waits for pending calls that
+ *   may set a watch, so that none is left behind.
  *
- * Lessons of the original: CURATOR-729 (no loop after close), 1259 (namespaces), 1292 (listeners leave with their
- * owner), 296 (tell when it is synced again).
+ * Lessons from Curator: CURATOR-729 (no loop after close), 1259 (namespaces), 1292 (listeners leave with their owner),
+ * 296 (report when it is synced again).
  */
 import { EventType } from 'zookeeper-protocol-ts';
 import type { FrameworkConnection } from '../connection/framework-connection.ts';
@@ -30,22 +28,22 @@ import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Decode, WatchView } from './watch-view.ts';
 import type { WatchedPath } from './znode-view.ts';
 
-/** What streams of one client, or of one view of it, stand on. */
+/** The dependencies that the streams of one client or view share. */
 export interface WatchScope {
   readonly connection: FrameworkConnection;
   readonly namespace: Namespace;
   /** What must not be watched, if anything. */
   readonly schemaSet: SchemaSet | undefined;
   readonly persistentWatches: PersistentWatchSupport;
-  /** The only session that the streams may be in, if there is one (`withSession`): they end with it. */
+  /** The session that the streams are bound to by `withSession`, if any. They end with it. */
   readonly session?: Pick<BoundSession, 'retry'> | undefined;
-  /** Makes what was written of compressed data. */
+  /** Decompresses stored data. */
   readonly decompress?: Decode | undefined;
   /** See `ReadPass`: {@link decompress} where the client compresses. */
   readonly decode?: Decode | undefined;
 }
 
-/** The same for data that are compressed, or are not, where the caller says so. */
+/** Returns the scope with the caller's `decompressed` option applied. */
 export const withDecompressed = (scope: WatchScope, decompressed: boolean | undefined): WatchScope =>
   decompressed === undefined ? scope : { ...scope, decode: decompressed ? scope.decompress : undefined };
 
@@ -56,15 +54,15 @@ export function toWatchedPath({ namespace, schemaSet }: WatchScope, path: string
   return { server, user: path };
 }
 
-/** Whoever a subscription works for. Neither is called once it is closed. */
+/** The consumer of a subscription. Neither method is called after `close`. */
 export interface WatchObserver {
   /** There may be something to {@link WatchSubscription.take}. */
   onNews(): void;
-  /** It is over. Called once. */
+  /** The subscription has failed. Called once. */
   onFailure(error: unknown): void;
 }
 
-/** Pause after a failure that is no matter of the connection, ms. */
+/** The pause after a transient failure, ms. */
 const PAUSE_MS = 100;
 
 export class WatchSubscription<Change> {
@@ -79,7 +77,7 @@ export class WatchSubscription<Change> {
   #isPersistent = false;
   /** Events may have been missed since the last read. */
   #contactLost = false;
-  /** Something has happened since it was last looked for. */
+  /** Whether anything has happened since this round began. */
   #hasNews = false;
   #wake: () => void = () => undefined;
 
@@ -91,7 +89,7 @@ export class WatchSubscription<Change> {
     this.#ended = this.#run();
   }
 
-  /** The next change, if there is one: between what was taken last and what is known now. */
+  /** The difference between the last taken state and the current one, if there is any. */
   take(): Change | undefined {
     return this.#isClosed ? undefined : this.#view.take();
   }
@@ -135,7 +133,7 @@ export class WatchSubscription<Change> {
     while (!this.#isClosed) {
       connection.assertStarted();
       try {
-        // In the one session it rejects as soon as that is over.
+        // A bound subscription fails here as soon as its session ends.
         if (session !== undefined) await session.retry(connection, async () => undefined, signal);
         else await connection.awaitConnection({ signal });
         await this.#watch(connection.zookeeper);
@@ -195,7 +193,7 @@ export class WatchSubscription<Change> {
   }
 
   readonly #onEvent: Watcher = (event: WatchedEvent): void => {
-    // Of the connection, its states tell.
+    // Connection changes arrive through the state listener.
     if (event.type === EventType.None || this.#isClosed) return;
     // Somebody has removed all watches of the path, or the client has come to a server without persistent ones.
     if (removedTypes.has(event.type)) this.#watchedIn = undefined;
@@ -203,7 +201,7 @@ export class WatchSubscription<Change> {
     this.#onNews();
   };
 
-  /** Whichever it is, there was no contact before or there is none now. */
+  /** Every state change starts or ends a period without contact. */
   #onState(): void {
     this.#contactLost = true;
     this.#onNews();
@@ -237,5 +235,5 @@ const removedTypes: ReadonlySet<EventType> = new Set([
   EventType.PersistentWatchRemoved,
 ]);
 
-/** Whether waiting may cure it. */
+/** Whether the error is transient. */
 const isPassing = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'THROTTLED_OP');

@@ -1,43 +1,43 @@
-/** What a subscription to a watch keeps, and what it reads it with. */
+/** The state that a watch subscription keeps, and how it is read. */
 import type { Stat } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /**
- * What of the tree a stream shows: its state as it was told last, and as it is known now. The difference is the next
- * change, so that whoever takes changes slowly gets fewer of them, and nothing piles up.
+ * The part of the tree that a stream shows, both as last reported and as currently known. The difference is the next
+ * change, so a slow consumer gets fewer changes and no backlog.
  */
 export interface WatchView<Change> {
-  /** The server's path that a persistent watch goes to, and its kind. */
+  /** The server path of the persistent watch. */
   readonly path: string;
   readonly recursive: boolean;
   /** Whether something has to be read. True in the beginning. */
   readonly isStale: boolean;
-  /** Events come in order, each before any answer that shows what it tells. */
+  /** Events arrive in order, each before any reply that shows its change. */
   onEvent(event: WatchedEvent): void;
   /** Events may have been missed: everything has to be read again. */
   onContactLost(): void;
   /** Reads what is stale. If it fails, {@link onContactLost} follows. */
   read(pass: ReadPass): Promise<void>;
-  /** The next change to be told. */
+  /** The next change to report. */
   take(): Change | undefined;
   /** Where a read left one-shot watches that may still be there. */
   oneShotPaths(): Iterable<string>;
 }
 
-/** Reads with the present session. */
+/** The session and options for one round of reads. */
 export interface ReadPass {
   readonly zk: ZooKeeper;
-  /** Left with each read as a one-shot watch; undefined where a persistent watch tells of changes. */
+  /** The one-shot watcher for each read. Undefined if a persistent watch reports the changes. */
   readonly watcher: Watcher | undefined;
-  /** Makes what was written of what is stored, by the user's path. Undefined where that is the same. Never rejects. */
+  /** Decodes stored data, given the user's path. Undefined if no decoding is needed. Never rejects. */
   readonly decode: Decode | undefined;
 }
 
 export type Decode = (path: string, stored: Buffer) => Promise<Buffer>;
 
-/** Undefined if there is no such znode; a one-shot watch is then left for its creation, where `awaitsCreation`. */
+/** Returns undefined for a missing znode. With `awaitsCreation`, a one-shot watch then waits for its creation. */
 export async function readUnlessMissing<T>(
   { zk, watcher }: ReadPass,
   path: string,
@@ -55,6 +55,6 @@ export async function readUnlessMissing<T>(
     if (watcher === undefined || !awaitsCreation) return undefined;
     const stat: Stat | undefined = await zk.exists(path, { watcher });
     if (stat === undefined) return undefined;
-    // It was created between the two.
+    // The znode was created between the two reads.
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What watch streams tell: each change with the old and the new, and whether something may have happened between the
- * two that the stream doesn't show. The old of each change is the new of the one before it, of the same path.
+ * The changes that watch streams emit. Each has an old value, a new value, and a flag for possibly missed changes
+ * between them. The old value is the new value of the previous change of the same path.
  */
 import type { Stat } from 'zookeeper-protocol-ts';
 import type { Znode } from './znode.ts';
@@ -8,18 +8,17 @@ import type { Znode } from './znode.ts';
 interface Told {
   readonly path: string;
   /**
-   * False is a promise: nothing happened between the old and the new but what this change tells. True where the stats
-   * show that there was more, and where it can't be excluded: after an outage, or with a server that has no persistent
-   * watches.
+   * False guarantees that only this change happened between the old and the new value. True if the stats show more
+   * changes, or if more are possible: after an outage, or on a server without persistent watches.
    */
   readonly gap: boolean;
 }
 
 /**
  * A change of one znode:
- * - `current`: the first of a stream, or of a path in the first round of a tree: what there is now;
+ * - `current`: the initial state of the stream's znode, or of a path in the first read of a tree;
  * - `created`, `changed` (its data was written), `deleted`;
- * - `recreated`: it was deleted and created again, and the time between was not seen: another znode at the same path;
+ * - `recreated`: the znode was deleted and created again between two reads;
  * - `missed`: there was no znode, and there is none; it may have come and gone.
  */
 export type ZnodeChange =
@@ -31,18 +30,16 @@ export type ZnodeChange =
   | (Told & { readonly kind: 'missed'; readonly node: undefined; readonly oldNode: undefined });
 
 /**
- * The tree has been read as a whole, and what was found has been told: for the first time, or again after an outage.
- * `path` is that of the root. With `gap`, znodes below it may have come and gone unseen since the last `synced`, and
- * their changes carry no mark of it.
+ * The whole tree has been read and reported, for the first time, or again after an outage. `path` is that of the root.
+ * With `gap`, znodes below it may have come and gone unseen since the last `synced`, without a change of their own.
  */
 export type TreeSynced = Told & { readonly kind: 'synced' };
 
-/** A change of one znode in a tree, parents before their children when they come, and behind them when they go. */
+/** A change of one znode in a tree. Parents come before their children on creation, and after them on deletion. */
 export type TreeChange = ZnodeChange | TreeSynced;
 
 /**
- * Whether there is a znode, when that changed. A znode that was deleted and created again is told once, with both
- * stats.
+ * A change in the existence of a znode. A znode that was deleted and created again is reported once, with both stats.
  */
 export interface ExistenceChange extends Told {
   readonly exists: boolean;
@@ -55,13 +52,11 @@ export interface ChildrenChange extends Told {
   /** Empty also if there is no such znode. */
   readonly children: readonly string[];
   readonly oldChildren: readonly string[];
-  /** All of them in the first change, and when the znode itself is another one. */
+  /** Holds all children in the first change, and after the znode itself was recreated. */
   readonly added: readonly string[];
-  /**
-   * Empty like `added`, with `gap`, when a child was deleted and created again under its name, or came and went.
-   */
+  /** If a child was recreated, or came and went, `removed` and `added` are both empty and `gap` is true. */
   readonly removed: readonly string[];
-  /** Of the znode whose children they are. */
+  /** The `Stat` of the parent znode. */
   readonly stat: Stat | undefined;
   readonly oldStat: Stat | undefined;
 }
@@ -90,15 +85,15 @@ export function toZnodeChange(step: {
 }
 
 /**
- * Whether both are of one znode, or one of them of another that was made at its path. Servers that have lost their data, or have others, count
- * their zxids anew: two znodes may have the same one, but not the same time as well.
+ * Whether both stats belong to the same znode, and not to a recreated one. Servers with lost or replaced data reuse
+ * zxids, so the creation time is compared too.
  */
 export const isSameZnode = (old: Stat, now: Stat): boolean => old.czxid === now.czxid && old.ctime === now.ctime;
 
-/** Whether the data was written, or the znode is another one. */
+/** Whether the data was written, or the znode was recreated. */
 export const isOtherData = (old: Stat, now: Stat): boolean =>
   !isSameZnode(old, now) || old.mzxid !== now.mzxid || old.mtime !== now.mtime;
 
-/** Whether the one is the other after exactly one write. Versions wrap. */
+/** Whether `now` follows `old` by exactly one write. Versions wrap. */
 export const isNextData = (old: Stat, now: Stat): boolean =>
   isSameZnode(old, now) && ((old.version + 1) | 0) === now.version;

@@ -1,9 +1,9 @@
 /**
  * One aspect of one znode: its data, its existence, or the list of its children, whether the znode is there or not.
  *
- * What must always hold: the old of a change is the new of the one before. A change without `gap` shows all that
- * happened since: the stats prove it, or the znode came or went, a persistent watch was in place all the time, and it
- * has brought exactly one event.
+ * Invariants: the old value of a change is the new value of the previous one. A change without `gap` shows everything
+ * that happened in between. Either the stats prove that, or an uninterrupted persistent watch delivered exactly one
+ * create or delete event.
  */
 import { EventType, type Stat } from 'zookeeper-protocol-ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
@@ -33,9 +33,9 @@ interface Step<Value> {
   readonly gap: boolean;
 }
 
-/** What of a znode is watched. */
+/** The watched property of a znode. */
 interface Aspect<Value, Change> {
-  /** What changes it. */
+  /** The events that change the property. */
   readonly events: readonly EventType[];
   read(pass: ReadPass, path: WatchedPath): Promise<Value | undefined>;
   decode?(value: Value, decode: Decode): Promise<Value>;
@@ -51,16 +51,16 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
   readonly #watched: WatchedPath;
   readonly #aspect: Aspect<Value, Change>;
   #isStale = true;
-  /** Since the last read. */
+  /** The number of events since the last read. */
   #events = 0;
   #contactLost = false;
   /** The last read has left a one-shot watch. */
   #isOneShot = false;
-  /** As it was told last; undefined until something was. */
+  /** The last reported value. Undefined before the first change. */
   #told: { readonly value: Value | undefined } | undefined;
-  /** As it was read last. */
+  /** The last value that was read. */
   #latest: { readonly value: Value | undefined } | undefined;
-  /** Of what was read since `#told`: the events, and whether there can have been changes without one. */
+  /** The events read since the last reported change, and whether every change had an event. */
   #eventsRead = 0;
   #isContinuous = true;
 
@@ -107,7 +107,7 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
     const now = this.#latest.value;
     const step = { path: this.#watched.user, old, now, isFirst, gap: !isFirst && !this.#isProven(old, now) };
     const changed = isFirst || this.#mayDiffer(old, now);
-    // What is the same was not told, so that the old of the next change is what was.
+    // If nothing changed, keep the reported value as the old value of the next change.
     if (changed) this.#told = this.#latest;
     this.#latest = undefined;
     this.#eventsRead = 0;
@@ -147,7 +147,7 @@ export const dataAspect: Aspect<Znode, ZnodeChange> = {
   toChange: toZnodeChange,
 };
 
-/** Whether there is one. */
+/** Whether the znode exists. */
 export const existenceAspect: Aspect<Stat, ExistenceChange> = {
   events: [NodeCreated, NodeDeleted],
   read: ({ zk, watcher }, { server }) => zk.exists(server, { watcher }),

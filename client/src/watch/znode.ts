@@ -1,4 +1,4 @@
-/** A znode as a value: what watch streams tell of, and what tests make without a server. */
+/** A znode as a value. Watch streams emit it, and tests can build one without a server. */
 import { NO_SESSION, type Stat, shareClasses, toJson, toZxid, withJson } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, nameOfKind } from '../usage-warnings.ts';
@@ -9,7 +9,7 @@ export interface ZnodeJson {
   readonly path: string;
   /** As text where it is UTF-8. */
   readonly data: string;
-  /** Only where the data is no text. */
+  /** Present only if the data is not valid UTF-8. */
   readonly encoding?: 'base64';
   /** With zxids and session ids as decimal numbers in text. */
   readonly stat: Readonly<Record<string, unknown>>;
@@ -17,7 +17,7 @@ export interface ZnodeJson {
 
 /** A znode as it was when it was read. */
 export class Znode {
-  /** As the user names it: below the namespace. */
+  /** The path relative to the namespace. */
   readonly path: string;
   /** Empty if the znode has no data. */
   readonly data: Buffer;
@@ -30,10 +30,10 @@ export class Znode {
   }
 
   /**
-   * Makes one without a server, for tests: `Znode.of('/settings', { limit: 10 })`.
+   * Builds a znode without a server, for tests: `Znode.of('/settings', { limit: 10 })`.
    * @param data text and bytes as they are, anything else as JSON; no data by default
-   * @param stat what matters of it. The rest is 0, and `dataLength` that of the data
-   * @throws InvalidArgumentError if it is no path, or JSON can't hold the data
+   * @param stat the fields to set. Others are 0, and `dataLength` is the length of the data
+   * @throws InvalidArgumentError if the path is invalid, or JSON can't hold the data
    */
   static of(path: string, data?: unknown, stat: Partial<Stat> = {}): Znode {
     checkOptions('Znode.of(path, data, stat)', stat, new Set([...Object.keys(NEW_STAT), 'dataLength']));
