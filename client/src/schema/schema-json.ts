@@ -6,7 +6,7 @@
  *       "ephemeral" | "sequential" | "watched": "can" | "must" | "cannot"     in any case
  *       "canBeDeleted": true, "metadata": { "any": "text" } }
  *
- * Other keys are ignored, as in the original. YAML is not read: parse it, and hand over what comes out.
+ * Other keys are ignored, as in Curator. For YAML, parse it first and pass the result.
  */
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
@@ -22,7 +22,7 @@ export interface SchemaJsonOptions {
 const OPTIONS = optionNames<keyof SchemaJsonOptions>({ validators: true, useDefaultSchema: 'flag' });
 
 /**
- * @param json the text, or what `JSON.parse` has made of it
+ * @param json the text, or its parsed value
  * @throws InvalidArgumentError naming the entry and the key
  */
 export function schemaSetFromJson(json: unknown, options: SchemaJsonOptions = {}): SchemaSet {
@@ -55,7 +55,7 @@ function toSchema(entry: unknown, at: string, validators: NonNullable<SchemaJson
     ephemeral: allowanceOf(entry, 'ephemeral', at),
     sequential: allowanceOf(entry, 'sequential', at),
     watched: allowanceOf(entry, 'watched', at),
-    // As the original documents it. Its loader takes a missing key for false.
+    // This follows Curator's documentation. Curator's loader treats a missing key as false.
     canBeDeleted: booleanOf(entry, 'canBeDeleted', at) ?? true,
     metadata: metadataOf(entry, at),
   };

@@ -1,8 +1,9 @@
 /**
- * Schemas: what may be done with the znodes of a program, as far as its clients see to it themselves (Curator's `Schema` and
- * `SchemaSet`). They document a tree and catch mistakes; they keep nobody out, which is what ACLs are for.
+ * Schemas are rules for znodes that the client itself enforces (Curator's `Schema` and `SchemaSet`). They document a
+ * tree and catch mistakes. They are not access control: use ACLs for that.
  *
- * What must always hold: a path is the user's, in no namespace, for every operation. A violation is found before anything is sent.
+ * Invariants: every operation checks the user's path, without the namespace. A violation is found before anything is
+ * sent.
  */
 import {
   type Acl,
@@ -17,7 +18,7 @@ import {
 import { InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 
-/** Whether something may be, has to be, or must not be. */
+/** Whether a property is allowed, required or forbidden. */
 export type Allowance = 'can' | 'must' | 'cannot';
 
 /** What is about to be written. */
@@ -29,13 +30,13 @@ export interface SchemaWrite {
   readonly acl: readonly Acl[] | undefined;
 }
 
-/** The rules for one path, or for all paths of a form. */
+/** The rules for one path, or for all paths that match a pattern. */
 export interface Schema {
   /** For messages. */
   readonly name: string;
   /** A path, or an expression that has to match the whole of it. */
   readonly path: string | RegExp;
-  /** For readers; nothing is made of it. */
+  /** For documentation only. */
   readonly documentation?: string | undefined;
   /** Whether this may be written. Anything may by default. A create also passes its mode. */
   readonly validate?: ((write: SchemaWrite, mode?: CreateMode) => boolean) | undefined;
@@ -47,7 +48,7 @@ export interface Schema {
   readonly watched?: Allowance | undefined;
   /** True by default. */
   readonly canBeDeleted?: boolean | undefined;
-  /** For readers; nothing is made of it. */
+  /** For documentation only. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -55,7 +56,7 @@ export interface Schema {
 export class SchemaViolationError extends ZooKeeperError {
   override readonly name = 'SchemaViolationError';
   override readonly code = 'SCHEMA_VIOLATION';
-  /** The one that refused; undefined where there is none for the path. */
+  /** The schema that refused the call. Undefined if the path has none. */
   readonly schema: Schema | undefined;
 
   constructor(schema: Schema | undefined, path: string, problem: string) {
@@ -64,7 +65,7 @@ export class SchemaViolationError extends ZooKeeperError {
   }
 }
 
-/** For the znode under which a recipe keeps its own: neither ephemeral nor sequential (Curator's `builderForRecipeParent`). */
+/** The schema for a recipe's parent znode: neither ephemeral nor sequential (Curator's `builderForRecipeParent`). */
 export const recipeParentSchema = (path: string): Schema => ({
   name: `recipe parent ${path}`,
   path,
@@ -73,8 +74,9 @@ export const recipeParentSchema = (path: string): Schema => ({
 });
 
 /**
- * For the znodes that any recipe keeps below `parent` and beside it. Contenders of locks and elections must be ephemeral and sequential.
- * Curator's `builderForRecipe` demands that of all children: for that, add `ephemeral: 'must', sequential: 'must'` to the result.
+ * For the znodes that any recipe keeps below `parent` and beside it. Contenders of locks and elections must be
+ * ephemeral and sequential. Curator's `builderForRecipe` demands that of all children: for that, add
+ * `ephemeral: 'must', sequential: 'must'` to the result.
  */
 export function recipeSchema(parent: string): Schema {
   const below = `${escaped(joinPath(parent, 'x').slice(0, -1))}.*`;
@@ -121,9 +123,9 @@ export class SchemaSet {
   }
 
   /**
-   * The schema for a path: the one for exactly this path, or else the first whose expression matches it. Undefined where there is none
-   * and everything is allowed.
-   * @throws SchemaViolationError where there is none and nothing is
+   * The schema for a path: the one for exactly this path, or else the first whose expression matches it. Undefined
+   * where there is none and everything is allowed.
+   * @throws SchemaViolationError if no schema matches and `useDefaultSchema` is false
    */
   schemaFor(path: string): Schema | undefined {
     const schema = this.#byPath.get(path) ?? this.#byForm.find(({ form }) => form.test(path))?.schema;
@@ -151,7 +153,7 @@ export class SchemaSet {
     if (schema?.canBeDeleted === false) throw new SchemaViolationError(schema, path, 'must not be deleted');
   }
 
-  /** For reads that can leave a watch, and for watches that stay. */
+  /** For reads that can set a watch, and for persistent watches. */
   checkWatch(path: string, isWatched: boolean): void {
     const schema = this.schemaFor(path);
     if (schema !== undefined) checkAllowance(schema, schema.watched, path, { is: isWatched, what: 'be watched' });
