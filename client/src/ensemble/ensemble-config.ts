@@ -1,17 +1,18 @@
 /**
- * The text in `/zookeeper/config`, read for what a client needs: where to connect (Curator's `EnsembleTracker.configToConnectionString`).
+ * Extracts the client addresses from the text of `/zookeeper/config` (Curator's
+ * `EnsembleTracker.configToConnectionString`).
  *
  *     config  = { "server." id "=" server } "version=" hex
  *     server  = address { "|" address } [ ":" role ] ";" [ client-address ":" ] client-port
  *     address = host ":" quorum-port ":" election-port            ; an IPv6 host stands in brackets
  *
- * Names stay names: they are resolved at every attempt, for the servers behind them may move (CURATOR-578, 638, 664).
+ * Host names are kept and resolved for each attempt, because servers may move (CURATOR-578, 638, 664).
  */
 
 /**
- * `host:port,…` of the members, sorted. A member that listens on all its addresses is reached by its own host. Undefined if the text
- * names nobody, or leaves open where one of them serves clients: a list without that one may be a list without the only one that
- * can be reached. (Curator leaves such a member out.)
+ * `host:port,…` of the members, sorted. A member that listens on all its addresses is reached by its own host.
+ * Undefined if there are no members, or if one lacks a client address, because that one may be the only reachable
+ * server. (Curator leaves such a member out.)
  */
 export function toHostList(config: string): string | undefined {
   const hosts = config
@@ -22,7 +23,7 @@ export function toHostList(config: string): string | undefined {
   return hosts.length === 0 || hosts.includes(undefined) ? undefined : hosts.sort().join(',');
 }
 
-/** Undefined for a member that tells no client port, as in a configuration of before 3.5. */
+/** Undefined for a member without a client port, as in configurations before 3.5. */
 function clientHostOf(server: string): string | undefined {
   const [peer = '', client = ''] = server.split(';');
   const [, address = '', port] = /^(?:(.*):)?(\d+)$/.exec(client.trim()) ?? [];
@@ -31,7 +32,7 @@ function clientHostOf(server: string): string | undefined {
   return port === undefined || host === undefined || isWildcard(host) ? undefined : `${host}:${port}`;
 }
 
-/** Where a server listens on all its addresses: `0.0.0.0`, `[::]` and their other forms. Nobody can connect to that. */
+/** Whether the address is `0.0.0.0`, `[::]` or another wildcard, to which a client cannot connect. */
 const isWildcard = (address: string): boolean => /^(0+(\.0+){0,3}|\[?[0:]*:[0:]*\]?|\*)$/.test(address);
 
 const inBrackets = (address: string): string =>

@@ -1,6 +1,6 @@
 /**
- * Where a client gets its connect string from (Curator's `EnsembleProvider`). It is asked for each new session, and every second
- * while there is no connection: an ensemble may have moved.
+ * Where a client gets its connect string from (Curator's `EnsembleProvider`). It is asked for each new session, and
+ * every second while there is no connection: an ensemble may have moved.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { parseConnectString } from '../session/connect-string.ts';
@@ -12,15 +12,15 @@ export interface EnsembleProvider {
   /** Called when the client is closed. */
   close?(): void;
   getConnectionString(): string;
-  /** Told by the ensemble tracker of what the ensemble says of itself. */
+  /** The ensemble tracker calls this with the servers from the ensemble's configuration. */
   setConnectionString(connectString: string): void;
-  /** Whether a session may go on with another list of servers; else it is given up for a new one. */
+  /** Whether a session may continue with a changed server list. If not, a new session replaces it. */
   updateServerListEnabled(): boolean;
 }
 
 const OPTIONS = optionNames<'updateServerList'>({ updateServerList: 'flag' });
 
-/** A connect string that changes only by the ensemble tracker's hand. */
+/** A connect string that only the ensemble tracker changes. */
 export class FixedEnsembleProvider implements EnsembleProvider {
   readonly #updateServerList: boolean;
   #connectString: string;

@@ -1,9 +1,9 @@
 /**
- * Follows the ensemble: reads its configuration on every new connection and whenever it changes, and tells the ensemble provider
- * (Curator's `EnsembleTracker`), so that a client which knew three servers finds the five that there are a year later.
+ * Keeps the ensemble provider up to date as servers join and leave (Curator's `EnsembleTracker`). Reads the
+ * configuration on every new connection and whenever it changes.
  *
- * What must always hold: the chroot stays (CURATOR-593), names stay names (CURATOR-638), and a configuration that names nobody
- * changes nothing. There is one watch at a time, and it goes with the session (CURATOR-710).
+ * Invariants: the chroot is kept (CURATOR-593), host names are not resolved (CURATOR-638), and a configuration without
+ * members changes nothing. There is one watch at a time, and it ends with the session (CURATOR-710).
  */
 import { EventType } from 'zookeeper-protocol-ts';
 import { describeError, type Logger } from '../logger.ts';
@@ -20,10 +20,10 @@ export interface EnsembleTrackerOptions {
 export class EnsembleTracker {
   readonly #provider: EnsembleProvider;
   readonly #logger: Logger;
-  /** What this tracker told the provider last. */
+  /** The connect string that was last passed to the provider. */
   #told: string | undefined;
   #named: string | undefined;
-  /** Whose watch it is: one for each session. */
+  /** The current session and its watcher. */
   #watched: { readonly zk: ZooKeeper; readonly watcher: (event: WatchedEvent) => void } | undefined;
 
   constructor({ provider, logger }: EnsembleTrackerOptions) {
@@ -31,12 +31,12 @@ export class EnsembleTracker {
     this.#logger = logger;
   }
 
-  /** What the provider said of itself, before the ensemble named its servers. Its own names may be out of reach. */
+  /** The provider's connect string before this tracker replaced it. The ensemble's own addresses may be unreachable. */
   get namedServers(): string | undefined {
     return this.#named;
   }
 
-  /** To be called on every connection. What fails is tried again on the next one. */
+  /** Call this on every connection. A failed read is repeated on the next one. */
   read(zk: ZooKeeper): void {
     zk.getConfig({ watcher: this.#watcherFor(zk) }).then(
       ({ data }) => this.#onConfig(data.toString()),
