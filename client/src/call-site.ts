@@ -1,17 +1,19 @@
 /**
- * Whose call an error answers. Answers come from the network, where the stack holds nobody of the user's; but whoever awaits the
- * answer is known to the engine (V8's async stack traces), if it is asked while the rejection is on its way there. So the frames
- * are taken from a reaction to the rejection, and a call that succeeds pays for one more reaction, about 0.05 µs. Noting the stack
- * at each call would cost about 4 µs.
+ * Adds the caller's stack frames to errors. An error from the network has no user code on its stack. V8's async stack
+ * traces know the awaiting functions while a rejection propagates, so a rejection handler captures the frames. That
+ * handler costs a successful call about 0.05 µs. Capturing the stack at each call would cost about 4 µs.
  *
- * What is seen is what awaits: functions that hand the promise on without `await`, and plain `then` chains, leave no frame.
+ * Only awaiting functions appear. Plain `then` chains, and functions that return the promise without `await`, leave no
+ * frame.
  */
 import { isZooKeeperError, type ZooKeeperError } from './errors.ts';
 
-/** Errors that came from the network, and of which nobody who awaits them is known yet. Their frames are the client's own. */
+/** Errors from the network whose stack still holds only the client's own frames. */
 const unclaimed = new WeakSet<ZooKeeperError>();
 
-/** For the `catch` of a promise: the error's stack is from now on that of whoever awaits it. Errors of others are left alone. */
+/**
+ * A `catch` handler that replaces the error's stack with the awaiting functions. Foreign errors are rethrown unchanged.
+ */
 export function rejectAtCallSite(error: unknown): never {
   if (isZooKeeperError(error)) {
     unclaimed.add(error);
@@ -20,7 +22,7 @@ export function rejectAtCallSite(error: unknown): never {
   throw error;
 }
 
-/** Adds those who await the present function to the stack of an error that it is about to throw. */
+/** Appends the awaiting callers of the current function to the stack of an error that it is about to throw. */
 export function addCallers(error: unknown): void {
   if (isZooKeeperError(error)) addFramesAbove(addCallers, error);
 }
@@ -33,7 +35,7 @@ function addFramesAbove(self: (error: unknown) => void, error: ZooKeeperError): 
   error.stack = [...known, ...frames.filter((frame) => !known.includes(frame))].join('\n');
 }
 
-/** What awaits, without what runs the reactions themselves. Empty where a program formats stacks in a way of its own. */
+/** The callers' frames, without Node's internal ones. Empty if the program uses a custom stack format. */
 function framesAbove(self: (error: unknown) => void): string[] {
   const here: { stack?: unknown } = {};
   Error.captureStackTrace(here, self);

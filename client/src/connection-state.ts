@@ -1,24 +1,26 @@
 /**
- * What a client knows of its connection, in five words (Curator's `ConnectionState` and `ConnectionStateManager`): a state
- * chart without clock or socket. It is told what happened and answers with the states to deliver, in order.
+ * The five connection states of a client (Curator's `ConnectionState` and `ConnectionStateManager`). This state machine
+ * has no clock or socket. It takes an input and returns the states to deliver, in order.
  *
  * What must always hold:
- * - A session that is not the one before is announced by LOST, then RECONNECTED, whatever happened in between
- *   (CURATOR-367): whoever keeps ephemeral znodes or watches may rely on having seen LOST.
+ * - A new session is always announced by LOST, then RECONNECTED (CURATOR-367). Code that keeps ephemeral znodes or
+ *   watches can rely on seeing LOST.
  * - No state is delivered twice in a row.
- * - The first connection to the whole ensemble is CONNECTED, once in the life of a client; every later one is RECONNECTED.
+ * - The first connection to the whole ensemble is CONNECTED, once in the life of a client; every later one is
+ *   RECONNECTED.
  */
 import { NO_SESSION, type SessionId } from 'zookeeper-protocol-ts';
 
 /**
  * - `CONNECTED`: the first connection of this client. Delivered once. Start working.
- * - `SUSPENDED`: the connection is gone, the session may live on. Stop doing what only an owner may do: another may become
- *   the owner as soon as the session ends, which this client can't see from here. Ephemeral znodes and watches may still
- *   be there. It may come before any CONNECTED, when no server could be reached.
- * - `RECONNECTED`: the connection is back. Without a LOST before it, the session is the same, with all its ephemeral znodes
- *   and watches; carry on. After LOST it is a new session: make the ephemeral znodes and set the watches again.
- * - `LOST`: the session is over, or the server may have ended it: ephemeral znodes, locks, leaderships and watches are gone.
- *   The client is already trying to open a new session; RECONNECTED follows when it has one.
+ * - `SUSPENDED`: the connection is gone, the session may live on. Stop acting as a lock holder or leader: the session
+ *   may expire unnoticed, and another client may take over. Ephemeral znodes and watches may still be there. It may
+ *   come before any CONNECTED, when no server could be reached.
+ * - `RECONNECTED`: the connection is back. Without a LOST before it, the session is the same, with all its ephemeral
+ *   znodes and watches; carry on. After LOST it is a new session: create the ephemeral znodes and set the watches
+ *   again.
+ * - `LOST`: the session is over, or the server may have ended it: ephemeral znodes, locks, leaderships and watches are
+ *   gone. The client is already trying to open a new session; RECONNECTED follows when it has one.
  * - `READ_ONLY`: connected to a server without a quorum. Reads may be stale, writes are refused.
  */
 export type ConnectionState = 'CONNECTED' | 'SUSPENDED' | 'RECONNECTED' | 'LOST' | 'READ_ONLY';
@@ -29,7 +31,7 @@ export const isConnectedState = (state: ConnectionState | undefined): boolean =>
 
 /**
  * When recipes give up what they hold. `standard`: on SUSPENDED and on LOST. `session`: on LOST alone, so that short
- * outages are ridden out; safe here, since LOST comes no later than the server can end the session.
+ * outages are tolerated. This is safe because LOST comes no later than the server can end the session.
  */
 export type ConnectionStateErrorPolicy = 'standard' | 'session';
 
@@ -39,10 +41,10 @@ export const isErrorState = (policy: ConnectionStateErrorPolicy, state: Connecti
 
 /** What can happen to a connection. */
 export type ConnectionStateInput =
-  /** A server has accepted the session. A read-only server's session is its own, and not compared. */
+  /** A server has accepted the session. A read-only server's session is local to it, so its id is not compared. */
   | { readonly kind: 'connected'; readonly sessionId: SessionId; readonly readOnly: boolean }
   | { readonly kind: 'disconnected' }
-  /** The session is over: a server has said so, or it was ended from this side. */
+  /** The session has ended, on the server or locally. */
   | { readonly kind: 'expired' }
   /** The servers have refused the client's credentials: the session is over, and there will be no other soon. */
   | { readonly kind: 'authFailed' }
@@ -55,12 +57,12 @@ export class ConnectionStateChart {
   #sessionId: SessionId = NO_SESSION;
   #connectedBefore = false;
 
-  /** Undefined until something has happened. */
+  /** Undefined until the first state change. */
   get state(): ConnectionState | undefined {
     return this.#state;
   }
 
-  /** Takes one step; the states entered, in order: none, one, or LOST and what follows it. */
+  /** Applies an input. Returns the states entered, in order: none, one, or LOST and its successor. */
   step(input: ConnectionStateInput): ConnectionState[] {
     switch (input.kind) {
       case 'connected':
@@ -79,7 +81,7 @@ export class ConnectionStateChart {
     this.#sessionId = sessionId;
     const states = isNewSession ? this.#enter('LOST') : [];
     if (this.#connectedBefore) {
-      // A second word of the same connection is no news.
+      // A repeated report of the same connection changes nothing.
       return this.#state === 'CONNECTED' ? states : [...states, ...this.#enter('RECONNECTED')];
     }
     this.#connectedBefore = true;

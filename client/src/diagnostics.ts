@@ -1,7 +1,7 @@
 /**
- * What the client publishes through `node:diagnostics_channel`, for metrics and tracing (Curator's `TracerDriver`). Nothing is made
- * or measured for a channel that nobody subscribes to. Subscribers run at once, in the middle of things: they take note and must
- * not call the client.
+ * What the client publishes through `node:diagnostics_channel`, for metrics and tracing (Curator's `TracerDriver`).
+ * Nothing is built or measured for a channel that nobody subscribes to. Subscribers run synchronously, in the middle of
+ * state changes, and must not call the client.
  *
  *     tracing:zookeeper:request:{start,end,asyncStart,asyncEnd,error}    each request of a call, as `tracingChannel` has it
  *     zookeeper:session             each change of a session (ZooKeeper's KeeperState)
@@ -9,7 +9,7 @@
  *     zookeeper:client              a client was started or closed, or its connection state changed
  *     zookeeper:retry               each failed attempt of the framework's
  */
-// The whole module: in a Node that lacks one of the names, the entry point's check must come first.
+// A named import would fail on an old Node before the entry point could check the version.
 import diagnostics from 'node:diagnostics_channel';
 import { type KeeperStateName, type SessionId, withJson } from 'zookeeper-protocol-ts';
 import type { ConnectionState } from './connection-state.ts';
@@ -24,9 +24,9 @@ export interface RequestMessage extends RequestTrace {
   readonly path: string | undefined;
   /** From the call until it was settled, ms. Undefined before that. */
   latencyMs: number | undefined;
-  /** What the call resolved to; set by then. */
+  /** The result, set once the call has resolved. */
   result?: unknown;
-  /** What it rejected with; set by then. */
+  /** The error, set once the call has rejected. */
   error?: unknown;
 }
 
@@ -56,17 +56,17 @@ export interface ClientMessage {
 
 /** The message of `zookeeper:retry`. */
 export interface RetryMessage {
-  /** From 1. */
+  /** The number of the attempt, starting at 1. */
   readonly attempt: number;
   readonly elapsedMs: number;
-  /** Until the next attempt; undefined when there is none. */
+  /** The delay before the next attempt. Undefined if there is none. */
   readonly delayMs: number | undefined;
   readonly error: unknown;
 }
 
 const requests = diagnostics.tracingChannel<unknown, RequestMessage>('zookeeper:request');
 
-/** Whether anybody wants to know of requests. (`TracingChannel` itself can say so only in later Nodes.) */
+/** Whether any request channel has a subscriber. (`TracingChannel` itself reports this only in later Node versions.) */
 export const isTracingRequests = (): boolean =>
   requests.start.hasSubscribers ||
   requests.asyncEnd.hasSubscribers ||
@@ -74,7 +74,7 @@ export const isTracingRequests = (): boolean =>
   requests.end.hasSubscribers ||
   requests.asyncStart.hasSubscribers;
 
-/** Makes a request with its events around it. `run` gets the message, for the session to fill in. */
+/** Runs a request and publishes its tracing events. `run` gets the message, for the session to fill in. */
 export function traceRequest<T>(
   { operation, path, clock }: { operation: string; path: string | undefined; clock: Clock },
   run: (trace: RequestTrace) => Promise<T>,
@@ -99,7 +99,7 @@ export function traceRequest<T>(
   return requests.tracePromise(timed, message);
 }
 
-/** A channel for messages of one type. The message is made only for somebody. */
+/** A channel for messages of one type. The message is built only if there is a subscriber. */
 function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
   const messages = diagnostics.channel(name);
   return (toMessage) => {

@@ -1,14 +1,14 @@
 /**
- * What a call can fail with. `instanceof` and `code` both work; the codes are the names of `ErrorCode` (`'NO_NODE'`), and a
- * few of the client's own. Three families, which callers must tell apart:
+ * The errors of the client. `instanceof` and `code` both work; the codes are the names of `ErrorCode` (`'NO_NODE'`),
+ * and a few of the client's own. Callers must distinguish three families:
  *
- * - **Refused**: the server answered, and nothing happened (`NoNodeError`, `BadVersionError`, …); or the client refused before
- *   anything was sent (`InvalidArgumentError`, `InvalidConnectStringError`).
+ * - **Refused**: the server answered, and nothing happened (`NoNodeError`, `BadVersionError`, …); or the client refused
+ *   before anything was sent (`InvalidArgumentError`, `InvalidConnectStringError`).
  * - **Outcome unknown**: no answer came. The request may have been applied, may still be, or may never be
  *   (`ConnectionLossError`, `OperationTimeoutError`, an aborted signal). A read can be repeated; a write only if it is
  *   conditional, or if its effect can be looked up.
- * - **The session is over** (`SessionExpiredError`, `ClientClosedError`, `AuthFailedError`): its ephemerals and watches are gone or
- *   will go. For calls that were under way, the outcome is unknown as well.
+ * - **The session is over** (`SessionExpiredError`, `ClientClosedError`, `AuthFailedError`): its ephemerals and watches
+ *   are gone or will go. For calls that were under way, the outcome is unknown as well.
  *
  * ZooKeeper's `KeeperException`.
  */
@@ -22,15 +22,15 @@ export interface ErrorDetails {
   readonly operationCodes?: readonly string[] | undefined;
 }
 
-/** The root of all that this package throws. Itself thrown only for a code that this version doesn't know. */
+/** The base class of this package's errors. It is thrown directly only for a code that has no subclass. */
 export class ZooKeeperError extends Error {
   override readonly name: string = 'ZooKeeperError';
   /** A name of `ErrorCode`, one of the client's own, or the number of an unknown code. */
   readonly code: string;
   readonly path: string | undefined;
   /**
-   * Of a multi that was refused, what the server said of each of its operations, in their order: `'OK'` for those before the one
-   * that failed, its own code, and `'RUNTIME_INCONSISTENCY'` for those behind it. None of them was applied.
+   * For a refused multi, the server's code for each operation, in order. Operations before the failed one have `'OK'`,
+   * and those after it `'RUNTIME_INCONSISTENCY'`. None of them was applied.
    */
   readonly operationCodes: readonly string[] | undefined;
 
@@ -56,7 +56,7 @@ export class NodeExistsError extends ZooKeeperError {
   override readonly code = 'NODE_EXISTS';
 }
 
-/** The znode is at another version than the one asked for. */
+/** The znode's version differs from the expected one. */
 export class BadVersionError extends ZooKeeperError {
   override readonly name = 'BadVersionError';
   override readonly code = 'BAD_VERSION';
@@ -68,7 +68,7 @@ export class NotEmptyError extends ZooKeeperError {
   override readonly code = 'NOT_EMPTY';
 }
 
-/** The ACL does not permit it to the identities of this connection. */
+/** The ACL does not allow the operation for any identity of this connection. */
 export class NoAuthError extends ZooKeeperError {
   override readonly name = 'NoAuthError';
   override readonly code = 'NO_AUTH';
@@ -92,19 +92,19 @@ export class UnimplementedError extends ZooKeeperError {
   override readonly code = 'UNIMPLEMENTED';
 }
 
-/** The server found an argument that makes no sense. */
+/** The server rejected an argument as invalid. */
 export class BadArgumentsError extends ZooKeeperError {
   override readonly name = 'BadArgumentsError';
   override readonly code = 'BAD_ARGUMENTS';
 }
 
-/** The bytes are not what the protocol says: the server refused the request, or the client could not read the reply. */
+/** A message is malformed: the server refused the request, or the client could not read the reply. */
 export class MarshallingFailedError extends ZooKeeperError {
   override readonly name = 'MarshallingFailedError';
   override readonly code = 'MARSHALLING_ERROR';
 }
 
-/** In a failed multi: an operation behind the one that failed. */
+/** In a failed multi: an operation after the one that failed. */
 export class RuntimeInconsistencyError extends ZooKeeperError {
   override readonly name = 'RuntimeInconsistencyError';
   override readonly code = 'RUNTIME_INCONSISTENCY';
@@ -158,7 +158,7 @@ export class NewConfigNoQuorumError extends ZooKeeperError {
   override readonly code = 'NEW_CONFIG_NO_QUORUM';
 }
 
-/** The session is used through another connection by now. The request was not executed. */
+/** The session has moved to another connection. The request was not executed. */
 export class SessionMovedError extends ZooKeeperError {
   override readonly name = 'SessionMovedError';
   override readonly code = 'SESSION_MOVED';
@@ -170,7 +170,7 @@ export class SessionMovedError extends ZooKeeperError {
 export class InvalidArgumentError extends ZooKeeperError {
   override readonly name = 'InvalidArgumentError';
   override readonly code = 'INVALID_ARGUMENT';
-  /** Which one, as the method's signature names it. */
+  /** The name of the argument in the method's signature. */
   readonly argument: string;
 
   constructor(argument: string, problem: string, details: ErrorDetails = {}) {
@@ -186,8 +186,8 @@ export class InvalidConnectStringError extends ZooKeeperError {
 }
 
 /**
- * A request larger than `frameBytesMax`: it was not sent. Or a reply larger than accepted: the servers did what was asked, and only this
- * call doesn't get to see it. The same call fails again until the limit is raised.
+ * A request or reply exceeds its size limit. A request larger than `frameBytesMax` was not sent. An oversized reply was
+ * discarded, but the server executed the request. The same call fails again until the limit is raised.
  */
 export class FrameTooLargeError extends ZooKeeperError {
   override readonly name = 'FrameTooLargeError';
@@ -214,7 +214,7 @@ export class ConnectionLossError extends ZooKeeperError {
   }
 }
 
-/** Which host could not be reached or was lost, and why, as the end of a line; empty for none. */
+/** Formats each host and its failure as a suffix for a message. Empty if there are none. */
 export const toReasons = (failures: ReadonlyMap<string, Error>): string =>
   failures.size === 0 ? '' : ` (${[...failures].map(([host, { message }]) => `${host}: ${message}`).join('; ')})`;
 
@@ -288,15 +288,15 @@ export type FailureCode =
   | 'CLIENT_CLOSED';
 
 /**
- * Whether it is a {@link ZooKeeperError}, of whichever copy and version of this package: they all have this property, and errors of
- * others don't.
+ * Whether the value is a {@link ZooKeeperError} from any copy or version of this package. Only those have
+ * `operationCodes`.
  */
 export const isZooKeeperError = (error: unknown): error is ZooKeeperError =>
   typeof error === 'object' && error !== null && 'operationCodes' in error && 'code' in error;
 
 /**
- * Whether it is a {@link ZooKeeperError} with one of these codes. `hasCode<DeserializationError>(error, 'DESERIALIZATION')` is for the
- * classes of other packages.
+ * Whether it is a {@link ZooKeeperError} with one of these codes. `hasCode<DeserializationError>(error,
+ * 'DESERIALIZATION')` is for the classes of other packages.
  */
 export const hasCode = <Failure extends ZooKeeperError = ZooKeeperError & { readonly code: FailureCode }>(
   error: unknown,
@@ -305,7 +305,7 @@ export const hasCode = <Failure extends ZooKeeperError = ZooKeeperError & { read
 
 type ErrorClass = new (message: string, details?: ErrorDetails) => ZooKeeperError;
 
-/** Wire code → class and what it says. Codes that only servers among themselves use are left to {@link ZooKeeperError}. */
+/** Wire code → class and message. Codes that are used only between servers are left to {@link ZooKeeperError}. */
 const refusals = new Map<number, readonly [ErrorClass, string]>([
   [ErrorCode.RUNTIME_INCONSISTENCY, [RuntimeInconsistencyError, 'not executed, because another operation failed']],
   [ErrorCode.CONNECTION_LOSS, [ConnectionLossError, 'connection lost']],
@@ -333,7 +333,10 @@ const refusals = new Map<number, readonly [ErrorClass, string]>([
   [ErrorCode.THROTTLED_OP, [ThrottledOpError, 'the server is overloaded']],
 ]);
 
-/** The error for a code on the wire. Codes that this version doesn't know become a plain {@link ZooKeeperError} with the number. */
+/**
+ * The error for a code on the wire. Codes that this version doesn't know become a plain {@link ZooKeeperError} with the
+ * number.
+ */
 export function errorFromCode(code: number, path?: string, operationCodes?: readonly string[]): ZooKeeperError {
   const where = path === undefined ? '' : `: ${path}`;
   const refusal = refusals.get(code);

@@ -1,6 +1,6 @@
 /**
- * A typed emitter: what `on` of `ZooKeeper` and of `CuratorFramework` stand on. Listeners belong to the user: one that throws
- * is logged (by default to `DEBUG=zookeeper:listener`), and the others still run.
+ * The typed event emitter behind `ZooKeeper.on` and `CuratorFramework.on`. If a listener throws, the error is logged
+ * (by default to `DEBUG=zookeeper:listener`) and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -19,9 +19,9 @@ export class EventSource<Events extends EventArguments> {
   readonly #names: ReadonlySet<string> | undefined;
 
   /**
-   * @param logger hears of listeners that throw; `DEBUG=zookeeper:listener` by default
-   * @param report hears of them instead, except of those of `error`
-   * @param names of all events there are: a listener for another one is a mistake, of which the program is warned
+   * @param logger logs the errors of listeners; `DEBUG=zookeeper:listener` by default
+   * @param report receives those errors instead, unless an `error` listener threw them
+   * @param names all event names; a listener for any other name causes a warning
    */
   constructor(logger?: Logger, report?: (error: unknown) => void, names?: ReadonlySet<string>) {
     this.#logger = logger;
@@ -29,7 +29,10 @@ export class EventSource<Events extends EventArguments> {
     this.#names = names;
   }
 
-  /** Calls `listener` for each such event from now on. Returns what removes it; calling that twice is harmless. */
+  /**
+   * Calls `listener` for each such event from now on. Returns a function that removes it; calling that twice is
+   * harmless.
+   */
   on<Name extends keyof Events>(name: Name, listener: (...args: Events[Name]) => void): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     if (this.#names !== undefined) checkEventName(name, this.#names, this.on);
@@ -45,14 +48,13 @@ export class EventSource<Events extends EventArguments> {
   }
 
   /**
-   * Calls the listeners in the order in which they were added: those that are there now, except the ones that are removed
-   * before it is their turn.
+   * Calls the current listeners in the order in which they were added. Skips any that are removed before their turn.
    */
   emit<Name extends keyof Events>(name: Name, ...args: Events[Name]): void {
     void this.emitAndWait(name, ...args);
   }
 
-  /** {@link emit}. Resolves when those that are async have done what they have to do. */
+  /** Like {@link emit}, but resolves when all async listeners have finished. */
   async emitAndWait<Name extends keyof Events>(name: Name, ...args: Events[Name]): Promise<void> {
     const registrations = this.#registrations.get(name);
     if (registrations === undefined) return;
@@ -69,21 +71,21 @@ export class EventSource<Events extends EventArguments> {
 
 shareClasses({ EventSource });
 
-/** One call of `on`: the same function added twice is two of them. */
+/** One call of `on`. A function that is added twice has two registrations. */
 interface Registration {
-  // What the key `name` holds takes the arguments of `name`: `on` and `emit` see to that.
+  // The signatures of `on` and `emit` ensure that the arguments match the event.
   readonly listener: (...args: readonly unknown[]) => void;
 }
 
-/** Who hears of a listener that throws. */
+/** The destination for errors that listeners throw. */
 export interface Hearing {
   readonly logger?: Logger | undefined;
   readonly report?: ((error: unknown) => void) | undefined;
 }
 
 /**
- * Calls a function of the user's. Whatever it throws, or rejects with if it is async, is reported and goes no further.
- * @returns what resolves when it is done, if it is async
+ * Calls a user function. Its error or rejection is reported and does not propagate.
+ * @returns for an async function, a promise that resolves when it has finished
  */
 export function callListener<Args extends readonly unknown[]>(
   { logger = defaultLogger, report }: Hearing,
@@ -107,6 +109,6 @@ export function callListener<Args extends readonly unknown[]>(
   }
 }
 
-/** Also that of another library. */
+/** Also accepts the promises of other libraries. */
 const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';

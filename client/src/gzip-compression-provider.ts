@@ -9,7 +9,7 @@ import { checkOptions, optionNames } from './usage-warnings.ts';
 const compress = promisify(gzip);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer>(gunzip);
 
-/** A few kilobytes can say that they are gigabytes. */
+/** A few compressed kilobytes can expand to gigabytes. */
 const DATA_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 
 const OPTIONS = optionNames<'dataBytesMax'>({ dataBytesMax: true });
@@ -17,7 +17,7 @@ const OPTIONS = optionNames<'dataBytesMax'>({ dataBytesMax: true });
 export class GzipCompressionProvider implements CompressionProvider {
   readonly #dataBytesMax: number;
 
-  /** @param dataBytesMax what decompressed data may come to; 64 MiB by default */
+  /** @param dataBytesMax the size limit of decompressed data; 64 MiB by default */
   constructor(options: { readonly dataBytesMax?: number | undefined } = {}) {
     checkOptions('new GzipCompressionProvider(options)', options, OPTIONS);
     const { dataBytesMax = DATA_BYTES_MAX_DEFAULT } = options;

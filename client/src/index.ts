@@ -1,4 +1,4 @@
-/** The public door: ZooKeeper sessions, Curator's framework, and the words of the protocol that their users need. */
+/** The public API: ZooKeeper sessions, the Curator framework, and the protocol types that their users need. */
 export {
   type Acl,
   AddWatchMode,

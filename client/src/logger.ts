@@ -1,5 +1,5 @@
 /**
- * Where log lines go. An outage gives one line when it begins and one when it ends, at the levels that are on in production; each
+ * Logging. An outage gives one line when it begins and one when it ends, at the levels that are on in production. Each
  * attempt, retry and reason in between is at the level `debug` (CURATOR-272, CURATOR-313, CURATOR-72).
  */
 import setUpDebug from 'debug/src/common.js';
@@ -12,9 +12,14 @@ export interface Logger {
   info(line: string): void;
   warn(line: string): void;
   error(line: string): void;
-  /** Whether lines of a level are wanted, as pino and winston report it. Recipes build no line that is not. Default: all are. */
+  /**
+   * Whether a level is enabled, as in pino and winston. Recipes build no lines for a disabled level. Default: all are
+   * enabled.
+   */
   isLevelEnabled?(level: LogLevel): boolean;
-  /** Receives each line with its fields, in place of the four methods. See {@link pinoLogger} and {@link winstonLogger}. */
+  /**
+   * Receives each line with its fields, in place of the four methods. See {@link pinoLogger} and {@link winstonLogger}.
+   */
   logWithFields?(level: LogLevel, line: string, fields: LogFields): void;
 }
 
@@ -80,8 +85,8 @@ const createDebug = setUpDebug({
 });
 
 /**
- * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace (`DEBUG=zookeeper:*`).
- * Otherwise it writes only the first line of an error, because nothing else reports that.
+ * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace
+ * (`DEBUG=zookeeper:*`). Otherwise it writes only the first line of an error, because nothing else reports that.
  */
 export function debugLogger(namespace: string): Logger {
   const write = createDebug(namespace);

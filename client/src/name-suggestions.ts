@@ -1,8 +1,8 @@
 import { areSimilar } from 'zookeeper-protocol-ts';
 
 /**
- * What other clients call the options and events of ours: Curator's builders, `node-zookeeper-client`, the package `zookeeper`, kazoo. For the
- * warning about a name that there isn't.
+ * The names that other clients use for our options and events: Curator's builders, `node-zookeeper-client`, `zookeeper`
+ * and kazoo. The warning about an unknown name uses them to suggest ours.
  */
 const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
   // Options of a client.
@@ -14,7 +14,7 @@ const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['authInfo', ['authorization']],
   ['auth_data', ['authorization']],
   ['readOnly', ['canBeReadOnly']],
-  // Of operations.
+  // Options of operations.
   ['ephemeral', ['mode']],
   ['sequence', ['mode']],
   ['sequential', ['mode']],
@@ -43,7 +43,7 @@ const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['isLeader', ['leader']],
 ]);
 
-/** The name that somebody may have meant by a name that there isn't. */
+/** Suggests a known name for an unknown one. */
 export function findMeant(name: string, names: ReadonlySet<string>): string | undefined {
   const meant = OTHER_WORDS.get(name)?.find((each) => names.has(each));
   return meant ?? [...names].find((known) => areSimilar(known, name));

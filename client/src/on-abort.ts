@@ -1,10 +1,10 @@
-/** Who waits for each signal. An entry is gone when nobody waits any more. */
+/** The callbacks of each signal. An entry is removed with its last callback. */
 const waiting = new WeakMap<AbortSignal, { readonly callbacks: Set<{ run(): void }>; readonly listener: () => void }>();
 
 /**
- * Calls `run` once when the signal fires; returns what stops that. However many wait for one signal, it has one listener: a
- * program may hand one signal to a thousand calls, and Node warns of a leak at the eleventh listener. Not called for a signal
- * that has fired before.
+ * Calls `run` once when the signal aborts, unless it has already aborted. Returns a function that cancels this. All
+ * callbacks of a signal share one listener, because Node warns of a leak at the eleventh and many calls may share a
+ * signal.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
   const callback = { run };

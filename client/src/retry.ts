@@ -1,17 +1,16 @@
 /**
- * Whether to try again, and when (Curator's retry policies, with its exact formulas; its reference: "Retry"). A policy is
- * plain arithmetic: it neither sleeps nor reads a clock nor draws randomness of its own, so the same inputs give the same
- * delays. The loop that asks it is `CuratorFramework.retry`.
+ * Retry policies, with Curator's exact formulas (see "Retry" in its reference). A policy does not sleep, read a clock
+ * or generate randomness, so the same inputs give the same delays. `CuratorFramework.retry` calls it.
  */
 import retry from 'retry';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, isZooKeeperError } from './errors.ts';
 
-/** What a policy may base its answer on. */
+/** The inputs of a retry policy. */
 export interface RetryContext {
   /** Retries done so far: 0 after the first failure. */
   readonly retryCount: number;
-  /** Since the operation began. */
+  /** The time since the operation began. */
   readonly elapsedMs: number;
   readonly error: unknown;
   /** 0 ≤ x < 1. */
@@ -25,13 +24,13 @@ export interface RetryPolicy {
 }
 
 /**
- * Failures that say nothing about the request, only about the way to the server. A write that failed so may have happened;
- * trying it again may then be refused (`NODE_EXISTS`, `BAD_VERSION`, `NO_NODE`).
+ * Whether the error concerns the connection or session, and not the request. A write may still have been applied, so
+ * its retry may be refused (`NODE_EXISTS`, `BAD_VERSION`, `NO_NODE`).
  */
 export const isRetryable = (error: unknown): boolean =>
   hasCode(error, 'CONNECTION_LOSS', 'OPERATION_TIMEOUT', 'SESSION_MOVED', 'SESSION_EXPIRED');
 
-/** Failures after which it is certain that the request did nothing: the server, or this client, said no. */
+/** Whether the server or this client refused the request, so that it had no effect. */
 export const isRefused = (error: unknown): boolean =>
   isZooKeeperError(error) && !isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED', 'AUTH_FAILED');
 
@@ -72,8 +71,8 @@ export class RetryForever implements RetryPolicy {
 }
 
 /**
- * Retries as long as less than `maxElapsedMs` have passed. The last attempt may end one pause later. (Curator pauses before
- * it refuses; here a refusal is immediate.)
+ * Retries as long as less than `maxElapsedMs` have passed. The last attempt may end one pause later. (Curator pauses
+ * before it refuses; here a refusal is immediate.)
  */
 export class RetryUntilElapsed implements RetryPolicy {
   readonly #maxElapsedMs: number;
@@ -90,8 +89,8 @@ export class RetryUntilElapsed implements RetryPolicy {
 }
 
 /**
- * Retries with pauses that grow at random: before retry c (from 0) `baseSleepMs × max(1, R)`, R a whole number drawn evenly
- * from 0 ≤ R < 2^(c+1), and never more than `maxSleepMs`.
+ * Retries with pauses that grow at random: before retry c (from 0) `baseSleepMs × max(1, R)`, R a whole number drawn
+ * evenly from 0 ≤ R < 2^(c+1), and never more than `maxSleepMs`.
  */
 export class ExponentialBackoffRetry implements RetryPolicy {
   readonly #baseSleepMs: number;
@@ -115,7 +114,7 @@ export class ExponentialBackoffRetry implements RetryPolicy {
 
 const RETRIES_MAX = 29;
 
-/** Another policy, except that an expired session is not retried: for what rests on the session it began in. */
+/** Wraps a policy so that an expired session is not retried. Use it for work that depends on its session. */
 export class SessionFailedRetryPolicy implements RetryPolicy {
   readonly #policy: RetryPolicy;
 
@@ -146,7 +145,7 @@ shareClasses({
   BoundedExponentialBackoffRetry,
 });
 
-/** A pause, ms, or a time: no longer than a timer can wait. */
+/** Checks that a duration in ms is within the range of a timer. */
 function checkPause(argument: string, ms: number, { isZeroAllowed = true } = {}): number {
   if (typeof ms === 'number' && (isZeroAllowed ? ms >= 0 : ms > 0) && ms <= PAUSE_MS_MAX) return ms;
   const least = isZeroAllowed ? 'from 0' : 'above 0';

@@ -1,7 +1,6 @@
 /**
- * The door `zookeeper-client-ts/rx`: what there is to watch, as Observables. They are cold: each subscription stands
- * alone, begins with what there is now, and takes its watch with it. `rxjs` is needed only by those who import this
- * file.
+ * The entry point `zookeeper-client-ts/rx`: watch streams as cold Observables. Each subscription starts with the
+ * current state and removes its watch when it ends. Only programs that import this file need `rxjs`.
  */
 import { Observable } from 'rxjs';
 import type { ConnectionState } from './connection-state.ts';
@@ -17,27 +16,27 @@ import type { ChildrenChange, ExistenceChange, TreeChange, ZnodeChange } from '.
 import { childrenAspect, dataAspect, existenceAspect, ZnodeView } from './watch/znode-view.ts';
 
 /**
- * What happens at a path. Each stream begins with what there is, also where that is nothing, and then tells every
- * change with the old and the new, over lost connections and sessions. They complete when the client is closed, and fail with
- * `NoAuthError`, or what else waiting doesn't cure.
+ * The streams of one path. Each starts with the current state, even if the znode is missing. It then emits every change
+ * with its old and new value, across lost connections and sessions. Streams complete when the client closes. They fail
+ * with permanent errors such as `NoAuthError`.
  */
 export interface WatchedZnode {
   /** The znode with its data. */
   readonly data$: Observable<ZnodeChange>;
   /**
-   * What `read` makes of the znode, at first and after each write; undefined where there is none. Data that it can't read, for which it
-   * throws, are an `error` event of the client, and no value: the last good one holds on.
+   * The result of `read` for the znode, initially and after each write. Undefined if the znode is missing. If `read`
+   * throws, the client emits an `error` event and the stream emits nothing, so the last good value stays in effect.
    *
    *     watch(client, '/settings').values$((node) => Settings.parse(node.json())).subscribe(apply)
    */
   values$<T>(read: (node: Znode) => T): Observable<T | undefined>;
-  /** Whether there is one. Reads no data. */
+  /** Whether the znode exists. Reads no data. */
   readonly exists$: Observable<ExistenceChange>;
   /** The names of its children. */
   readonly children$: Observable<ChildrenChange>;
   /**
-   * Its children with their data, by name and sorted: the whole list at first and after each change, for which only what changed is read.
-   * Empty also if there is no such znode.
+   * The children with their data, sorted by name. Emits the whole map initially and after each change, but reads only
+   * what changed. Empty if the znode is missing.
    */
   readonly entries$: Observable<ReadonlyMap<string, Znode>>;
   /** The znode and all below it, one change for each znode; `synced` when the first round is complete. */
@@ -56,7 +55,7 @@ export interface WatchingClient {
 
 /**
  * Watches a path, from when one of the streams is subscribed to. The client must have been started by then.
- * @throws InvalidArgumentError if it is no path, or the selector is none
+ * @throws InvalidArgumentError if the path or the selector is invalid
  */
 export function watch(client: WatchingClient, path: string, options: WatchedZnodeOptions = {}): WatchedZnode {
   checkOptions('watch(client, path, options)', options, OPTIONS);
@@ -83,7 +82,7 @@ export function states(client: WatchingClient): Observable<ConnectionState> {
   const scope = scopeOf(client);
   return new Observable((subscriber) => {
     const { connection } = scope;
-    // What listeners were told last, not the state, which may be ahead of them: so none is missed, and none told twice.
+    // Start with the last delivered state. The current state may be ahead of it, which would skip or repeat a state.
     if (connection.lifecycle === 'STOPPED') return subscriber.complete();
     if (connection.lastDelivered !== undefined) subscriber.next(connection.lastDelivered);
     const unsubscribes = [

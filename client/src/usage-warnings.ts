@@ -1,19 +1,19 @@
 /**
- * Mistakes of programs that types can't exclude. What no correct program does is refused; of what one might do there is a warning of
- * the process (`process.on('warning')`, `--trace-warnings`, `--no-warnings`), once each.
+ * Detects usage mistakes that types cannot prevent. A definite mistake throws. A probable mistake emits one process
+ * warning (`process.on('warning')`, `--trace-warnings`, `--no-warnings`).
  */
 import { isMisreadFlag } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import { findMeant } from './name-suggestions.ts';
 
 const told = new Set<string>();
-/** Some warnings name a path, so there is no end to them. Beyond this count they may be repeated. */
+/** Warnings that name a path are unbounded in number. Beyond this count, a warning may be repeated. */
 const TOLD_COUNT_MAX = 1000;
 
 type AnyFunction = (...args: never[]) => unknown;
 
 /**
- * A warning for {@link warnOfMistake}, where it is known only later that it was a mistake.
+ * Captures a warning and its stack now, for a later call of {@link warnOfMistake}.
  * @param above the function whose callers its stack begins with
  */
 export function toWarning(message: string, above: AnyFunction): Error {
@@ -34,7 +34,7 @@ export function warnOfMistake(mistake: string | Error, above: AnyFunction = warn
 
 /** The names of the options of a call. */
 export interface OptionNames extends ReadonlySet<string> {
-  /** Those that are true or false. */
+  /** The names of the boolean options. */
   readonly flags?: ReadonlySet<string>;
 }
 
@@ -46,8 +46,8 @@ export function optionNames<Name extends PropertyKey>(names: Readonly<Record<Nam
 
 /**
  * Warns of options with unknown names, and checks the values of flags.
- * @param call how the program calls what takes the options: `create(path, options)`
- * @throws InvalidArgumentError if it is no object with options: text, bytes
+ * @param call the signature to show in messages, such as `create(path, options)`
+ * @throws InvalidArgumentError if `options` is not an options object, for example a string or bytes
  */
 export function checkOptions(call: string, options: object, names: OptionNames): void {
   const given: unknown = options;
@@ -61,8 +61,8 @@ export function checkOptions(call: string, options: object, names: OptionNames):
 }
 
 /**
- * A flag that is no boolean counts by its truthiness, with a warning.
- * @throws InvalidArgumentError if that is the opposite of what it says: `'false'`, `'0'`
+ * A flag that is not a boolean counts by its truthiness, with a warning.
+ * @throws InvalidArgumentError for a truthy string that means false, such as `'false'` or `'0'`
  */
 export function checkFlag(call: string, name: string, value: unknown): void {
   if (value === undefined || typeof value === 'boolean') return;
@@ -74,7 +74,7 @@ export function checkFlag(call: string, name: string, value: unknown): void {
 
 const SIGNAL = optionNames<'signal'>({ signal: true });
 
-/** Of calls that can only be given up. Returns their signal. */
+/** Checks the options of a call that accepts only `signal`, and returns the signal. */
 export function checkSignalOption(
   call: string,
   options: { readonly signal?: AbortSignal | undefined },
@@ -91,7 +91,7 @@ function warnOfUnknown(call: string, name: string, names: ReadonlySet<string>): 
 }
 
 /**
- * A listener for an event that there isn't would never be called.
+ * Warns of an unknown event name, whose listener would never be called.
  * @param above the function whose callers the warning names
  */
 export function checkEventName(name: unknown, names: ReadonlySet<string>, above: AnyFunction): void {
@@ -104,7 +104,7 @@ function adviceFor(name: string, names: ReadonlySet<string>): string {
   return meant === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${meant}?`;
 }
 
-/** Of a value that is none of those that are wanted, in messages. */
+/** Describes the type of an unexpected value for a message. */
 export const nameOfKind = (value: unknown): string => {
   if (value === null || value === undefined) return String(value);
   if (value instanceof Uint8Array) return 'bytes';
