@@ -1,11 +1,11 @@
 /**
- * Error codes on the wire and their names (ZooKeeper's `KeeperException.Code`). The names are the stable `code` strings of
- * the client's errors: `NO_NODE`, `BAD_VERSION`, …
+ * Error codes on the wire and their names (ZooKeeper's `KeeperException.Code`). The names are the stable `code` strings
+ * of the client's errors: `NO_NODE`, `BAD_VERSION`, …
  */
 export const ErrorCode = {
   OK: 0,
   SYSTEM_ERROR: -1,
-  /** In a failed multi: an operation behind the one that failed. */
+  /** In a failed multi: an operation after the one that failed. */
   RUNTIME_INCONSISTENCY: -2,
   DATA_INCONSISTENCY: -3,
   /** Made by clients only: the connection broke, the outcome is unknown. */

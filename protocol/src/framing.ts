@@ -5,21 +5,21 @@ import { MarshallingError } from './marshalling-error.ts';
 /** Apache ZooKeeper's `jute.maxbuffer`: the largest frame that is accepted by default, in bytes. */
 export const FRAME_BYTES_MAX_DEFAULT = 0xfffff;
 
-/** So many chunks may wait, whatever their size. */
+/** This many chunks may be queued without merging, whatever their size. */
 const CHUNKS_KEPT_MIN = 64;
 
 const EMPTY = Buffer.alloc(0);
 const EMPTY_VIEW = new DataView(EMPTY.buffer, EMPTY.byteOffset, 0);
 
 /**
- * Cuts a stream of bytes into frames: an int length, then so many bytes. Chunks may be cut anywhere. Memory grows with the
- * bytes received, not with the length announced, and not with the number of chunks that they came in.
+ * Splits a stream of bytes into frames: an int length, then that many bytes. Chunks may be cut anywhere. Memory grows
+ * with the bytes received, not with the length announced, and not with the number of chunks that they came in.
  */
 export class FrameReader {
   readonly #frameBytesMax: number;
   /** The chunk being read, from `#offset` on; later chunks wait behind it. */
   #chunk: Buffer = EMPTY;
-  /** Of the chunk: one for all frames in it. */
+  /** A view of the chunk, shared by all its frames. */
   #view: DataView = EMPTY_VIEW;
   #offset = 0;
   #waiting: Buffer[] = [];
@@ -40,20 +40,21 @@ export class FrameReader {
     if (this.#buffered === 0) this.#begin(chunk);
     else this.#waiting.push(chunk);
     this.#buffered += chunk.length;
-    // A chunk of one byte takes some hundred bytes to keep. At this rate gathering copies at most 256 bytes for each received.
+    // Keeping even a one-byte chunk costs a few hundred bytes. With this threshold, merging copies at most 256 bytes
+    // per received byte.
     if (this.#waiting.length > CHUNKS_KEPT_MIN + this.#buffered / 256) this.#gather(this.#buffered);
   }
 
   /**
-   * The next whole frame without its length, or undefined until more bytes arrive. A view of the received bytes where the
-   * frame came in one chunk.
+   * The next whole frame without its length, or undefined until more bytes arrive. A view of the received bytes where
+   * the frame came in one chunk.
    * @throws MarshallingError for a negative length, or one over the limit: the stream can't be read any further
    */
   next(): Buffer | undefined {
     return this.nextReader()?.readRemaining();
   }
 
-  /** As {@link next}, for who reads the frame at once: it costs no view of its own. */
+  /** Like {@link next}, but avoids allocating a view. For callers that read the frame immediately. */
   nextReader(): JuteReader | undefined {
     const length = this.peekInt(0);
     if (length === undefined) return undefined;
@@ -68,7 +69,7 @@ export class FrameReader {
     return reader;
   }
 
-  /** The int that stands `offset` bytes from here, without taking it, or undefined until it has arrived. */
+  /** Returns the int at `offset` without consuming it, or undefined until it has arrived. */
   peekInt(offset: number): number | undefined {
     if (this.#buffered < offset + 4) return undefined;
     this.#gather(offset + 4);
@@ -82,13 +83,13 @@ export class FrameReader {
     return this.#chunk.subarray(this.#offset, this.#offset + count);
   }
 
-  /** Takes the first `count` bytes away; so many must have arrived. */
+  /** Discards the first `count` bytes, which must have arrived. */
   skip(count: number): void {
     this.#gather(count);
     this.#consume(count);
   }
 
-  /** Makes `count` bytes contiguous; so many must have arrived. */
+  /** Makes the first `count` bytes contiguous. They must have arrived. */
   #gather(count: number): void {
     if (this.#chunk.length - this.#offset >= count) return;
     this.#begin(Buffer.concat([this.#chunk.subarray(this.#offset), ...this.#waiting], this.#buffered));

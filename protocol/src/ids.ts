@@ -1,6 +1,6 @@
 /**
- * The numbers that name things in ZooKeeper. 64-bit ids are `bigint`, because a session id carries the server id in its
- * top byte and never fits a double. Each id has its own brand, so that a session id can't be passed where a zxid is meant.
+ * ZooKeeper's identifiers. 64-bit ids are `bigint`, because a session id carries the server id in its top byte and
+ * never fits a double. Each id has its own brand, so that a session id can't be passed where a zxid is meant.
  */
 
 declare const brand: unique symbol;
@@ -20,7 +20,7 @@ export type Xid = Brand<number, 'Xid'>;
 /** Server id as in `myid` and `server.N`; its low 8 bits go into the session ids. */
 export type ServerId = Brand<number, 'ServerId'>;
 
-/** Number of a leader's reign: the high half of every zxid that it proposes. */
+/** Number of a leader's term: the high half of every zxid that it proposes. */
 export type Epoch = Brand<number, 'Epoch'>;
 
 /** Xids with a meaning of their own (ZooKeeper's `ClientCnxn`). */

@@ -1,6 +1,6 @@
 /**
- * `JSON.stringify` refuses bigints: in results that hold them they become text. The property is not enumerable, so that copies, comparisons
- * and `structuredClone` don't see it.
+ * Adds a `toJSON` that writes bigints as strings, because `JSON.stringify` rejects them. It is not enumerable, so
+ * copies, comparisons and `structuredClone` ignore it.
  */
 export const withJson = <T extends object>(result: T): T => Object.defineProperty(result, 'toJSON', TO_JSON);
 

@@ -21,12 +21,12 @@ import { syncRequest, syncResponse } from './operations/sync.ts';
 import { whoAmIResponse } from './operations/who-am-i.ts';
 
 /**
- * What an operation does to a server. A `write` becomes a transaction. A `read` is answered from the replicated state. A
- * `sync` waits for the writes before it. A `local` one concerns only the connection or its session on this server.
+ * What an operation does to a server. A `write` becomes a transaction. A `read` is answered from the replicated state.
+ * A `sync` waits for the writes before it. A `local` one concerns only the connection or its session on this server.
  */
 export type OperationKind = 'read' | 'write' | 'sync' | 'local';
 
-/** An operation of the client protocol: how its request and its reply look behind their headers. */
+/** An operation of the client protocol: the codecs of its request body and its reply body. */
 export interface Operation<Request, Response> {
   readonly opCode: OpCode;
   readonly kind: OperationKind;
@@ -90,6 +90,8 @@ const BY_OP_CODE = new Map<number, AnyOperation>(Object.values(operations).map((
 /** The operation with this code; undefined if clients have none. */
 export const operationOf = (opCode: number): AnyOperation | undefined => BY_OP_CODE.get(opCode);
 
-/** How a server handles a request. Undefined for an unknown code, and for `check`, which is valid only inside a multi. */
+/**
+ * How a server handles a request. Undefined for an unknown code, and for `check`, which is valid only inside a multi.
+ */
 export const requestKindOf = (opCode: number): OperationKind | undefined =>
   opCode === OpCode.check ? undefined : BY_OP_CODE.get(opCode)?.kind;

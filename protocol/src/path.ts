@@ -15,8 +15,9 @@ export class InvalidPathError extends Error {
 shareClasses({ InvalidPathError });
 
 /**
- * What is wrong with a path, or undefined if it is valid: absolute, no trailing slash except for the root, no empty, `.` or
- * `..` component, none of the characters U+0000–U+001F, U+007F–U+009F, U+D800–U+F8FF, U+FFF0–U+FFFF (UTF-16 units).
+ * What is wrong with a path, or undefined if it is valid: absolute, no trailing slash except for the root, no empty,
+ * `.` or `..` component, none of the characters U+0000–U+001F, U+007F–U+009F, U+D800–U+F8FF, U+FFF0–U+FFFF (UTF-16
+ * units).
  */
 export function pathProblem(path: string): string | undefined {
   if (path.length === 0) return 'it is empty';
@@ -71,13 +72,15 @@ export const nameOf = (path: string): string => path.slice(path.lastIndexOf('/')
 /** Joins a parent and a child name with exactly one slash. */
 export const joinPath = (parent: string, name: string): string => (parent === '/' ? `/${name}` : `${parent}/${name}`);
 
-/** The server's suffix of a sequential znode: `%010d` of a signed 32-bit counter, so 11 characters once it has wrapped. */
+/**
+ * The server's suffix of a sequential znode: `%010d` of a signed 32-bit counter, so 11 characters once it has wrapped.
+ */
 export const sequenceSuffix = (counter: number): string =>
   counter < 0 ? `-${String(-counter).padStart(9, '0')}` : String(counter).padStart(10, '0');
 
 /**
  * The counter at the end of a sequential znode's name, or undefined if there is none. The server's counter is a signed
- * 32-bit number that wraps: ten digits beyond its range, behind a minus sign, are a negative one.
+ * 32-bit number that wraps. Ten digits beyond its range, after a minus sign, are a negative counter.
  */
 export function sequenceOf(name: string): number | undefined {
   const positive = /(-?)(\d{10})$/.exec(name);

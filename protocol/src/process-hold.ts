@@ -5,11 +5,11 @@ interface Handle {
 }
 
 /**
- * What keeps a process alive for a client or a server: its timers and sockets. When the tests of a process are over, those that
- * nobody closed must not hang the runner, so all of them can be released together.
+ * What keeps a process alive for a client or a server: its timers and sockets. When the tests of a process are over,
+ * those that nobody closed must not hang the runner, so all of them can be released together.
  */
 class ProcessHold {
-  // Private ones: jest clears the properties of what it finds in the global scope.
+  // These fields are private because jest clears the properties of objects in the global scope.
   readonly #handles = new Set<Handle>();
   #isReleased = false;
 
@@ -45,7 +45,7 @@ export function letGo(handle: Handle | undefined): void {
   if (handle !== undefined) hold.delete(handle);
 }
 
-/** Whether clients and servers that are open keep the process alive: those that there are, and later ones. At first they do. */
+/** Sets whether open clients and servers, current and future, keep the process alive. By default they do. */
 export function setHoldsProcess(holds: boolean): void {
   hold.set(holds);
 }

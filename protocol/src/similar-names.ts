@@ -1,4 +1,4 @@
-/** Whether somebody may have meant one name by the other: one begins with the other, or they differ in two letters at most. */
+/** Whether one name may be a typo of the other: it is a prefix, or they differ in at most two adjacent letters. */
 export function areSimilar(one: string, other: string): boolean {
   return areSimilarLetters(toLetters(one), toLetters(other));
 }

@@ -1,6 +1,6 @@
 /**
- * What was thrown, also in another realm. Test runners such as jest run a program's modules in a realm of their own, where the errors of Node
- * itself are no `instanceof Error`.
+ * Recognizes errors from any realm. Test runners such as jest run modules in their own realm, where Node's errors fail
+ * `instanceof Error`.
  */
 
 export const isError = (thrown: unknown): thrown is Error =>

@@ -1,4 +1,4 @@
-/** What a watch event tells (ZooKeeper's `Watcher.Event`). */
+/** The types of watch events (ZooKeeper's `Watcher.Event`). */
 
 export const EventType = {
   /** Not about a znode: the connection or session changed its state. */
@@ -16,10 +16,10 @@ export type EventType = (typeof EventType)[keyof typeof EventType];
 export type EventTypeName = keyof typeof EventType;
 
 export const KeeperState = {
-  /** Of old versions, never sent today. */
+  /** Obsolete, never sent. */
   Unknown: -1,
   Disconnected: 0,
-  /** Of old versions, never sent today. */
+  /** Obsolete, never sent. */
   NoSyncConnected: 1,
   SyncConnected: 3,
   AuthFailed: 4,

@@ -2,11 +2,11 @@ import { shareClasses } from '../copies.ts';
 import { MarshallingError } from '../marshalling-error.ts';
 
 /**
- * Reads jute, ZooKeeper's encoding: big endian numbers; strings and buffers behind an int length, -1 for null; vectors behind
- * an int count, -1 for null; records field by field without framing (jute's `BinaryInputArchive`).
+ * Reads jute, ZooKeeper's encoding (jute's `BinaryInputArchive`). Numbers are big-endian. Strings and buffers start
+ * with an int length, and vectors with an int count; -1 means null. Records are their fields in order, without framing.
  *
- * Every read is checked against the bytes that are there before anything is allocated: a malformed input gives a
- * {@link MarshallingError} that names what was read and where, never a crash and never memory beyond the input's size.
+ * Every read is bounds-checked before anything is allocated. Malformed input causes a {@link MarshallingError} that
+ * names the type and the offset. It never causes a crash or an allocation beyond the input's size.
  */
 export class JuteReader {
   readonly #bytes: Buffer;
@@ -38,7 +38,7 @@ export class JuteReader {
     return this.#view.getInt8(this.#advance(1, 'byte'));
   }
 
-  /** Any byte but 0 is true, as in the original. */
+  /** Any byte but 0 is true, as in Apache ZooKeeper. */
   readBool(): boolean {
     return this.#view.getInt8(this.#advance(1, 'boolean')) !== 0;
   }
@@ -99,7 +99,7 @@ export class JuteReader {
     return elements;
   }
 
-  /** Passes over so many bytes. */
+  /** Skips `count` bytes. */
   skip(count: number): void {
     this.#advance(count, 'skipped part');
   }

@@ -1,8 +1,8 @@
 import { shareClasses } from '../copies.ts';
 
 /**
- * Writes jute into one growing buffer (jute's `BinaryOutputArchive`). Reused over many records: {@link JuteWriter.take} hands
- * out what was written and goes on behind it, so nothing that was handed out is ever overwritten.
+ * Writes jute into one growing buffer (jute's `BinaryOutputArchive`). One writer serves many records.
+ * {@link JuteWriter.take} returns the written bytes, and later writes never overwrite them.
  */
 export class JuteWriter {
   #bytes: Buffer;
@@ -104,12 +104,12 @@ export class JuteWriter {
     this.#view.setInt32(this.#start + mark, value);
   }
 
-  /** Drops all that was written behind `mark`, a former {@link length}. */
+  /** Drops all that was written after `mark`, a former {@link length}. */
   rewind(mark: number): void {
     this.#end = this.#start + mark;
   }
 
-  /** What was written since the last take. The bytes stay as they are: later writes go behind them. */
+  /** Returns the bytes written since the last call. Later writes do not change them. */
   take(): Buffer {
     const taken = this.#bytes.subarray(this.#start, this.#end);
     this.#start = this.#end;
@@ -117,8 +117,8 @@ export class JuteWriter {
   }
 
   /**
-   * Makes room for `count` bytes and returns where they start in the buffer. To be called in a statement of its own, before
-   * `#bytes` or `#view` is read: it may replace both.
+   * Makes room for `count` bytes and returns where they start in the buffer. To be called in a statement of its own,
+   * before `#bytes` or `#view` is read: it may replace both.
    */
   #grow(count: number): number {
     const at = this.#end;

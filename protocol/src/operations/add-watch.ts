@@ -3,7 +3,7 @@ import type { Codec } from '../codec.ts';
 /** `path ustring, mode int`: a persistent watch, since 3.6. */
 export interface AddWatchRequest {
   readonly path: string;
-  /** An AddWatchMode, as sent: not known to be a valid one. */
+  /** An AddWatchMode, as sent: not validated. */
   readonly mode: number;
 }
 
@@ -15,7 +15,7 @@ export const addWatchRequest: Codec<AddWatchRequest> = {
   },
 };
 
-/** `err int`, always 0 behind a header without error. */
+/** `err int`, always 0 after a header without error. */
 export interface ErrorResponse {
   readonly err: number;
 }

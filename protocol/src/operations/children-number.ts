@@ -4,7 +4,7 @@ import { type PathRequest, pathRequest } from './path-request.ts';
 export type GetAllChildrenNumberRequest = PathRequest;
 export const getAllChildrenNumberRequest: Codec<GetAllChildrenNumberRequest> = pathRequest;
 
-/** `totalNumber int`: of all znodes below the path, at any depth. */
+/** `totalNumber int`: the count of all znodes below the path, at any depth. */
 export interface GetAllChildrenNumberResponse {
   readonly totalNumber: number;
 }

@@ -8,7 +8,7 @@ export interface CreateRequest {
   readonly path: string;
   readonly data: Uint8Array | null;
   readonly acl: readonly Acl[] | null;
-  /** A create mode, as sent: not known to be a valid one. */
+  /** A create mode, as sent: not validated. */
   readonly flags: number;
 }
 

@@ -2,7 +2,7 @@ import type { Codec } from '../codec.ts';
 import { type Stat, stat } from '../records/stat.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
-/** `path ustring, watch boolean`. The watch is left also when the znode doesn't exist. */
+/** `path ustring, watch boolean`. The watch is set even when the znode doesn't exist. */
 export type ExistsRequest = WatchablePathRequest;
 export const existsRequest: Codec<ExistsRequest> = watchablePathRequest;
 

@@ -2,7 +2,7 @@ import type { Codec } from '../codec.ts';
 import { type Stat, stat } from '../records/stat.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
-/** `path ustring, watch boolean`. No watch is left when the znode doesn't exist. */
+/** `path ustring, watch boolean`. No watch is set when the znode doesn't exist. */
 export type GetDataRequest = WatchablePathRequest;
 export const getDataRequest: Codec<GetDataRequest> = watchablePathRequest;
 

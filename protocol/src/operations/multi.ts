@@ -33,7 +33,7 @@ export type MultiOperation =
   | { readonly type: typeof OpCode.getData; readonly request: GetDataRequest }
   | { readonly type: typeof OpCode.getChildren; readonly request: GetChildrenRequest };
 
-/** What became of one operation. A failed multi has only errors: 0 before the failing one, -2 behind it. */
+/** The result of one operation. A failed multi has only errors: 0 before the failing one, -2 after it. */
 export type MultiResult =
   | { readonly type: typeof OpCode.create; readonly path: string }
   | { readonly type: typeof OpCode.create2; readonly path: string; readonly stat: Stat }

@@ -10,7 +10,7 @@ export const pathRequest: Codec<PathRequest> = {
   write: (writer, value) => writer.writeString(value.path),
 };
 
-/** A read that may leave a one-shot watch on its path. `path ustring, watch boolean`. */
+/** A read that may set a one-shot watch on its path. `path ustring, watch boolean`. */
 export interface WatchablePathRequest extends PathRequest {
   readonly watch: boolean;
 }

@@ -3,7 +3,7 @@ import type { Codec } from '../codec.ts';
 /** Body of checkWatches and removeWatches. `path ustring, type int`; the replies have no body. */
 export interface WatchesRequest {
   readonly path: string;
-  /** A WatcherType, as sent: not known to be a valid one. */
+  /** A WatcherType, as sent: not validated. */
   readonly type: number;
 }
 

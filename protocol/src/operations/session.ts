@@ -5,7 +5,10 @@ import { MarshallingError } from '../marshalling-error.ts';
 /** Bytes of a session's password. */
 export const PASSWORD_BYTES = 16;
 
-/** The first frame of a connection; it has no header. `protocolVersion, lastZxidSeen, timeOut, sessionId, passwd, readOnly`. */
+/**
+ * The first frame of a connection; it has no header. `protocolVersion, lastZxidSeen, timeOut, sessionId, passwd,
+ * readOnly`.
+ */
 export interface ConnectRequest {
   readonly protocolVersion: number;
   /** The highest zxid that the client saw in a reply: a server that is behind it must not take the session. */
@@ -45,7 +48,7 @@ export interface ConnectResponse {
   readonly timeoutMs: number;
   readonly sessionId: SessionId;
   readonly password: Uint8Array;
-  /** Sent only to clients that sent theirs. */
+  /** Sent only if the request had a `readOnly` byte. */
   readonly readOnly: boolean | undefined;
 }
 

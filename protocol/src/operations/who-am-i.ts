@@ -1,6 +1,6 @@
 import type { Codec } from '../codec.ts';
 
-/** One identity of the connection; of a digest only the user. */
+/** One identity of the connection. For `digest`, only the user name. */
 export interface ClientInfo {
   readonly authScheme: string;
   readonly user: string;

@@ -4,7 +4,7 @@ import { toXid, toZxid, type Xid, type Zxid } from '../ids.ts';
 /** In front of every request but the first: `xid int, type int`. */
 export interface RequestHeader {
   readonly xid: Xid;
-  /** An operation code, as sent: not known to be one of ours. */
+  /** An operation code, as sent: not validated. */
   readonly type: number;
 }
 
@@ -19,9 +19,9 @@ export const requestHeader: Codec<RequestHeader> = {
 /** In front of every reply but the first: `xid int, zxid long, err int`. No body follows when `err` is not 0. */
 export interface ReplyHeader {
   readonly xid: Xid;
-  /** The server's last processed zxid when it answered; 0 or -1 where it has none to tell. */
+  /** The server's last processed zxid when it answered; 0 or -1 where it has none. */
   readonly zxid: Zxid;
-  /** An error code, as sent: not known to be one of ours. */
+  /** An error code, as sent: not validated. */
   readonly err: number;
 }
 
@@ -36,7 +36,7 @@ export const replyHeader: Codec<ReplyHeader> = {
 
 /** Body of a notification (xid -1): `type int, state int, path ustring`. */
 export interface WatcherEvent {
-  /** An event type, as sent: not known to be one of ours. */
+  /** An event type, as sent: not validated. */
   readonly type: number;
   /** A keeper state, as sent; servers send SyncConnected only. */
   readonly state: number;

@@ -5,11 +5,11 @@ import type { JuteWriter } from '../jute/writer.ts';
 import { type Id, identity } from './acl.ts';
 
 /**
- * What leader and learners send each other on the quorum port (`QuorumPacket` and `LearnerInfo` of zookeeper.jute). The records
- * stand back to back, without a length in front.
+ * What leader and learners send each other on the quorum port (`QuorumPacket` and `LearnerInfo` of zookeeper.jute). The
+ * records follow each other without a length prefix.
  */
 
-/** The kinds of packet, with the original's numbers (`Leader.java`). */
+/** The kinds of packet, with Apache ZooKeeper's numbers (`Leader.java`). */
 export const QuorumPacketType = {
   REQUEST: 1,
   PROPOSAL: 2,
@@ -30,14 +30,16 @@ export const QuorumPacketType = {
   LEADERINFO: 17,
   ACKEPOCH: 18,
   INFORMANDACTIVATE: 19,
-  /** Not in Apache ZooKeeper: the secret of session passwords. Sent only to servers that have announced this program. */
+  /**
+   * Not in Apache ZooKeeper: the secret of session passwords. Sent only to servers that have announced this program.
+   */
   SECRET: 0x7473,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 
 /** `type int, zxid long, data buffer, authinfo vector of Id`. */
 export interface QuorumPacket {
-  /** A packet type, as sent: not known to be one of ours. */
+  /** A packet type, as sent: not validated. */
   readonly type: number;
   readonly zxid: Zxid;
   readonly data: Uint8Array | null;
@@ -61,7 +63,7 @@ export const quorumPacket: Codec<QuorumPacket> = {
   },
 };
 
-/** What a learner says of itself: `serverid long, protocolVersion int, configVersion long`. */
+/** A learner's introduction: `serverid long, protocolVersion int, configVersion long`. */
 export interface LearnerInfo {
   readonly serverId: ServerId;
   readonly protocolVersion: number;

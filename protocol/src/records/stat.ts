@@ -2,7 +2,7 @@ import type { Codec } from '../codec.ts';
 import { type SessionId, toSessionId, toZxid, type Zxid } from '../ids.ts';
 import { withJson } from '../json.ts';
 
-/** What a server tells of a znode besides its data. 68 bytes on the wire, in the order of the fields here. */
+/** The metadata of a znode. 68 bytes on the wire, in the order of the fields here. */
 export interface Stat {
   /** Zxid of the transaction that created it. */
   readonly czxid: Zxid;

@@ -8,9 +8,9 @@ import { type Acl, aclList } from './acl.ts';
 import { stringList } from './string-list.ts';
 
 /**
- * Transactions: what a leader makes of a write, what goes through the log and to the other servers. Each is idempotent and
- * says what will be, not what was asked. Bytes: TxnHeader, body, and optionally a TxnDigest; the same in the log and in a
- * PROPOSAL (zookeeper.jute, `SerializeUtils`).
+ * A leader turns each write into a transaction, which is logged and sent to the other servers. A transaction is
+ * idempotent and holds the result, not the request. Bytes: TxnHeader, body, and optionally a TxnDigest; the same in the
+ * log and in a PROPOSAL (zookeeper.jute, `SerializeUtils`).
  */
 
 /** `clientId long, cxid int, zxid long, time long, type int`: 32 bytes. */
@@ -85,11 +85,11 @@ export type TxnBody =
   | { readonly type: typeof OpCode.check; readonly path: string; readonly version: number }
   | { readonly type: typeof OpCode.createSession; readonly timeoutMs: number }
   /**
-   * The session's ephemerals; undefined in logs of servers before 3.6, or with closeSessionTxn.enabled=false, which left them
-   * to be looked up.
+   * The session's ephemerals; undefined in logs of servers before 3.6, or with closeSessionTxn.enabled=false, which
+   * left them to be looked up.
    */
   | { readonly type: typeof OpCode.closeSession; readonly paths: readonly string[] | undefined }
-  /** Executed whole, or not at all if one of its parts is an error: those before it are as they would have been. */
+  /** Applied as a whole, or not at all if any part is an error. The parts before the error keep their normal form. */
   | { readonly type: typeof OpCode.multi; readonly txns: readonly TxnBody[] }
   /** A write that was refused: it takes a zxid and changes nothing. */
   | { readonly type: typeof OpCode.error; readonly err: number };
@@ -156,7 +156,7 @@ export function readTxnBody(type: number, reader: JuteReader): TxnBody {
   }
 }
 
-/** Writes a body without its type, which stands in the header. */
+/** Writes a body without its type, which is in the header. */
 export function writeTxnBody(writer: JuteWriter, txn: TxnBody): void {
   switch (txn.type) {
     case OpCode.create:
@@ -202,8 +202,8 @@ export function writeTxnBody(writer: JuteWriter, txn: TxnBody): void {
 }
 
 /**
- * Whether a closeSession ends here, or only its digest follows. The digest's version read as the count of a list would announce
- * two paths in eight bytes, which leave room for their lengths alone; and no path is empty.
+ * Whether a closeSession ends here, or only its digest follows. A digest cannot be mistaken for a list: it would hold
+ * two paths in eight bytes, and no path is empty.
  */
 const endsWithoutPaths = (reader: JuteReader): boolean =>
   reader.remaining === 0 || (reader.remaining === DIGEST_BYTES && reader.peekInt() === DIGEST_VERSION);
@@ -225,7 +225,7 @@ function writePart(writer: JuteWriter, txn: TxnBody): void {
 }
 
 const DIGEST_BYTES = 12;
-/** The only version of digests that ever stood in a transaction. */
+/** The only digest version that transactions have ever used. */
 const DIGEST_VERSION = 2;
 
 /** `version int, treeDigest long`: the digest of the whole tree after the transaction (AdHash, version 2). */
@@ -242,7 +242,7 @@ export const txnDigest: Codec<TxnDigest> = {
   },
 };
 
-/** A transaction as it stands in a log entry or a proposal. */
+/** A transaction as stored in a log entry or a proposal. */
 export interface Txn {
   readonly header: TxnHeader;
   readonly body: TxnBody;
