@@ -1,6 +1,6 @@
 /**
- * One testing server for a whole test run, and an empty tree on it for each test. This file is the global set-up of a test runner, and is
- * imported by the tests. A run without global set-up has a server for each file that asks for one.
+ * One testing server for a whole test run, and an empty tree on it for each test. This file is the global set-up of a
+ * test runner, and is imported by the tests. A run without global set-up has a server for each file that asks for one.
  */
 import './node-version.ts';
 
@@ -9,10 +9,10 @@ import { connect } from 'zookeeper-client-ts';
 import { setHoldsProcess } from 'zookeeper-protocol-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
-/** Where the server of the run is. The processes of the test files inherit it. */
+/** The environment variable with the server's address. The processes of the test files inherit it. */
 const VARIABLE = 'CURATOR_TS_TESTING_SERVER';
 
-/** That of the run in the process of the runner, or that of a test file. */
+/** The server that this process has started, for the whole run or for one test file. */
 let server: Promise<TestingServer> | undefined;
 
 /**
@@ -45,7 +45,10 @@ export async function globalTeardown(): Promise<void> {
 
 export { globalSetup as mochaGlobalSetup, globalTeardown as mochaGlobalTeardown };
 
-/** For `globalSetup` of vitest and jest. vitest calls what is returned when the run ends; with jest, the server ends with the process. */
+/**
+ * For `globalSetup` of vitest and jest. vitest calls what is returned when the run ends; with jest, the server ends
+ * with the process.
+ */
 export default async function setUp(): Promise<() => Promise<void>> {
   await globalSetup();
   setHoldsProcess(false);
