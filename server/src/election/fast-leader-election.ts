@@ -4,7 +4,7 @@ import type { Millis } from '../ports.ts';
 import { NOTIFICATION_VERSION, type Notification } from './notification.ts';
 import { isBetter, isSameVote, type Vote } from './vote.ts';
 
-/** What an election asks for: the vote is to be told to a server, or it is over. */
+/** An election either sends a notification or announces its result. */
 export type ElectionOutput =
   | { readonly kind: 'notify'; readonly to: ServerId; readonly notification: Notification }
   | { readonly kind: 'elected'; readonly vote: Vote; readonly round: number };
@@ -16,20 +16,26 @@ export interface ElectionOptions {
 }
 
 export interface ElectionTiming {
-  /** With a quorum for a vote, a better one is waited for so long (`finalizeWait`), if it can still come. Default: 200 ms. */
+  /**
+   * How long to wait for a better vote after reaching a quorum, if one can still come (`finalizeWait`). Default: 200
+   * ms.
+   */
   readonly finalWaitMs: Millis;
-  /** Nothing heard for so long: tell everybody again (`fastleader.minNotificationInterval`). Doubles each time. Default: 200 ms. */
+  /**
+   * Resend the vote to all voters after this much silence (`fastleader.minNotificationInterval`). Doubles each time.
+   * Default: 200 ms.
+   */
   readonly repeatMs: Millis;
   /**
-   * The longest of these intervals. Default: 5000 ms, where the original has 60 000: whoever was cut off for long, an observer above all,
-   * whom nobody asks, is back that soon when it can be.
+   * The longest resend interval. Default: 5000 ms, where Apache ZooKeeper has 60 000. A server therefore rejoins soon
+   * after a long partition. This matters most for observers, because no peer contacts them.
    */
   readonly repeatMsMax: Millis;
 }
 
 const TIMING: ElectionTiming = { finalWaitMs: 200, repeatMs: 200, repeatMsMax: 5000 };
 
-/** A vote that was received: of which round, and from a server that has decided or not. */
+/** A received vote, with its round and the sender's state. */
 interface Received extends Vote {
   readonly round: number;
   readonly state: Notification['state'];
@@ -37,33 +43,34 @@ interface Received extends Vote {
 }
 
 /**
- * The election of a leader (`FastLeaderElection.lookForLeader`): each server tells all voters whom it proposes, takes over what
- * is better than its own proposal, and is done when a quorum proposes the same. Then it waits for a better vote, but only while
- * there is somebody who may have one: the original always waits, which is most of what it needs to replace a leader that crashed.
- * A server that comes to an ensemble with a leader is told by the others whom they follow, and joins them.
+ * Elects a leader (`FastLeaderElection.lookForLeader`). Each server sends its vote to all voters and adopts any better
+ * vote, until a quorum agrees. It then waits for a better vote only while a reachable voter hasn't voted. Apache
+ * ZooKeeper always waits, which accounts for most of its failover time. If the ensemble already has a leader, the
+ * members report it and the new server joins them.
  *
- * What must always hold: the logical clock (`round`) never goes back, votes of different rounds are never counted together; and
- * nobody joins a leader that has not said itself that it leads. Safety does not rest on this: ZAB's epochs see to that.
+ * Invariants: the logical clock (`round`) never goes back, and votes of different rounds never count together. A server
+ * joins an existing leader only if that leader confirms that it leads. Safety doesn't depend on these rules; ZAB's
+ * epochs ensure it.
  *
- * Lessons of the original: ZOOKEEPER-1818 and 3537 (votes of servers that have decided are compared by leader and epoch only).
+ * Votes of servers that have decided are compared by leader and epoch only (ZOOKEEPER-1818, ZOOKEEPER-3537).
  */
 export class FastLeaderElection {
   readonly #self: ServerId;
   readonly #ensemble: Ensemble;
   readonly #timing: ElectionTiming;
   #round = 0;
-  /** What this server would propose by itself. */
+  /** This server's initial vote. */
   #initial: Vote = NOBODY;
   #proposal: Vote = NOBODY;
   /** The latest vote of each voter, in this round. Emptied when a round begins. */
   readonly #received = new Map<ServerId, Received>();
-  /** The latest votes of those who have decided, of whatever round. */
+  /** The latest votes of servers that have decided, from any round. */
   readonly #decided = new Map<ServerId, Received>();
-  /** Who can't be reached, and has not been heard of since that turned out. Outlives elections. */
+  /** Servers that were unreachable and have been silent since. Kept across elections. */
   readonly #unreachable = new Set<ServerId>();
   #repeatMs: Millis;
   #repeatAt: Millis = Number.POSITIVE_INFINITY;
-  /** A quorum proposes the same, and this is how long a better vote may still come. */
+  /** The deadline for a better vote, once a quorum agrees. */
   #finalAt: Millis = Number.POSITIVE_INFINITY;
   #isLooking = false;
 
@@ -74,12 +81,12 @@ export class FastLeaderElection {
     this.#repeatMs = this.#timing.repeatMs;
   }
 
-  /** Which election this server takes part in, or has taken part in last. */
+  /** The number of the current or last election. */
   get round(): number {
     return this.#round;
   }
 
-  /** Whom it proposes now. */
+  /** This server's current vote. */
   get proposal(): Vote {
     return this.#proposal;
   }
@@ -90,7 +97,7 @@ export class FastLeaderElection {
 
   /**
    * Begins a round.
-   * @param candidate what this server's own history is; undefined if it doesn't vote
+   * @param candidate this server's last zxid and epoch; undefined for an observer
    */
   start(candidate: Omit<Vote, 'leader'> | undefined, now: Millis): ElectionOutput[] {
     this.#isLooking = true;
@@ -117,13 +124,13 @@ export class FastLeaderElection {
     return this.#tellAll();
   }
 
-  /** A connection to this server has ended, or can't be made: no vote is waited for that it may have. */
+  /** Marks `server` as unreachable, so that the election doesn't wait for its vote. */
   onUnreachable(server: ServerId, now: Millis): ElectionOutput[] {
     this.#unreachable.add(server);
     return this.#isLooking ? this.#decide(now) : [];
   }
 
-  /** This server is there, whatever it says. */
+  /** Marks `server` as reachable. */
   onHeard(server: ServerId): void {
     this.#unreachable.delete(server);
   }
@@ -142,7 +149,7 @@ export class FastLeaderElection {
     }
   }
 
-  /** What to tell somebody who asks: this server's proposal. */
+  /** Builds a notification with the current vote. */
   tell(to: ServerId): ElectionOutput {
     const { leader, zxid, peerEpoch } = this.#proposal;
     const configuration = this.#ensemble.text;
@@ -176,7 +183,7 @@ export class FastLeaderElection {
     return [...outputs, ...this.#decide(now)];
   }
 
-  /** Over when a quorum proposes the same: at once if nobody is left who may know better, or else in a while. */
+  /** Ends the election if a quorum agrees: now if no better vote can come, otherwise after the final wait. */
   #decide(now: Millis): ElectionOutput[] {
     const isAgreed = this.#ensemble.hasQuorum((voter) => this.#proposes(voter));
     if (isAgreed && !this.#ensemble.voters.some((voter) => this.#mayKnowBetter(voter))) {
@@ -186,13 +193,13 @@ export class FastLeaderElection {
     return [];
   }
 
-  /** Whether it has not voted in this round, and can be reached as far as anybody knows. */
+  /** Whether the voter seems reachable and has not voted in this round. */
   #mayKnowBetter(voter: ServerId): boolean {
     if (voter === this.#self || this.#unreachable.has(voter)) return false;
     return this.#received.get(voter)?.round !== this.#round;
   }
 
-  /** Somebody has a leader. This server joins when a quorum says so, and that leader too. */
+  /** The sender already has a leader. This server joins once a quorum and that leader confirm it. */
   #onDecided(from: ServerId, notification: Notification): ElectionOutput[] {
     if (notification.round === this.#round) {
       this.#received.set(from, notification);
@@ -244,7 +251,7 @@ export class FastLeaderElection {
   readonly #weightOf = (server: ServerId): number => this.#ensemble.weightOf(server);
 }
 
-/** Those who have decided agree if they follow the same leader in the same epoch; the oldest know no epochs. */
+/** Decided servers agree if leader and epoch match. The oldest protocol version sends no epoch. */
 function isSameDecision(a: Received, b: Received): boolean {
   if (a.state === 'LOOKING' || b.state === 'LOOKING') return isSameVote(a, b) && a.round === b.round;
   if (a.leader !== b.leader) return false;
@@ -254,5 +261,5 @@ function isSameDecision(a: Received, b: Received): boolean {
 
 const LONG_MIN = -(2 ** 63);
 
-/** The proposal of those who don't vote. */
+/** The vote of an observer. */
 const NOBODY: Vote = { leader: toServerId(LONG_MIN), zxid: toZxid(-(1n << 63n)), peerEpoch: toEpoch(LONG_MIN) };

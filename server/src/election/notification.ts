@@ -2,21 +2,21 @@ import { epochOf, JuteReader, JuteWriter, MarshallingError, toEpoch, toServerId,
 import type { Vote } from './vote.ts';
 
 /**
- * What servers tell each other on the election port (`FastLeaderElection.Notification`), byte for byte:
+ * The format of messages on the election port (`FastLeaderElection.Notification`):
  *
  *     state int, leader long, zxid long, round long           28 bytes, all that the oldest servers send
  *     peerEpoch long, version int                             3.4: version 1
  *     configuration: length int, text                         3.5 and later: version 2
  */
 
-/** What a server is doing, in the order of the numbers on the wire. */
+/** A server's election state, in the order of the wire values. */
 export type PeerState = 'LOOKING' | 'FOLLOWING' | 'LEADING' | 'OBSERVING';
 
 export interface Notification extends Vote {
   readonly state: PeerState;
   /** The sender's logical clock: which election this is about. */
   readonly round: number;
-  /** 0 of servers that are too old to say; they know no `peerEpoch` and no configuration. */
+  /** 0 for servers before 3.5. They send no configuration, and the oldest send no `peerEpoch`. */
   readonly version: number;
   /** The sender's configuration as text; empty if it sends none. */
   readonly configuration: string;
@@ -26,10 +26,10 @@ const STATES: readonly PeerState[] = ['LOOKING', 'FOLLOWING', 'LEADING', 'OBSERV
 
 const BYTES_MIN = 28;
 const BYTES_WITH_EPOCH = 40;
-/** What is sent. */
+/** The version that this server sends. */
 export const NOTIFICATION_VERSION = 2;
 
-/** @throws MarshallingError for what is no notification */
+/** @throws MarshallingError for a malformed notification */
 export function readNotification(bytes: Uint8Array): Notification {
   if (bytes.length < BYTES_MIN) throw new MarshallingError(`a notification of ${bytes.length} bytes`);
   const reader = new JuteReader(bytes);
@@ -43,7 +43,7 @@ export function readNotification(bytes: Uint8Array): Notification {
   }
   const peerEpoch = toEpoch(reader.readLongAsNumber());
   const version = reader.readInt();
-  // 3.4 sends 1 and means no more than the oldest.
+  // 3.4 sends version 1, which is treated like version 0.
   if (version < NOTIFICATION_VERSION) return { state, leader, zxid, round, peerEpoch, version: 0, configuration: '' };
   const configuration = reader.readBuffer()?.toString('utf8') ?? '';
   return { state, leader, zxid, round, peerEpoch, version, configuration };

@@ -1,17 +1,17 @@
 import type { Epoch, ServerId, Zxid } from 'zookeeper-protocol-ts';
 
-/** Who somebody thinks should lead, and why: how much of the history that server has. */
+/** A proposed leader, and how recent its history is. */
 export interface Vote {
   readonly leader: ServerId;
   /** The last zxid in that server's log. */
   readonly zxid: Zxid;
-  /** Its current epoch: that of the last leader whom it has followed to the end of synchronization. */
+  /** That server's current epoch: the last one in which it completed synchronization. */
   readonly peerEpoch: Epoch;
 }
 
 /**
- * Whether `next` is to be preferred: the longer history wins, the larger id decides between equals
- * (`FastLeaderElection.totalOrderPredicate`). Who has no weight can't lead.
+ * Whether `next` beats `current`, by epoch, then zxid, then server id (`FastLeaderElection.totalOrderPredicate`). A
+ * server with weight 0 can't lead.
  */
 export function isBetter(next: Vote, current: Vote, weightOf: (server: ServerId) => number): boolean {
   if (weightOf(next.leader) === 0) return false;
