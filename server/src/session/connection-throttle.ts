@@ -1,34 +1,34 @@
 import type { Millis } from '../ports.ts';
 
-/** What the throttle is told (`connection_throttle_*`). */
+/** The throttle's settings (`connection_throttle_*`). */
 export interface ConnectionThrottleLimits {
-  /** How many may come at once (`tokens`); 0 is off. */
+  /** The size of the bucket, and so of the largest burst (`tokens`); 0 is off. */
   readonly tokens: number;
-  /** So many tokens come back … (`fill_count`) */
+  /** Tokens added per interval (`fill_count`). */
   readonly fillCount: number;
-  /** … in so many ms (`fill_time`). */
+  /** The refill interval (`fill_time`). */
   readonly fillTimeMs: Millis;
-  /** The chance of a refusal changes at most this often (`freeze_time`); -1: none is refused by chance. */
+  /** The minimum time between changes of the drop chance (`freeze_time`); -1 turns random drops off. */
   readonly freezeTimeMs: Millis;
   /** By how much the chance grows when no token is left (`drop_increase`). */
   readonly dropIncrease: number;
-  /** By how much it shrinks when enough are left (`drop_decrease`). */
+  /** By how much the chance shrinks when enough tokens are left (`drop_decrease`). */
   readonly dropDecrease: number;
-  /** Enough are left when at most this share of them is taken (`decrease_ratio`). */
+  /** The chance shrinks while at most this share of the tokens is taken (`decrease_ratio`). */
   readonly decreaseRatio: number;
-  /** What a session costs in tokens (`weight_enabled` and the weights); undefined: one, whichever it is. */
+  /** The cost of a session in tokens (`weight_enabled` and the weights). If undefined, each costs one. */
   readonly weights: SessionWeights | undefined;
 }
 
 /** Tokens that a session costs. */
 export interface SessionWeights {
-  /** One that is created (`global_session_weight`). */
+  /** A new session (`global_session_weight`). */
   readonly created: number;
-  /** One that is continued (`renew_session_weight`). */
+  /** A resumed session (`renew_session_weight`). */
   readonly renewed: number;
 }
 
-/** The original's defaults: off. */
+/** Apache ZooKeeper's defaults: off. */
 export const CONNECTION_THROTTLE_DEFAULTS: ConnectionThrottleLimits = {
   tokens: 0,
   fillCount: 1,
@@ -40,19 +40,19 @@ export const CONNECTION_THROTTLE_DEFAULTS: ConnectionThrottleLimits = {
   weights: undefined,
 };
 
-/** The original's defaults, where they count. */
+/** Apache ZooKeeper's defaults when weights are enabled. */
 export const SESSION_WEIGHT_DEFAULTS: SessionWeights = { created: 3, renewed: 2 };
 
 /**
- * How many clients may ask for a session in a time: a bucket of tokens, which lets a burst pass and then so many a second
- * (the original's `BlueThrottle`). Because whoever comes late into a full second would always be the one to go, it can refuse
- * by chance as well, with a probability that follows the load (BLUE queue management).
+ * Limits the rate of connect requests with a token bucket (Apache ZooKeeper's `BlueThrottle`). A bucket alone would
+ * always reject the clients that come last. The throttle can therefore also reject at random, with a probability that
+ * follows the load (BLUE queue management).
  *
- * With weights, the settings count in sessions that are created, as in the original: the bucket holds their weight for each.
+ * With weights, bucket size and refill count are multiplied by the weight of a new session, as in Apache ZooKeeper.
  */
 export class ConnectionThrottle {
   readonly #limits: ConnectionThrottleLimits;
-  /** The chances: at least 0, below 1. */
+  /** Returns a random number, 0 ≤ x < 1. */
   readonly #random: () => number;
   readonly #tokensMax: number;
   readonly #fillCount: number;
@@ -82,7 +82,10 @@ export class ConnectionThrottle {
     return this.#tokensMax - this.#tokens;
   }
 
-  /** Takes the tokens for a session. @returns false, and takes none, if it may not be had now */
+  /**
+   * Takes the tokens for a session.
+   * @returns false, and takes none, if the request is throttled
+   */
   take(which: keyof SessionWeights, now: Millis): boolean {
     if (this.#tokensMax === 0) return true;
     this.#fill(now);

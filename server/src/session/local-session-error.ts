@@ -1,8 +1,8 @@
 import { type SessionId, toHex } from 'zookeeper-protocol-ts';
 
 /**
- * A client writes whose session only one server of Apache's knows (`localSessionsEnabled`). As a leader this server would refuse all that
- * such clients write, so it leaves the ensemble.
+ * A write came from a local session of an Apache ZooKeeper member (`localSessionsEnabled`). As leader, this server
+ * would reject all such writes, so it leaves the ensemble.
  */
 export class LocalSessionError extends Error {
   override readonly name = 'LocalSessionError';

@@ -1,13 +1,16 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 
-/** Who is alive: kept by the leader with deadlines, and by a learner for the leader. */
+/** Tracks session activity. A leader keeps deadlines, and a learner collects activity to report to the leader. */
 export interface SessionClock {
-  /** Sessions that are known. */
+  /** The number of known sessions. */
   readonly size: number;
-  /** Starts a session's clock. For one that is known already: a new timeout, and a touch. */
+  /** Starts a session's timeout. For a known session, it updates the timeout and touches the session. */
   add(id: SessionId, timeoutMs: Millis, now: Millis): void;
-  /** The session was heard. @returns false for one that is unknown or closing: its request must not be served (SES-1) */
+  /**
+   * Records activity.
+   * @returns false if the session is unknown or closing; its request must not be served (SES-1)
+   */
   touch(id: SessionId, now: Millis): boolean;
   has(id: SessionId): boolean;
   isClosing(id: SessionId): boolean;
@@ -15,11 +18,11 @@ export interface SessionClock {
   setClosing(id: SessionId): void;
   /** Forgets a session: its closeSession was applied. */
   remove(id: SessionId): void;
-  /** The server did nothing for so long: nobody was silent meanwhile. */
+  /** The server was stalled for `ms`. That time doesn't count toward session timeouts. */
   onHeldUp(ms: Millis): void;
-  /** The sessions whose time is up; each is told once. */
+  /** Returns the expired sessions, each only once. */
   expired(now: Millis): SessionId[];
-  /** When {@link expired} should be asked next; Infinity if nothing can expire. */
+  /** When {@link expired} should be called next; Infinity if nothing can expire. */
   nextDeadline(): Millis;
   /** The sessions by deadline, earliest first. */
   deadlines(): [deadline: Millis, sessions: SessionId[]][];

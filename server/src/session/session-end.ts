@@ -1,11 +1,11 @@
 import { OpCode, type Txn, toXid } from 'zookeeper-protocol-ts';
 
 /**
- * The end of a session whose ephemerals are too many for one transaction: groups of them are deleted before, each by a multi, and
- * the closeSession has the rest.
+ * Closes a session that has too many ephemerals for one transaction. Multis delete them in groups first, and
+ * closeSession deletes the rest.
  *
- * What must hold: a session of which ephemerals were deleted so ends. A leader may fail in between; the next one finds the mark of
- * these transactions, {@link SESSION_ENDS}, and goes on. Otherwise the client could come back, and believe that it still has a lock.
+ * Invariant: once such a multi commits, the session will end. If the leader fails midway, the next one finds the mark
+ * {@link SESSION_ENDS} and continues. Otherwise the client could reconnect and believe that it still holds a lock.
  */
 
 /** The cxid of such a multi. No client numbers its requests like that. */
@@ -15,8 +15,8 @@ export const SESSION_ENDS = toXid(-0x8000_0000);
 export const endsSession = ({ header }: Txn): boolean => header.type === OpCode.multi && header.cxid === SESSION_ENDS;
 
 /**
- * Groups of ephemerals to be deleted first, so that a closeSession with the others has no more than `bytesMax` bytes of paths, and none
- * of the groups has. Mostly there are none.
+ * Returns the groups of ephemerals to delete before closeSession, usually none. Each group, and the remainder, has at
+ * most `bytesMax` bytes of paths.
  */
 export function excessEphemerals(paths: readonly string[], bytesMax: number): string[][] {
   let left = paths.reduce((sum, path) => sum + bytesOf(path), 0);
@@ -37,5 +37,5 @@ export function excessEphemerals(paths: readonly string[], bytesMax: number): st
   return groups;
 }
 
-/** In a multi, which takes more of them than a closeSession: type, length, and the length of the path. */
+/** The size of a delete in a multi: type, length, path length and path. A path in closeSession takes less. */
 const bytesOf = (path: string): number => 12 + Buffer.byteLength(path);

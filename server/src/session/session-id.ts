@@ -1,12 +1,13 @@
 import { type ServerId, type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 
 /**
- * Session ids have Apache ZooKeeper's layout (`SessionTrackerImpl`), because the members of a mixed ensemble share them.
+ * Session ids have Apache ZooKeeper's layout (`SessionTrackerImpl`), because the members of a mixed ensemble share
+ * them.
  */
 
 /**
- * The first session id of a server's start; the following ones are counted from it. The server id stands in the top byte, 40
- * bits of the time below it, and room for 65 536 ids a millisecond at the end.
+ * Returns the first session id after a start. Later ids count up from it. The top byte is the server id, followed by 40
+ * bits of time. The low 16 bits allow 65 536 ids per millisecond.
  * @param serverId its low 8 bits count
  * @param wallMs ms since 1970; two starts within one millisecond would give the same ids
  */
@@ -23,8 +24,8 @@ const usable = (id: SessionId): SessionId => (id === CONTAINER_OWNER ? toSession
 const CONTAINER_OWNER = toSessionId(1n << 63n);
 
 /**
- * Whether the session's password comes from the secret. The id itself says so, because logs and snapshots have no other place for
- * it that survives a Java member, or the loss of the secret.
+ * Whether the session's password comes from the secret. The id itself says so, because logs and snapshots have no other
+ * place for it that survives a Java member, or the loss of the secret.
  */
 export const isProtected = (id: SessionId): boolean => (id & MARK_BITS) === MARK;
 

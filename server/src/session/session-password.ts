@@ -1,8 +1,9 @@
 /**
  * The 16 bytes that a client presents to continue its session. Servers compute them from the session id and store none.
  *
- * The id says which of two kinds a session has, for its whole life (`session-id.ts`). A protected session's password is an HMAC with
- * the ensemble's secret. Any other has Apache ZooKeeper's, which anybody can compute (`ZooKeeperServer.generatePasswd`).
+ * The id says which of two kinds a session has, for its whole life (`session-id.ts`). A protected session's password is
+ * an HMAC with the ensemble's secret. Any other has Apache ZooKeeper's, which anybody can compute
+ * (`ZooKeeperServer.generatePasswd`).
  */
 import { NO_SESSION, PASSWORD_BYTES, type SessionId } from 'zookeeper-protocol-ts';
 import type { Hash } from '../ports.ts';
@@ -49,6 +50,6 @@ function hmac({ secret, hash }: PasswordKey, message: Uint8Array): Uint8Array {
 
 const SHA1_BLOCK_BYTES = 64;
 const CONSTANT = 0xb3415c00n;
-/** Of the linear congruential generator of `java.util.Random`, which also scrambles its seed with it. */
+/** The multiplier of `java.util.Random`, which also scrambles its seed with it. */
 const MULTIPLIER = 0x5deece66dn;
 const MASK_48 = 0xffff_ffff_ffffn;

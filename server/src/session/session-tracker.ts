@@ -3,7 +3,10 @@ import { assert } from '../invariant.ts';
 import { CLOCK_RATIO_MAX, type Millis } from '../ports.ts';
 import type { SessionClock } from './session-clock.ts';
 
-/** Another server that may answer a session's client. Each answer lets the client rely on its session for another timeout. */
+/**
+ * Another server that may answer a session's client. Each answer lets the client rely on its session for another
+ * timeout.
+ */
 export interface SessionHost {
   /** It has reported all clients that it heard before this time. */
   readonly reportedAt: Millis;
@@ -14,24 +17,27 @@ export interface SessionHost {
 }
 
 /**
- * When sessions expire (the original's `SessionTrackerImpl` and `ExpiryQueue`). Kept by the leader: only it may decide that a
- * session is over, and it begins its reign by giving every session its whole timeout again.
+ * Decides when sessions expire (Apache ZooKeeper's `SessionTrackerImpl` and `ExpiryQueue`). Only the leader has a
+ * tracker. A new leader gives every session its full timeout again.
  *
- * Sessions stand in buckets of one tick, so that a touch is mostly a comparison and expiry looks at whole buckets: idle
- * sessions cost nothing between their pings. A session expires at the first whole tick past its timeout, never before.
+ * Sessions are grouped in buckets of one tick. A touch is usually one comparison and expiry handles whole buckets, so
+ * idle sessions cost nothing between pings. A session expires at the first whole tick past its timeout, never before.
  *
- * What must hold: a session is in exactly one bucket until it is closing, and in none from then on (SES-3); time for which the
- * server was itself held up is nobody's silence: it could neither read pings nor ask learners for theirs (SES-4). A session doesn't
- * expire while its client may rely on an answer that a host has not reported (SES-5).
+ * Invariants:
+ * - A session is in exactly one bucket until it is closing, and in none afterwards (SES-3).
+ * - Time in which the server was stalled doesn't count, because it could not read pings or poll learners (SES-4).
+ * - A session doesn't expire while its client may rely on an answer that a host has not reported (SES-5).
  */
 export class SessionTracker implements SessionClock {
   readonly #tickMs: Millis;
   readonly #sessions = new Map<SessionId, Tracked>();
-  /** The other servers that each session's client has used. The first one is known before the session's clock starts. */
+  /**
+   * The other servers that each session's client has used. The first one is known before the session's clock starts.
+   */
   readonly #hosts = new Map<SessionId, readonly SessionHost[]>();
   /** By deadline, a multiple of the tick. None is empty. */
   readonly #buckets = new Map<Millis, Bucket>();
-  /** Sessions whose time is up, and that wait for a host. Each stands in the bucket of the next tick meanwhile. */
+  /** Timed-out sessions that wait for a host's report. They stay in the next tick's bucket meanwhile. */
   readonly #overdue = new Set<SessionId>();
   /** A multiple of the tick; no bucket has an earlier deadline. */
   #earliest: Millis;
@@ -46,7 +52,7 @@ export class SessionTracker implements SessionClock {
     return this.#sessions.size;
   }
 
-  /** Starts a session's clock. For one that is tracked already: a new timeout, and a touch unless it is closing. */
+  /** Starts a session's timeout. For a known session, it updates the timeout and touches it unless it is closing. */
   add(id: SessionId, timeoutMs: Millis, now: Millis): void {
     const session = this.#sessions.get(id);
     if (session === undefined) {
@@ -73,7 +79,9 @@ export class SessionTracker implements SessionClock {
     return true;
   }
 
-  /** The client may be connected to this host. Earlier hosts still count: the news of a move can arrive out of order. */
+  /**
+   * The client may be connected to this host. Earlier hosts still count: the news of a move can arrive out of order.
+   */
   addHost(id: SessionId, host: SessionHost, now: Millis): void {
     const session = this.#sessions.get(id);
     const stillCounts = (each: SessionHost) =>
@@ -107,15 +115,15 @@ export class SessionTracker implements SessionClock {
     this.#hosts.delete(id);
   }
 
-  /** The server did nothing for so long. All deadlines move by that, if it is more than a tick. */
+  /** Postpones all deadlines by the time that the server was stalled, if that exceeds a tick. */
   onHeldUp(ms: Millis): void {
     if (ms > this.#tickMs) this.#postpone(ms);
   }
 
   /**
-   * The sessions whose time is up, earliest first; each is told once and is closing from then on. Asked more than a tick after
-   * {@link nextDeadline}, it answers none and moves all deadlines by the delay instead: whoever was late had not read the
-   * pings that came meanwhile.
+   * Returns the expired sessions, earliest first, and marks them as closing. If called more than a tick after
+   * {@link nextDeadline}, it returns none and postpones all deadlines instead. The server was stalled then, and may
+   * have unread pings.
    */
   expired(now: Millis): SessionId[] {
     const late = now - this.nextDeadline();
@@ -138,10 +146,10 @@ export class SessionTracker implements SessionClock {
     return expired;
   }
 
-  /** When {@link expired} should be asked next; Infinity if nothing can expire. */
+  /** When {@link expired} should be called next; Infinity if nothing can expire. */
   nextDeadline(): Millis {
     if (this.#buckets.size === 0) return Number.POSITIVE_INFINITY;
-    // Every tick is passed once, however often this is asked.
+    // `#earliest` is stored, so each empty tick is skipped only once.
     while (!this.#buckets.has(this.#earliest)) this.#earliest += this.#tickMs;
     return this.#earliest;
   }
@@ -185,7 +193,7 @@ export class SessionTracker implements SessionClock {
     if (bucket.sessions.size === 0) this.#buckets.delete(bucket.deadline);
   }
 
-  /** By whole ticks, rounded up. */
+  /** Postpones all deadlines, rounding the delay up to whole ticks. */
   #postpone(delay: Millis): void {
     const shift = Math.ceil(delay / this.#tickMs) * this.#tickMs;
     const buckets = [...this.#buckets.values()];
@@ -199,8 +207,8 @@ export class SessionTracker implements SessionClock {
 }
 
 /**
- * Whether the client may still rely on an answer that the host has not reported. A report that covers a whole timeout of silence
- * rules that out: the client has given up by then, and a later answer doesn't bring its locks back.
+ * Whether the client may still rely on an answer that the host has not reported. A report that covers a whole timeout
+ * of silence rules that out: the client has given up by then, and a later answer doesn't bring its locks back.
  */
 const mayHaveAnswered = (host: SessionHost, { heardAt, timeoutMs }: Tracked, now: Millis): boolean =>
   host.reportedAt < heardAt + timeoutMs && now < host.servesUntil + timeoutMs * CLOCK_RATIO_MAX;

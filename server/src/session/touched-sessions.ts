@@ -3,13 +3,13 @@ import type { Millis } from '../ports.ts';
 import type { SessionClock } from './session-clock.ts';
 
 /**
- * What a learner knows of sessions (`LearnerSessionTracker`): that its clients are alive. It tells the leader when it is asked,
- * and lets no session expire: only the leader may.
+ * Collects a learner's active sessions for the leader's next ping (`LearnerSessionTracker`). It expires no session,
+ * because only the leader may.
  */
 export class TouchedSessions implements SessionClock {
   /** The sessions of the database, which lags behind the leader's. */
   readonly #known: ReadonlyMap<SessionId, number>;
-  /** Heard since {@link take}, with their timeouts. */
+  /** Sessions that were active since the last {@link take}, with their timeouts. */
   #touched = new Map<SessionId, Millis>();
 
   constructor(known: ReadonlyMap<SessionId, number>) {
@@ -41,7 +41,7 @@ export class TouchedSessions implements SessionClock {
   }
 
   setClosing(): void {
-    // The leader will tell.
+    // Only the leader tracks closing sessions.
   }
 
   remove(id: SessionId): void {
@@ -64,7 +64,7 @@ export class TouchedSessions implements SessionClock {
     return [];
   }
 
-  /** The sessions heard since the last call. */
+  /** Returns the sessions that were active since the last call. */
   take(): { sessionId: SessionId; timeoutMs: Millis }[] {
     const touched = [...this.#touched].map(([sessionId, timeoutMs]) => ({ sessionId, timeoutMs }));
     this.#touched = new Map();
