@@ -10,7 +10,7 @@ import {
 import { ConfigError } from '../config/config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
-/** Operations as the client calls them. A transaction counts as well as each operation in it. */
+/** Operations by the client's method names. A transaction also matches each operation in it. */
 const OPERATIONS = {
   create: [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL],
   delete: [OpCode.delete],
@@ -28,24 +28,24 @@ const OPERATIONS = {
 const WRITES = ['create', 'delete', 'setData', 'setACL'] as const;
 const READS = ['checkExists', 'getData', 'getChildren', 'getACL'] as const;
 
-/** What a fault is for: an operation as the client calls it, or all that write, or read. */
+/** The operation that a fault applies to: a client method name, or all writes, or all reads. */
 export type TestingOperation = keyof typeof OPERATIONS | 'write' | 'read';
 
-/** Which requests a fault is for. */
+/** Selects the requests that a fault applies to. */
 export interface TestingRequests {
-  /** Only those for this znode and what is below it, as the server names it. Default: all. */
+  /** Matches this znode and its descendants. Use the full server path, with any chroot or namespace. Default: all. */
   readonly path?: string | undefined;
 }
 
 const REQUEST_OPTIONS = new Set<keyof TestingRequests>(['path']);
 
-/** What becomes of a request. */
+/** The effect of a fault on a request. */
 export type Effect =
   | { readonly kind: 'lost' }
   | { readonly kind: 'late'; readonly ms: number }
   | { readonly kind: 'refused'; readonly code: ErrorCode };
 
-/** A fault that was asked for. */
+/** An injected fault. */
 export class TestingFault implements Disposable {
   readonly #isFor: (request: RequestParts) => boolean;
   readonly #isOnce: boolean;
@@ -60,17 +60,17 @@ export class TestingFault implements Disposable {
     this.effect = effect;
   }
 
-  /** How many requests it has met. */
+  /** How many requests the fault has affected. */
   get count(): number {
     return this.#count;
   }
 
-  /** It will meet no more requests. */
+  /** Whether the fault has ended. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** Requests that come from now on are served as always. May be called twice. */
+  /** Ends the fault, so that later requests are served normally. May be called twice. */
   end(): void {
     this.#isEnded = true;
   }
@@ -79,7 +79,7 @@ export class TestingFault implements Disposable {
     this.end();
   }
 
-  /** For {@link Faults}: whether it is for this request. */
+  /** For {@link Faults}: checks whether the fault applies to a request, and counts it if so. */
   meets(request: RequestParts): boolean {
     if (this.#isEnded || !this.#isFor(request)) return false;
     this.#count++;
@@ -88,7 +88,7 @@ export class TestingFault implements Disposable {
   }
 }
 
-/** The requests that were chosen, and what can go wrong with them. */
+/** A selection of requests. Each method injects a fault for them. */
 export class FaultyRequests {
   readonly #add: (effect: Effect) => TestingFault;
 
@@ -98,20 +98,22 @@ export class FaultyRequests {
   }
 
   /**
-   * The request is carried out, and the connection ends instead of its answer: the client can't know whether it was. It connects again, and
-   * goes on in the same session.
+   * Executes the request, then closes the connection instead of replying, so the client can't know the outcome. The
+   * client reconnects and keeps its session.
    */
   loseAnswer(): TestingFault {
     return this.#add({ kind: 'lost' });
   }
 
-  /** The request is carried out at once, and answered so much later; what the same client is to be told after it waits as well. */
+  /**
+   * Executes the request immediately, and delays its reply by `ms`. Later replies and events for that client wait too.
+   */
   delayAnswer(ms: number): TestingFault {
     if (!(ms >= 0 && Number.isFinite(ms))) throw new TypeError(`an answer can't be delayed by ${String(ms)} ms`);
     return this.#add({ kind: 'late', ms });
   }
 
-  /** The request is not carried out: the client's call rejects with an error of this `code`, such as `NO_AUTH` or `QUOTA_EXCEEDED`. */
+  /** Skips the request. The client's call rejects with this error `code`, such as `NO_AUTH` or `QUOTA_EXCEEDED`. */
   refuse(code: ErrorCodeName): TestingFault {
     const error: ErrorCode | undefined = ErrorCode[code];
     if (error === undefined || error === ErrorCode.OK) {
@@ -155,7 +157,7 @@ export class Faults {
     });
   }
 
-  /** What is to become of a request, if anything. The latest fault that is for it counts. */
+  /** Returns the effect of the newest fault that matches the request, if any. */
   meet(type: number, body: Uint8Array): Effect | undefined {
     this.#faults = this.#faults.filter(({ isEnded }) => !isEnded);
     const request = partsOf(type, body);
@@ -181,7 +183,7 @@ function typesOf(operation: TestingOperation | undefined): ReadonlySet<number> {
 
 const codesOf = (operation: keyof typeof OPERATIONS): readonly number[] => OPERATIONS[operation];
 
-/** A request by itself, or a transaction and all that is in it. */
+/** A single request, or a transaction and its operations. */
 type RequestParts = readonly { readonly type: number; readonly path: string }[];
 
 function partsOf(type: number, body: Uint8Array): RequestParts {
@@ -192,7 +194,7 @@ function partsOf(type: number, body: Uint8Array): RequestParts {
     const parts = operations.multi.request.read(reader).map((part) => ({ type: part.type, path: part.request.path }));
     return [...parts, ...parts.map(({ path }) => ({ type, path }))];
   } catch (error) {
-    // The server says so.
+    // The server itself reports a malformed request.
     if (error instanceof MarshallingError) return [];
     throw error;
   }

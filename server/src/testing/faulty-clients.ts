@@ -2,7 +2,7 @@ import { type ErrorCode, JuteWriter, OpCode, operations } from 'zookeeper-protoc
 import type { Address, Clock, ListenHandler, Millis, Network, Stream, StreamHandler } from '../ports.ts';
 import type { Effect, Faults } from './faults.ts';
 
-/** The network of a testing server on which requests of clients, or their answers, meet faults. */
+/** Wraps a network so that faults apply to client requests and their replies. */
 export const withFaults = (network: Network, faults: Faults, newClock: () => Clock): Network => ({
   listen: (address, handler) => network.listen(address, faultyListener(handler, faults, newClock)),
   dial: (address, handler) => network.dial(address, handler),
@@ -20,22 +20,22 @@ const faultyListener = (handler: ListenHandler, faults: Faults, newClock: () => 
 type Departure = { readonly at: Millis; readonly bytes: Uint8Array | 'end' };
 
 /**
- * Stands between a client and the server's handler of its stream. As long as there are no faults it only counts frames; with some it looks
- * at each whole request. A request that is to be refused becomes a harmless one, so that its answer comes in its turn, and is then replaced.
+ * Intercepts a client's stream. Without faults it only tracks frame boundaries. With faults it inspects each complete
+ * request. To refuse a request in order, it passes a harmless one to the server and replaces the reply.
  */
 class FaultyStream implements Stream, StreamHandler {
   readonly #stream: Stream;
   readonly #faults: Faults;
   readonly #clock: Clock;
   #handler: StreamHandler | undefined;
-  /** What has arrived of a request, until the rest of it is there. */
+  /** The received part of an incomplete request. */
   #received: Buffer = Buffer.alloc(0);
-  /** So many bytes of the present frame are still to be handed over as they come; the first one asks for a session. */
+  /** Remaining bytes of the current frame that pass uninspected. The connect request always passes this way. */
   #passing = 0;
   #isOpening = true;
-  /** What becomes of the answers to come, by the xids of their requests. */
+  /** The effects to apply to future replies, by xid. */
   readonly #effects = new Map<number, Effect>();
-  /** Answers that are late, and what waits behind them. */
+  /** Delayed replies, and the output queued after them. */
   #departures: Departure[] = [];
 
   constructor(stream: Stream, faults: Faults, clock: Clock) {
@@ -83,7 +83,7 @@ class FaultyStream implements Stream, StreamHandler {
     if (ready.length > 0) this.#handler?.onBytes(Buffer.concat(ready));
   }
 
-  /** What the server may have next. */
+  /** Returns the next bytes for the server. */
   #next(): Buffer | undefined {
     if (this.#passing > 0) {
       const passed = this.#take(this.#passing);
@@ -92,7 +92,7 @@ class FaultyStream implements Stream, StreamHandler {
     }
     if (this.#received.length < LENGTH_BYTES) return undefined;
     const length = this.#received.readInt32BE();
-    // No request of a client: a four-letter word, or what the server must refuse.
+    // This is a four-letter word or invalid input. Leave it to the server.
     if (length < 0 || length > REQUEST_BYTES_MAX) this.#passing = Number.POSITIVE_INFINITY;
     else if (this.#isOpening || this.#faults.isEmpty) this.#passing = LENGTH_BYTES + length;
     this.#isOpening = false;
@@ -173,7 +173,7 @@ const LENGTH_BYTES = 4;
 const REQUEST_HEADER_END = LENGTH_BYTES + 8;
 /** Length, xid, zxid and error. */
 const REPLY_HEADER_END = LENGTH_BYTES + 16;
-/** More than any server accepts, and less than a four-letter word is as a number. */
+/** Larger than any valid request, and smaller than any four-letter word read as a length. */
 const REQUEST_BYTES_MAX = 1 << 30;
 
 /** A request that changes nothing, and needs no permission. */

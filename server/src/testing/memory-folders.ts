@@ -3,8 +3,8 @@ import type { Clock } from '../ports.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 
 /**
- * Settings of a server whose data is in memory. A snapshot soon replaces the log before it, so that memory follows the tree, and not all
- * that was ever written.
+ * Settings for in-memory data. Frequent snapshots and purges keep memory use proportional to the tree, not to all
+ * writes.
  */
 export const IN_MEMORY = { preallocateBytes: 0, snapshotLogBytes: 1 << 20, purgeIntervalMs: 100 };
 

@@ -11,14 +11,14 @@ import type {
 } from '../ports.ts';
 
 /**
- * Clock and network of a server that can be paused, as a process is by SIGSTOP: meanwhile it hears nothing, says nothing and
- * its alarm doesn't ring, but the system goes on accepting connections. Afterwards all comes in the order in which it happened.
+ * A clock and network that can pause a server, like SIGSTOP. A paused server neither receives nor sends, and its timers
+ * don't fire, but the system still accepts connections. On resume, the queued events run in order.
  */
 export class PausableMachine {
   readonly clock: Clock;
   readonly network: Network;
   readonly #streams = new Set<PausableStream>();
-  /** What is kept back while it is paused. */
+  /** Events queued during a pause; undefined while running. */
   #kept: (() => void)[] | undefined;
 
   constructor({ clock, network }: { clock: Clock; network: Network }) {
@@ -50,7 +50,7 @@ export class PausableMachine {
     for (const stream of this.#streams) stream.updateReading();
   }
 
-  /** Ends all connections at once, without a word to either side. */
+  /** Destroys all connections without an orderly close. */
   dropConnections(): void {
     for (const stream of this.#streams) stream.drop();
   }
@@ -95,7 +95,7 @@ interface StreamOwner {
   ended(): void;
 }
 
-/** Stands between a stream and the server's handler of it. */
+/** Queues a stream's events and writes while the machine is paused. */
 class PausableStream implements Stream, StreamHandler {
   readonly #stream: Stream;
   readonly #owner: StreamOwner;
@@ -108,7 +108,7 @@ class PausableStream implements Stream, StreamHandler {
     this.#owner = owner;
   }
 
-  /** Without a handler the server doesn't want it. */
+  /** An undefined handler means that the server rejected the stream. */
   attach(handler: StreamHandler | undefined): void {
     this.#handler = handler;
     if (handler === undefined) this.#stream.destroy();

@@ -1,14 +1,14 @@
 import type { Address, Closeable, DialHandler, ListenHandler, Network, Stream, StreamHandler } from '../ports.ts';
 
 /**
- * The network between the servers of a testing cluster, in memory: no ports are taken, and it can be cut. A cut holds back what
- * was sent, as TCP does, which goes on sending; nobody is told. What is held arrives when the network is whole again.
+ * The in-memory network between the servers of a testing cluster. It uses no ports and can be partitioned. Like TCP, it
+ * silently holds data during a partition and delivers it after healing.
  */
 export class PeerWires {
   readonly #soon: (run: () => void) => void;
   readonly #listeners = new Map<string, { readonly server: number; readonly handler: ListenHandler }>();
   readonly #ends = new Set<WireEnd>();
-  /** Which side of the partition each server is on; those that are in none are cut off from everybody. */
+  /** Each server's side of the partition. A server without an entry is isolated. */
   #sides: ReadonlyMap<number, number> | undefined;
 
   /** @param soon calls a function after the present event */
@@ -16,7 +16,7 @@ export class PeerWires {
     this.#soon = soon;
   }
 
-  /** The network as one of the servers has it. */
+  /** Returns the network interface for one server. */
   networkOf(server: number): Network {
     return {
       listen: (address, handler) => this.#listen(server, address, handler),
@@ -33,7 +33,7 @@ export class PeerWires {
     for (const end of [...this.#ends]) end.deliver();
   }
 
-  /** Ends all streams of a server, as its death does. */
+  /** Closes all streams of a server, as a crash would. */
   drop(server: number): void {
     for (const end of [...this.#ends]) if (end.server === server) end.destroy();
   }
@@ -93,7 +93,7 @@ type Arrival = { readonly kind: 'bytes'; readonly bytes: Uint8Array } | { readon
 class WireEnd implements Stream {
   readonly server: number;
   readonly remote: Address;
-  /** What was written is with the other end at once, delivered or not. */
+  /** Always 0, because written bytes are queued at the receiving end. */
   readonly queuedBytes = 0;
   other: WireEnd | undefined;
   readonly #wires: PeerWires;
@@ -147,7 +147,7 @@ class WireEnd implements Stream {
     this.#wires.soon(() => this.deliver());
   }
 
-  /** Hands over what has arrived, as far as that may be. */
+  /** Delivers queued data, unless the stream is paused or partitioned. */
   deliver(): void {
     while (!this.#isClosed && !this.#isPaused && !this.#wires.isCut(this.#peer, this.server)) {
       const next = this.#arrivals.shift();

@@ -23,7 +23,8 @@ const BUSY_TURNS_MAX = 500;
  * await clock.advance(3_600_000);
  * ```
  *
- * Give it to every client of that server. A client with a real clock sends no pings during `advance`, so its session expires.
+ * Give it to every client of that server. A client with a real clock sends no pings during `advance`, so its session
+ * expires.
  */
 export class TestingClock {
   readonly #real = new SystemClock();
@@ -67,8 +68,8 @@ export class TestingClock {
   }
 
   /**
-   * Moves the time ahead, from timer to timer. Servers and clients exchange their messages in between, so sessions stay alive.
-   * Calls that overlap run one after the other.
+   * Moves the time ahead, from timer to timer. Servers and clients exchange their messages in between, so sessions stay
+   * alive. Calls that overlap run one after the other.
    * @throws RangeError unless `ms` is a finite number, 0 or more
    */
   async advance(ms: number): Promise<void> {
@@ -121,7 +122,8 @@ export class TestingClock {
 shareClasses({ TestingClock });
 
 /**
- * Makes the clocks of a testing server, each with an alarm of its own: real ones, or those that follow the option `clock`.
+ * Makes the clocks of a testing server, each with an alarm of its own: real ones, or those that follow the option
+ * `clock`.
  * @throws ConfigError
  */
 export function clocksFor({ clock, dataDir }: { clock?: TestingClock | undefined; dataDir?: unknown }): () => Clock {

@@ -23,21 +23,21 @@ import { PeerWires } from './peer-wires.ts';
 import { clocksFor, type TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
-/** What a testing cluster can be told. */
+/** The options of a testing cluster. */
 export interface TestingClusterOptions {
-  /** Servers that don't vote, behind those that do. Default: 0. */
+  /** The number of non-voting servers. Their ids follow those of the voters. Default: 0. */
   readonly observers?: number;
   /** A folder for the data, with one folder for each server in it. Default: the data is in memory. */
   readonly dataDir?: string;
   /** Default: 100 ms. A leader that is cut off gives up within 5 ticks. */
   readonly tickTimeMs?: number;
-  /** Where the lines go that an operator reads. Default: nowhere. */
+  /** Returns the log for each server. Default: log lines are discarded. */
   readonly runLog?: (server: number) => RunLog;
   /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
   readonly clock?: TestingClock | undefined;
 }
 
-/** The cluster, or a server of it, is not in the state that was needed. */
+/** The cluster or one of its servers is in the wrong state for the call. */
 export class TestingClusterStateError extends Error {
   override readonly name = 'TestingClusterStateError';
   readonly code = 'TESTING_CLUSTER_STATE';
@@ -45,7 +45,7 @@ export class TestingClusterStateError extends Error {
 
 interface ClusterServer {
   readonly id: number;
-  /** In memory, the same over all restarts; undefined for data in a folder, and when the cluster is closed. */
+  /** In-memory data, which survives restarts. Undefined with a `dataDir`, and after the cluster is closed. */
   memory: OpenFolders | undefined;
   address: Address;
   running: { readonly server: Server; readonly machine: PausableMachine; readonly folders: OpenFolders } | undefined;
@@ -66,8 +66,8 @@ const aMoment = (): Promise<void> =>
 const ESTABLISHED_MS_MAX = 30_000;
 
 /**
- * An ensemble for tests (Curator's `TestingCluster`): shipped servers in this process, 1 to N, each on a free port of the loopback
- * address for clients; between each other they speak in memory, over a network that can be cut.
+ * An ensemble for tests (Curator's `TestingCluster`). It runs real servers, numbered 1 to N, in this process. Clients
+ * connect to free loopback ports. The servers talk over an in-memory network that a test can partition.
  *
  * ```ts
  * await using cluster = await TestingCluster.start(3);
@@ -75,8 +75,8 @@ const ESTABLISHED_MS_MAX = 30_000;
  * await cluster.kill(cluster.leader);
  * ```
  *
- * What differs from a server's defaults is what differs for a `TestingServer`. In the background nothing fails: a server that stops
- * by itself is gone from {@link TestingCluster.servers}, and {@link TestingCluster.failed} says why.
+ * The defaults are those of `TestingServer`. Nothing throws in the background: a server that fails disappears from
+ * {@link TestingCluster.servers}, and {@link TestingCluster.failed} says why.
  */
 export class TestingCluster implements AsyncDisposable {
   readonly #options: TestingClusterOptions;
@@ -89,7 +89,7 @@ export class TestingCluster implements AsyncDisposable {
   #isClosed = false;
   #reportFailure: (error: Error) => void = () => undefined;
 
-  /** Resolves when a server has stopped by itself, with the reason. Not in a test that goes well. */
+  /** Resolves with the error if a server fails. Otherwise it stays pending. */
   readonly failed: Promise<Error> = new Promise((resolve) => {
     this.#reportFailure = resolve;
   });
@@ -136,29 +136,29 @@ export class TestingCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** What clients connect to: all servers, also those that don't run. */
+  /** The connect string for all servers, including stopped ones. */
   get connectString(): string {
     return this.#servers.map(({ address: { host, port } }) => `${host}:${port}`).join(',');
   }
 
-  /** What clients of one server connect to. */
+  /** The connect string for one server. */
   connectStringOf(server: number): string {
     const { host, port } = this.#server(server).address;
     return `${host}:${port}`;
   }
 
-  /** Those that run. */
+  /** The ids of the running servers. */
   get servers(): number[] {
     return this.#servers.flatMap(({ id, running }) => (running === undefined ? [] : [id]));
   }
 
-  /** What a server does; undefined while it looks for a leader, or doesn't run. */
+  /** The role of a server; undefined while it is stopped or has no leader. */
   roleOf(server: number): Role | undefined {
     return this.#server(server).running?.server.view().mode;
   }
 
   /**
-   * The number of the server that leads. Of two, while one that was cut off has not noticed yet, the one of the later epoch.
+   * The id of the leader. If a partitioned old leader has not stepped down yet, this is the one with the later epoch.
    * @throws TestingClusterStateError when there is none: {@link TestingCluster.established} waits for one
    */
   get leader(): number {
@@ -168,16 +168,16 @@ export class TestingCluster implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the servers have a leader and serve with it: those that are named, or all that run, are not paused and reach a quorum.
-   * A leader that was killed, paused or cut off counts no more, also while the others have not noticed yet.
-   * @throws TestingClusterStateError when that doesn't come true within 30 s
+   * Waits until the given servers serve under one leader. The default is all running, unpaused servers that can reach a
+   * quorum. A killed, paused or partitioned leader doesn't count, even if the others have not noticed yet.
+   * @throws TestingClusterStateError after 30 s
    */
   async established(servers?: readonly number[]): Promise<void> {
     await this.#established(servers);
   }
 
   /**
-   * Waits for another leader than the one that a test has taken away.
+   * Waits for a leader other than `not`.
    *
    * ```ts
    * const old = cluster.leader;
@@ -185,7 +185,7 @@ export class TestingCluster implements AsyncDisposable {
    * const leader = await cluster.newLeader({ not: old });
    * ```
    * @returns its number, when the servers serve with it as {@link established} says
-   * @throws TestingClusterStateError when that doesn't come true within 30 s
+   * @throws TestingClusterStateError after 30 s
    */
   async newLeader(options: { readonly not: number }): Promise<number> {
     warnOfUnknownOptions('newLeader(options)', options, { names: new Set(['not']), start: this.newLeader });
@@ -217,7 +217,7 @@ export class TestingCluster implements AsyncDisposable {
     return leaders.sort((a, b) => epochOf(b) - epochOf(a))[0];
   }
 
-  /** Whether it serves with the latest leader, and that one can be heard. A follower notices the end of its leader later. */
+  /** Whether the server serves under the latest leader and can reach it. Its own role may be out of date. */
   #hasLeader(id: number): boolean {
     const leader = this.#latestLeader();
     if (leader === undefined || leader.running?.machine.isPaused || this.roleOf(id) === undefined) return false;
@@ -225,7 +225,7 @@ export class TestingCluster implements AsyncDisposable {
     return this.#server(id).running?.server.view().ensemble?.leader === leader.id && !this.#wires.isCut(leader.id, id);
   }
 
-  /** Without a quorum anywhere, all that run: none of them will serve. */
+  /** The servers that can reach a quorum. If none can, all running servers, so that the caller keeps waiting. */
   #withQuorum(): readonly number[] {
     const able = this.servers.filter((id) => !this.#server(id).running?.machine.isPaused && this.#reachesQuorum(id));
     return able.length > 0 ? able : this.servers;
@@ -240,7 +240,7 @@ export class TestingCluster implements AsyncDisposable {
     return reached.length > voters.length / 2;
   }
 
-  /** Ends a server at once: its connections break, clients and servers are not told. Nothing happens if it doesn't run. */
+  /** Stops a server abruptly, breaking its connections without notice. Does nothing if it isn't running. */
   async kill(server: number): Promise<void> {
     const killed = this.#server(server);
     const { running } = killed;
@@ -258,22 +258,25 @@ export class TestingCluster implements AsyncDisposable {
     }
   }
 
-  /** Starts a server again with what it had, on the same port; one that runs is killed before. @returns when it listens */
+  /**
+   * Restarts a server with the same data and port. Kills it first if it is running.
+   * @returns once it listens
+   */
   async restart(server: number): Promise<void> {
     await this.kill(server);
     await this.#start(this.#server(server));
   }
 
   /**
-   * Cuts the network between groups of servers: `partition([1], [2, 3])`. Who is in no group is alone. Clients reach all of them.
-   * A partition replaces the one before.
+   * Cuts the network between groups of servers: `partition([1], [2, 3])`. A server in no group is isolated. Clients can
+   * still reach all servers. A new partition replaces the previous one.
    */
   partition(...groups: readonly (readonly number[])[]): void {
     for (const server of groups.flat()) this.#server(server);
     this.#wires.partition(groups);
   }
 
-  /** The network is whole again; what was sent meanwhile arrives now. */
+  /** Ends the partition, and delivers the data that it held back. */
   heal(): void {
     this.#wires.heal();
   }
@@ -283,14 +286,14 @@ export class TestingCluster implements AsyncDisposable {
     this.#running(server).machine.pause();
   }
 
-  /** Goes on, with all that has arrived meanwhile. */
+  /** Resumes a paused server, which then processes its queued input. */
   resume(server: number): void {
     this.#running(server).machine.resume();
   }
 
   /**
    * Ends a session as if its client had been silent for too long.
-   * @returns when no server that serves knows it any more; false if there was no such session
+   * @returns once all serving members have removed the session; false if there was no such session
    * @throws TestingClusterStateError when there is no leader
    */
   async expireSession(sessionId: SessionId): Promise<boolean> {
@@ -299,7 +302,7 @@ export class TestingCluster implements AsyncDisposable {
     return expires;
   }
 
-  /** As `TestingServer.next`, on whichever server it comes. */
+  /** Like `TestingServer.next`, on whichever server receives the request. */
   next(operation?: TestingOperation, requests: TestingRequests = {}): FaultyRequests {
     return this.#faults.choose(operation, requests, { isOnce: true });
   }
@@ -309,17 +312,28 @@ export class TestingCluster implements AsyncDisposable {
     return this.#faults.choose(operation, requests, { isOnce: false });
   }
 
-  /** As `TestingServer.reset`. @returns when all servers that serve have that tree. @throws TestingClusterStateError when there is no leader */
+  /**
+   * Like `TestingServer.reset`.
+   * @returns once all serving members have the new tree
+   * @throws TestingClusterStateError when there is no leader
+   */
   async reset(tree: TestingTree = {}): Promise<void> {
     await this.#replaceTree(znodesOf(tree));
   }
 
-  /** As `TestingServer.snapshot`: the tree as the leader has it. @throws TestingClusterStateError when there is no leader */
+  /**
+   * Like `TestingServer.snapshot`, with the leader's tree.
+   * @throws TestingClusterStateError when there is no leader
+   */
   snapshot(): TestingSnapshot {
     return { znodes: saveTree(this.#running(this.leader).server.database.tree) };
   }
 
-  /** As `TestingServer.restore`. @returns when all servers that serve have that tree. @throws TestingClusterStateError when there is no leader */
+  /**
+   * Like `TestingServer.restore`.
+   * @returns once all serving members have the restored tree
+   * @throws TestingClusterStateError when there is no leader
+   */
   restore({ znodes }: TestingSnapshot): Promise<void> {
     return this.#replaceTree(znodes);
   }
@@ -330,7 +344,7 @@ export class TestingCluster implements AsyncDisposable {
     await this.#everywhere(({ lastZxid }) => zxid === undefined || lastZxid >= zxid);
   }
 
-  /** Resolves when that is so on all servers that serve. */
+  /** Waits until the condition holds on all serving members. */
   async #everywhere(isSo: (database: Database) => boolean): Promise<void> {
     const isBehind = ({ id, running }: ClusterServer): boolean =>
       running !== undefined &&
@@ -340,7 +354,7 @@ export class TestingCluster implements AsyncDisposable {
     while (this.#servers.some(isBehind)) await aMoment();
   }
 
-  /** Stops all servers for good. What is in memory is gone; a `dataDir` stays. May be called twice. */
+  /** Stops all servers permanently. In-memory data is lost, and a `dataDir` stays. May be called twice. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(this.#servers.map(({ id }) => this.kill(id)));
@@ -395,7 +409,7 @@ export class TestingCluster implements AsyncDisposable {
       throw error;
     }
     member.running = { server, machine, folders };
-    // Closed while this one was starting.
+    // The cluster was closed while this server was starting.
     if (this.#isClosed) await this.kill(id);
   }
 
@@ -417,7 +431,7 @@ export class TestingCluster implements AsyncDisposable {
     });
   }
 
-  /** Clients come over TCP, servers in memory. */
+  /** Clients connect over TCP, and peers in memory. */
   #networkOf(id: number): Network {
     const tcp = withFaults(new TcpNetwork(), this.#faults, this.#newClock);
     const wires = this.#wires.networkOf(id);
@@ -440,5 +454,5 @@ function memberOf(id: number, type: Member['type']): Member {
   return { id: toServerId(id), type, quorumAddress: { host, port: 2888 }, electionAddress: { host, port: 3888 } };
 }
 
-/** Not that of its last transaction: a new leader has none yet. */
+/** The leader's own epoch. Its last zxid won't do, because a new leader has no transaction yet. */
 const epochOf = ({ running }: ClusterServer): number => running?.server.view().ensemble?.reign?.epoch ?? 0;

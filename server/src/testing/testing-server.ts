@@ -25,15 +25,15 @@ export { TestingClock } from './testing-clock.ts';
 export { TestingCluster, type TestingClusterOptions, TestingClusterStateError } from './testing-cluster.ts';
 export type { TestingSnapshot, TestingTree } from './testing-tree.ts';
 
-/** What a testing server can be told: everything that a server can, and nothing must be. */
+/** The options of a testing server: the settings of a normal server, all optional. */
 export type TestingServerOptions = Partial<Omit<ServerConfig, 'dataLogDir'>> & {
-  /** Where the lines go that an operator reads. Default: nowhere. */
+  /** Receives the server's log lines. Default: they are discarded. */
   readonly runLog?: RunLog;
   /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
   readonly clock?: TestingClock | undefined;
 };
 
-/** The server is not in the state that was needed: closed for good, stopped, or paused. */
+/** The call is not possible because the server is closed, stopped or paused. */
 export class TestingServerStateError extends Error {
   override readonly name = 'TestingServerStateError';
   readonly code = 'TESTING_SERVER_STATE';
@@ -52,20 +52,18 @@ type State =
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
- * A ZooKeeper server for tests (Curator's `TestingServer`): the shipped server in this process, on a free port of the loopback
- * address, ready within milliseconds. It can be stopped, started again with the data that it had, paused, and made to lose
- * connections and sessions.
+ * A ZooKeeper server for tests (Curator's `TestingServer`). It runs the real server in this process on a free loopback
+ * port, and starts within milliseconds. A test can stop, restart or pause it, drop connections and expire sessions.
  *
  * ```ts
  * await using server = await TestingServer.start();
  * await using client = await connect(server.connectString);
  * ```
  *
- * An empty server can take the port of another one: clients of that one are told LOST, and go on in a new session.
+ * An empty server can take the port of an earlier one. That server's clients report LOST and continue in a new session.
  *
- * What differs from a server's defaults, so that tests are quick: the data is in memory unless a `dataDir` is given, a tick is
- * 100 ms (a session timeout can be 200 ms, or up to a minute), any number of connections is accepted, and all four-letter
- * words are answered.
+ * Some defaults differ from a normal server's. Data is in memory unless a `dataDir` is given. A tick is 100 ms, and
+ * session timeouts range from 200 ms to a minute. Connections are unlimited, and all four-letter words are enabled.
  */
 export class TestingServer implements AsyncDisposable {
   readonly #config: ServerConfig;
@@ -73,15 +71,15 @@ export class TestingServer implements AsyncDisposable {
   readonly #newClock: () => Clock;
   readonly #clock: Clock;
   readonly #faults = new Faults();
-  /** Called for each start. Holds what is in memory, until the server is closed. */
+  /** Called for each start. It retains the in-memory data until the server is closed. */
   #openFolders: () => Promise<OpenFolders>;
   #state: State = { kind: 'stopped' };
   #address: Address;
-  /** Changes of the state, one after the other. */
+  /** Serializes state changes. */
   #changes: Promise<void> = Promise.resolve();
   #reportFailure: (error: Error) => void = () => undefined;
 
-  /** Resolves when the server has stopped by itself, with the reason. Not in a test that goes well. */
+  /** Resolves with the error if the server fails. Otherwise it stays pending. */
   readonly failed: Promise<Error> = new Promise((resolve) => {
     this.#reportFailure = resolve;
   });
@@ -110,7 +108,7 @@ export class TestingServer implements AsyncDisposable {
 
   /**
    * @returns once clients can connect
-   * @throws ConfigError, StorageError as a server does; Error with a system code when the port can't be had
+   * @throws ConfigError, StorageError as a server does; Error with a system code when the port can't be opened
    */
   static async start(options: TestingServerOptions = {}): Promise<TestingServer> {
     warnOfUnknownOptions('TestingServer.start(options)', options, {
@@ -122,30 +120,33 @@ export class TestingServer implements AsyncDisposable {
     return server;
   }
 
-  /** The same over all restarts. */
+  /** The client port, which stays the same across restarts. */
   get port(): number {
     return this.#address.port;
   }
 
-  /** What clients connect to. */
+  /** The connect string for clients. */
   get connectString(): string {
     const { host, port } = this.#address;
     return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   }
 
-  /** The sessions that there are, oldest first; none while the server is stopped. */
+  /** The open sessions, oldest first; none while the server is stopped. */
   get sessions(): SessionId[] {
     return this.#state.kind === 'running' ? [...this.#state.server.database.sessions.keys()] : [];
   }
 
-  /** Starts it again where it was stopped: same port, same data. Nothing happens if it runs. @throws as the first start */
+  /**
+   * Starts a stopped server with the same port and data. Does nothing if it is running.
+   * @throws the same errors as the first start
+   */
   start(): Promise<void> {
     return this.#change(() => this.#start());
   }
 
   /**
-   * Stops it: connections end, the port is closed, the data is kept. Nothing happens if it is stopped. For as long as it is
-   * stopped no session expires, and on start each has its whole timeout again.
+   * Closes the connections and the port, and keeps the data. Does nothing if the server is stopped. No session expires
+   * while it is stopped, and a start gives each its full timeout again.
    */
   stop(): Promise<void> {
     return this.#change(() => this.#stop());
@@ -160,8 +161,8 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * Ends a session as if its client had been silent for too long: its ephemerals go, its connection ends, and its client is
-   * told of the expiry when it connects again.
+   * Expires a session as if it had timed out. The server deletes its ephemerals and closes its connection. The client
+   * learns of the expiry when it reconnects.
    * @returns once it has ended; false if there was no such session
    * @throws TestingServerStateError when the server is not running
    */
@@ -173,11 +174,12 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * Gives it the tree of a new server, with these znodes in it, between two tests: `await server.reset({ '/config/limit': '10' })`.
+   * Replaces the tree with a fresh one that holds the given znodes. Use it between tests: `await server.reset({
+   * '/config/limit': '10' })`.
    *
-   * Clients stay connected, in their sessions. They see what they would see if somebody deleted all znodes and created these, at once:
-   * watches fire, whoever holds a lock or leads is told that it does no more (`NODE_DELETED`), and whoever waits or takes part in an
-   * election begins anew. Faults end. Sequential znodes directly below `/` go on with their numbers; all others begin with 0.
+   * Clients keep their connections and sessions. They see one transaction that deletes all znodes and creates the new
+   * ones, so watches fire. Lock holders and leaders lose ownership (`NODE_DELETED`). Waiters and election participants
+   * start again. All faults end. Sequence numbers continue directly below `/`, and restart at 0 elsewhere.
    * @throws InvalidPathError; TestingServerStateError when the server is not running
    */
   reset(tree: TestingTree = {}): Promise<void> {
@@ -193,10 +195,11 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * Gives it the tree that it had, or another server had, at a {@link snapshot}: data, ACLs and their versions. Clients stay connected, and
-   * hear only of what has changed since. Ephemerals are their clients' own: those that are still there stay, so a lock that was held
-   * then and still is remains held; those that came later are deleted, as {@link reset} does; those that have gone don't come back.
-   * Sequential znodes go on with their numbers. Faults end.
+   * Restores data, ACLs and their versions from a {@link snapshot} of this or another server. Clients stay connected,
+   * and get events only for znodes that changed. Sequence numbers continue, and all faults end.
+   *
+   * Ephemerals from the snapshot stay if they still exist, so a lock held since then remains held. Newer ephemerals are
+   * deleted, as in {@link reset}. Deleted ones don't come back.
    * @throws TestingServerStateError when the server is not running
    */
   restore({ znodes }: TestingSnapshot): Promise<void> {
@@ -212,7 +215,7 @@ export class TestingServer implements AsyncDisposable {
     });
   }
 
-  /** Resolves when that is so, or the server has stopped. */
+  /** Waits until the condition holds or the server has stopped. */
   async #until(isSo: () => boolean): Promise<void> {
     while (!isSo() && this.#state.kind === 'running') {
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
@@ -220,14 +223,15 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * Chooses the next such request, for a fault: `server.next('create').loseAnswer()`. Names are those of the client's methods; a
-   * transaction counts as well as each operation in it. What was not met yet ends with {@link reset} and {@link restore}.
+   * Selects the next matching request for a fault: `server.next('create').loseAnswer()`. Operations are named like the
+   * client's methods. A transaction also matches each operation in it. {@link reset} and {@link restore} cancel unused
+   * faults.
    */
   next(operation?: TestingOperation, requests: TestingRequests = {}): FaultyRequests {
     return this.#faults.choose(operation, requests, { isOnce: true });
   }
 
-  /** Chooses all such requests from now on: `server.every('write').refuse('QUOTA_EXCEEDED')`. See {@link next}. */
+  /** Selects all matching requests from now on: `server.every('write').refuse('QUOTA_EXCEEDED')`. See {@link next}. */
   every(operation?: TestingOperation, requests: TestingRequests = {}): FaultyRequests {
     return this.#faults.choose(operation, requests, { isOnce: false });
   }
@@ -238,20 +242,20 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * From now on the server neither reads, nor answers, nor lets a session expire, as a process that is stopped or collects
-   * garbage. Connections stay, and new ones are still accepted by the system.
+   * Freezes the server, like SIGSTOP or a long garbage collection. It doesn't read, reply or expire sessions.
+   * Connections stay, and new ones are still accepted by the system.
    * @throws TestingServerStateError when the server is not running
    */
   pause(): void {
     this.#running({ orPaused: true }).machine.pause();
   }
 
-  /** Goes on, with all that has arrived meanwhile. Sessions that could not be heard get their time back. */
+  /** Resumes the server, which then processes its queued input. Session deadlines are extended for the pause. */
   resume(): void {
     this.#running({ orPaused: true }).machine.resume();
   }
 
-  /** Stops it for good. What is in memory is gone; a `dataDir` stays. May be called twice. */
+  /** Stops the server permanently. In-memory data is lost, and a `dataDir` stays. May be called twice. */
   close(): Promise<void> {
     return this.#change(
       async () => {
@@ -282,7 +286,7 @@ export class TestingServer implements AsyncDisposable {
       }
       return change();
     });
-    // A change that fails is its caller's business, and does not stand in the way of the next one.
+    // The caller receives the error. A failed change must not block the next one.
     this.#changes = changed.catch(() => undefined);
     return changed;
   }
@@ -337,5 +341,5 @@ export class TestingServer implements AsyncDisposable {
 
 shareClasses({ TestingServerStateError, TestingServer });
 
-// On import: jest takes no hooks from inside a test.
+// This runs on import, because Jest accepts no hooks from inside a test.
 endWithTestRun();

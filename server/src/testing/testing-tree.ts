@@ -3,15 +3,18 @@ import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
 import { DataTree } from '../tree/data-tree.ts';
 import { NO_OWNER } from '../tree/owner.ts';
 
-/** The znodes that a tree is to have: data by path. Parents that are missing are made, without data. */
+/** Znode data by path. Missing parents are created with empty data. */
 export type TestingTree = Readonly<Record<string, string | Uint8Array>>;
 
-/** What `snapshot()` has kept, for `restore()` of the same server or of another one. */
+/** The result of `snapshot()`. Pass it to `restore()` on the same server or another one. */
 export interface TestingSnapshot {
   readonly znodes: readonly SavedZnode[];
 }
 
-/** The tree of a new server, and these znodes in it. @throws InvalidPathError; TypeError for data that are neither text nor bytes */
+/**
+ * Builds a fresh tree with the given znodes.
+ * @throws InvalidPathError; TypeError if data is neither text nor bytes
+ */
 export function znodesOf(tree: TestingTree): SavedZnode[] {
   const znodes = new Map(saveTree(new DataTree()).map((znode) => [znode.path, znode]));
   const add = (path: string, data: Uint8Array): void => {
