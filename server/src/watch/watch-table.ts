@@ -3,20 +3,20 @@ import { assert } from '../invariant.ts';
 import { AncestorFilter } from '../tree/ancestors.ts';
 
 /**
- * Who watches what on this server (the original's `WatchManager`, of which it has one for data and one for children; here
- * they are bits of one table). Watches are soft state: they live as long as the connection, and clients set them again when
- * they come back (programmer's guide, "Watches").
+ * The watches on this server. Apache ZooKeeper has one `WatchManager` for data and one for children; here they are bits
+ * in one table. Watches are soft state: they live as long as the connection, and clients set them again when they
+ * reconnect (programmer's guide, "Watches").
  *
  * - A data watch and a child watch are one-shot: firing removes them.
  * - A persistent watch is both at once and stays.
  * - A persistent recursive watch gets the data events of its path and of all below it, and no child events.
  *
- * A watcher is told of an event once, however many of its watches the event meets.
+ * A watcher receives an event once, even if several of its watches match.
  *
- * The memory of watches is limited, for one watcher and for all. The methods that add a watch return false, and change nothing,
- * if it would exceed a limit. The original has no limit.
+ * The memory of watches is limited, for one watcher and for all. The methods that add a watch return false, and change
+ * nothing, if it would exceed a limit. Apache ZooKeeper has no limit.
  *
- * What must hold: `#watchersAt` and `#pathsOf` are the same relation from both ends (WCH-2).
+ * Invariant: `#watchersAt` and `#pathsOf` are the same relation from both ends (WCH-2).
  *
  * @typeParam W the watcher, a connection; compared by identity
  */
@@ -26,10 +26,10 @@ export class WatchTable<W> {
   readonly #watchersAt = new Map<string, Map<W, number>>();
   readonly #pathsOf = new Map<W, WatchedPaths>();
   #watches = 0;
-  /** What all watches take, see {@link WatchLimits}. */
+  /** The memory of all watches. See {@link WatchLimits}. */
   #bytes = 0;
   #refusal: WatchRefusal | undefined;
-  /** Persistent recursive watches: while there are none, an event needs no walk up its path. */
+  /** The number of recursive watches. While it is 0, events skip the search of ancestors. */
   #recursive = 0;
   readonly #recursivePaths = new AncestorFilter();
 
@@ -37,7 +37,7 @@ export class WatchTable<W> {
     this.#limits = limits;
   }
 
-  /** What all watches take, in bytes as {@link WatchLimits} counts them. */
+  /** The memory of all watches, in bytes as {@link WatchLimits} counts them. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -49,31 +49,30 @@ export class WatchTable<W> {
     return refusal;
   }
 
-  /** Paths with a watch; watches, each kind on each path counted once for a watcher; watchers with a watch. */
+  /** Counts watched paths, watches and watchers. A watch is one combination of path, watcher and kind. */
   get counts(): { readonly paths: number; readonly watches: number; readonly watchers: number } {
     return { paths: this.#watchersAt.size, watches: this.#watches, watchers: this.#pathsOf.size };
   }
 
-  /** Of getData and exists. The path need not exist. */
+  /** Adds the watch of getData or exists. The path need not exist. */
   addData(path: string, watcher: W): boolean {
     return this.#add(path, watcher, Bit.data);
   }
 
-  /** Of getChildren. */
+  /** Adds the watch of getChildren. */
   addChild(path: string, watcher: W): boolean {
     return this.#add(path, watcher, Bit.child);
   }
 
-  /** Of addWatch. The path need not exist. */
+  /** Adds the watch of addWatch. The path need not exist. */
   addPersistent(path: string, mode: AddWatchMode, watcher: W): boolean {
     return this.#add(path, watcher, mode === AddWatchMode.PERSISTENT ? Bit.persistent : Bit.recursive);
   }
 
   /**
-   * Tells the watchers of a change: first those of the znode's data, then those of its children, then, for a create or a
-   * delete, those of its parent's children; each in the order in which they came. One-shot watches that are met are removed.
-   * @param deliver may be called for a watcher that must not see the znode: permissions are the caller's business. It must
-   *   not change this table
+   * Fires the watches for a change, and removes the one-shot ones. The znode's data watches fire first, then its child
+   * watches, then the parent's child watches for a create or delete. Each group fires in registration order.
+   * @param deliver must check the watcher's permissions itself, and must not change this table
    */
   trigger({ type, path }: WatchedChange, deliver: (watcher: W, type: EventType, path: string) => void): void {
     if (this.#watches === 0) return;
@@ -83,7 +82,7 @@ export class WatchTable<W> {
     if (here !== undefined) this.#fire(path, here, { type, of: DATA_EVENT, told }, deliver);
     if (told !== undefined && this.#recursive > 0) this.#fireAbove(path, type, told, deliver);
     if (type === EventType.NodeDataChanged) return;
-    // A deleted znode's children can't be watched any more: who waits for them is told of the delete, unless it was already.
+    // Child watchers of a deleted znode also get NodeDeleted, unless a data watch has already sent it.
     if (type === EventType.NodeDeleted && here !== undefined) {
       this.#fire(path, here, { type, of: Bit.child, told }, deliver);
     }
@@ -94,7 +93,7 @@ export class WatchTable<W> {
     if (above !== undefined) this.#fire(parent, above, childEvent, deliver);
   }
 
-  /** The connection is closed: none of its watches is left. */
+  /** Removes all watches of a closed connection. */
   removeWatcher(watcher: W): void {
     const watched = this.#pathsOf.get(watcher);
     if (watched === undefined) return;
@@ -124,7 +123,7 @@ export class WatchTable<W> {
     return ((this.#watchersAt.get(path)?.get(watcher) ?? 0) & bitsOf(kind)) !== 0;
   }
 
-  /** Who watches the data at a path, for the `wchp` command: as in the original, it leaves out watches of children. */
+  /** Lists data watchers by path, for `wchp`. As in Apache ZooKeeper, it omits child watches. */
   *byPath(): IterableIterator<readonly [path: string, watchers: readonly W[]]> {
     for (const [path, watchers] of this.#watchersAt) {
       const ofData = [...watchers].filter(([, bits]) => bits & DATA_EVENT).map(([watcher]) => watcher);
@@ -132,7 +131,7 @@ export class WatchTable<W> {
     }
   }
 
-  /** The same by watcher, for the `wchc` command. */
+  /** Lists data watches by watcher, for `wchc`. */
   *byWatcher(): IterableIterator<readonly [watcher: W, paths: readonly string[]]> {
     for (const [watcher, { paths }] of this.#pathsOf) {
       const ofData = [...paths].filter((path) => (this.#watchersAt.get(path)?.get(watcher) ?? 0) & DATA_EVENT);
@@ -215,7 +214,7 @@ export class WatchTable<W> {
     this.#bytes += bytes;
   }
 
-  /** Tells the watchers at a path that have one of the bits, and removes those of the bits that are one-shot. */
+  /** Notifies the watchers at a path that match the bits, and removes the matching one-shot watches. */
   #fire(
     path: string,
     watchers: Map<W, number>,
@@ -232,7 +231,7 @@ export class WatchTable<W> {
     }
   }
 
-  /** Tells those who watch an ancestor with all that is below it. */
+  /** Notifies the recursive watchers of the path's ancestors. */
   #fireAbove(
     path: string,
     type: EventType,
@@ -273,8 +272,8 @@ export class WatchTable<W> {
 }
 
 /**
- * What watches may take in memory, in bytes: of each path that a watcher watches, its length and {@link WATCHED_PATH_BYTES}. The
- * names are those of `ServerConfig`.
+ * Memory limits for watches, in bytes, named as in `ServerConfig`. Each path of each watcher counts as its length plus
+ * {@link WATCHED_PATH_BYTES}.
  */
 export interface WatchLimits {
   readonly watchBytesMax: number;
@@ -286,14 +285,14 @@ export interface WatchRefusal {
   readonly limit: keyof WatchLimits;
 }
 
-/** Of one watcher. */
+/** The paths of one watcher. */
 interface WatchedPaths {
   readonly paths: Set<string>;
   /** All paths as {@link WatchLimits} counts them. */
   bytes: number;
 }
 
-/** What one watcher at one path takes beside the path itself, measured: the entries of both ends of the relation. */
+/** The measured overhead of one watcher at one path: its entries in both maps. */
 export const WATCHED_PATH_BYTES = 300;
 
 const bytesOf = (path: string): number => path.length + WATCHED_PATH_BYTES;
@@ -311,7 +310,7 @@ export interface WatchedChange {
 
 const Bit = { data: 1, child: 2, persistent: 4, recursive: 8 } as const;
 
-/** The watches that an event of a znode itself meets, and those that one of its children meets. */
+/** The watch kinds that match an event of the znode itself, and an event of its children. */
 const DATA_EVENT = Bit.data | Bit.persistent | Bit.recursive;
 const CHILD_EVENT = Bit.child | Bit.persistent;
 const ONE_SHOT = Bit.data | Bit.child;
