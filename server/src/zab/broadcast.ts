@@ -6,12 +6,12 @@ import type { Output } from './contract.ts';
 import type { History } from './history.ts';
 import type { Proposal } from './proposal.ts';
 
-/** What a commit leads to. */
+/** The outputs of a commit. */
 type CommitOutput = Extract<Output, { readonly kind: 'deliver' | 'syncCompleted' }>;
 
 /**
- * The leader's part of broadcast (ZAB paper, phase 3): proposals are numbered without gaps, appended, and committed in order,
- * each once a quorum of voters has it in a durable log. The leader counts itself only when its own log is synced.
+ * The leader's part of broadcast (ZAB paper, phase 3). Proposals are numbered without gaps. They commit in order, once
+ * a quorum of voters has them in a durable log. The leader counts itself only when its own log is synced.
  */
 export class Broadcast {
   readonly #ensemble: Ensemble;
@@ -20,11 +20,11 @@ export class Broadcast {
   #lastCommitted: Zxid;
   /** Up to which zxid each voter's log is known to be durable. */
   readonly #durable = new Map<ServerId, Zxid>();
-  /** Syncs waiting for what was proposed before them, and for their round of pings, oldest first. */
+  /** Syncs that wait for earlier proposals and for their round of pings, oldest first. */
   readonly #syncs = new Fifo<{ readonly after: Zxid; readonly round: number; readonly id: number }>();
   #confirmedRound = 0;
 
-  /** @param lastZxid the one before the first proposal: the end of a committed history, or the start of an epoch */
+  /** @param lastZxid the zxid before the first proposal: the end of a committed history, or the start of an epoch */
   constructor({ ensemble, history, lastZxid }: { ensemble: Ensemble; history: History; lastZxid: Zxid }) {
     this.#ensemble = ensemble;
     this.#history = history;
@@ -41,7 +41,7 @@ export class Broadcast {
     return this.#lastProposed;
   }
 
-  /** Syncs that wait for what was proposed before them. */
+  /** The number of incomplete syncs. */
   get pendingSyncs(): number {
     return this.#syncs.length;
   }
@@ -57,8 +57,8 @@ export class Broadcast {
   }
 
   /**
-   * A voter's log is durable up to `zxid`. What it has acknowledged before changes nothing, nor does a zxid of another epoch.
-   * @returns what is committed by that is delivered, in order
+   * Records that a voter's log is durable up to `zxid`. Ignores repeated acks and zxids of other epochs.
+   * @returns the deliveries and completed syncs, in order
    */
   onAck(voter: ServerId, zxid: Zxid): CommitOutput[] {
     if (zxid > this.#lastProposed || zxid <= (this.#durable.get(voter) ?? this.#lastCommitted)) return [];
@@ -100,12 +100,12 @@ export class Broadcast {
     }
   }
 
-  /** A voter has gone: whatever it tells when it is back it has to acknowledge again. */
+  /** Discards the acks of a disconnected voter. It must acknowledge again when it returns. */
   forget(voter: ServerId): void {
     this.#durable.delete(voter);
   }
 
-  /** Up to which zxid a quorum has everything in durable logs. */
+  /** The highest zxid that is durable on a quorum. */
   #durableAtQuorum(): Zxid {
     let highest = this.#lastCommitted;
     for (const candidate of this.#durable.values()) {

@@ -3,22 +3,22 @@ import type { ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } f
 import type { Proposal } from './proposal.ts';
 
 /**
- * The contract of ZAB: a server tells what happened, agreement answers with what is to be done, in that order. It never does
- * anything itself, and durability is an input: nothing that promises it is answered before `synced`, `epochSaved` or one
- * about the history has arrived.
+ * The inputs and outputs of the ZAB state machines. The server reports an event, and performs the returned outputs in
+ * order. The state machines do no I/O, so durability is an input. An output that promises durability waits for
+ * `synced`, `epochSaved`, `truncated` or `snapshotInstalled`.
  */
 
-/** A stream between a leader and a learner, as this server numbers them. Never used again. */
+/** This server's id for a stream between a leader and a learner. Ids are never reused. */
 export type LinkId = Brand<number, 'LinkId'>;
 
-/** For the other end of a link. */
+/** Builds the output that sends a message on a link. */
 export const send = (link: LinkId, message: QuorumMessage): Output => ({ kind: 'send', link, message });
 
-/** What happened to this server, as far as agreement is concerned. */
+/** An event that ZAB reacts to. */
 export type Input =
   /** The deadline has come. */
   | { readonly kind: 'tick' }
-  /** Order this and agree on it: leaders only. */
+  /** Replicate and commit this proposal: leaders only. */
   | { readonly kind: 'propose'; readonly proposal: Proposal }
   /** The log is durable up to here. */
   | { readonly kind: 'synced'; readonly zxid: Zxid }
@@ -26,38 +26,38 @@ export type Input =
   | { readonly kind: 'sync'; readonly id: number }
   /** The leader that was dialled has been reached. */
   | { readonly kind: 'linkOpened'; readonly link: LinkId }
-  /** Also if it was never opened. Nothing follows on that link. */
+  /** The link closed or failed to open. It causes no further input. */
   | { readonly kind: 'linkClosed'; readonly link: LinkId }
   | { readonly kind: 'message'; readonly link: LinkId; readonly message: QuorumMessage }
-  /** A part of a snapshot has arrived, or of the history has left: the other end is alive. */
+  /** Part of a snapshot arrived, or part of the history was sent. The peer is therefore alive. */
   | { readonly kind: 'heard'; readonly link: LinkId }
-  /** All of the snapshot has arrived: what it takes from here on is this server's own doing. */
+  /** The snapshot has arrived completely. Any further delay is not the leader's fault. */
   | { readonly kind: 'snapshotReceived'; readonly link: LinkId }
   | { readonly kind: 'epochSaved'; readonly which: EpochKind; readonly epoch: Epoch }
-  /** The log was cut, durably, and the database has all that is left of it: the history ends here now. */
+  /** The log was durably truncated to `zxid`, and the database was recovered from it. */
   | { readonly kind: 'truncated'; readonly zxid: Zxid }
   /** Log and database were replaced by a snapshot, durably. */
   | { readonly kind: 'snapshotInstalled'; readonly zxid: Zxid }
-  /** It did not arrive whole: log and database are what they were. */
+  /** The snapshot or truncation was abandoned. Log and database are unchanged. */
   | { readonly kind: 'snapshotLost' }
-  /** Undefined: the log doesn't go back so far, or has too much to be sent. */
+  /** `place` is undefined if the log doesn't reach back far enough, or is too large to send. */
   | { readonly kind: 'logSearched'; readonly link: LinkId; readonly place: LogPlace | undefined }
-  /** The snapshot, or the part of the log, is on its way to the learner, and nothing of it has to be kept any more. */
+  /** The snapshot or log range was written to the learner's stream, and need not be kept. */
   | { readonly kind: 'historySent'; readonly link: LinkId };
 
-/** Between two transactions of the log that follow each other. */
+/** A position between two consecutive transactions of the log. */
 export interface LogPlace {
   readonly last: Zxid;
   readonly next: Zxid;
 }
 
-/** How far a server has come towards serving, in the original's words (`QuorumPeer.ZabState`). */
+/** The ZAB phase, named as in Apache ZooKeeper's `QuorumPeer.ZabState`. */
 export type ZabState = 'election' | 'discovery' | 'synchronization' | 'broadcast';
 
-/** Each is a file: the last epoch that was promised to a leader, and the last one whose beginning is in this history. */
+/** The two epoch files: the last epoch promised to a leader, and the last epoch whose initial history is stored. */
 export type EpochKind = 'accepted' | 'current';
 
-/** What the server has to do about it, in this order. */
+/** An action for the server. It must perform outputs in order. */
 export type Output =
   /** Append to the log; answered by `synced` when it is durable. */
   | { readonly kind: 'append'; readonly proposal: Proposal }
@@ -67,42 +67,42 @@ export type Output =
   /** Answered by `epochSaved` when it is durable. */
   | { readonly kind: 'saveEpoch'; readonly which: EpochKind; readonly epoch: Epoch }
   /**
-   * Drop what is behind this zxid from the log, and recover the database from the rest. Answered by `truncated`: nothing is read
-   * from the leader until then.
+   * Drop the transactions after this zxid from the log, and recover the database from the rest. Answered by
+   * `truncated`: nothing is read from the leader until then.
    */
   | { readonly kind: 'truncate'; readonly after: Zxid }
   /**
-   * A snapshot comes next on this link: it replaces log and database. Answered by `snapshotReceived` and `snapshotInstalled`, or by
-   * `snapshotLost`: nothing else is read from the leader until then.
+   * A snapshot comes next on this link: it replaces log and database. Answered by `snapshotReceived` and
+   * `snapshotInstalled`, or by `snapshotLost`: nothing else is read from the leader until then.
    */
   | { readonly kind: 'receiveSnapshot'; readonly link: LinkId; readonly zxid: Zxid }
   /** Send the database as it is now. Answered by `historySent`. */
   | { readonly kind: 'sendSnapshot'; readonly link: LinkId }
   /**
-   * Find the last transaction of the log that is not behind `zxid`, if what follows it up to `upTo` may be sent to a learner. Answered by
+   * Find the last logged transaction at or before `zxid`, and check that the rest up to `upTo` can be sent. Answered by
    * `logSearched`.
    */
   | { readonly kind: 'searchLog'; readonly link: LinkId; readonly zxid: Zxid; readonly upTo: Zxid }
   /**
-   * Send what the log has behind `after` up to `upTo`, each proposal with its commit. Answered by `historySent`; the link is closed
-   * if the log doesn't have it.
+   * Send the log from `after` (exclusive) to `upTo`, each proposal with its commit. Answered by `historySent`; the link
+   * is closed if the log doesn't have it.
    */
   | { readonly kind: 'sendLog'; readonly link: LinkId; readonly after: Zxid; readonly upTo: Zxid }
   /** Reach the leader's quorum port. Answered by `linkOpened`, or `linkClosed`. */
   | { readonly kind: 'dial'; readonly leader: ServerId; readonly link: LinkId }
   | { readonly kind: 'send'; readonly link: LinkId; readonly message: QuorumMessage }
   | { readonly kind: 'close'; readonly link: LinkId; readonly reason: string }
-  /** Order what a learner's client asks for. */
+  /** Process a request that a learner forwarded. */
   | { readonly kind: 'ask'; readonly link: LinkId; readonly request: ForwardedRequest }
   /** Clients of a learner are alive. */
   | { readonly kind: 'touch'; readonly sessions: readonly TouchedSession[] }
-  /** A client has come to a learner with a session: tell whether there is one. */
+  /** Check whether a session that a client wants to resume on a learner is valid. */
   | { readonly kind: 'revalidate'; readonly link: LinkId; readonly sessionId: SessionId; readonly timeoutMs: number }
-  /** The leader's answer to that. */
+  /** The leader's answer to a session check. */
   | { readonly kind: 'revalidated'; readonly sessionId: SessionId; readonly isValid: boolean }
   /** The leader's answer to the oldest sync that was forwarded. */
   | { readonly kind: 'forwardedSyncCompleted' }
-  /** Tell the leader which clients were heard since the last time. */
+  /** Answer a ping with the sessions that were active since the last one. */
   | { readonly kind: 'pong'; readonly link: LinkId; readonly zxid: Zxid }
   /** The other end of the link has sent its session secret. */
   | { readonly kind: 'secret'; readonly link: LinkId; readonly message: SecretMessage }

@@ -3,32 +3,32 @@ import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Proposal } from './proposal.ts';
 
-/** Of all of them together, which the original does not bound. */
+/** Byte limit for the recent proposals. Apache ZooKeeper has none. */
 const RECENT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** How a learner gets from its history to the leader's. */
 export type Sync =
   | { readonly kind: 'diff' | 'trunc'; readonly zxid: Zxid; readonly proposals: readonly Proposal[] }
-  /** It ends before all that is at hand: the log may have what it lacks. */
+  /** The learner's history ends before the proposals in memory. The log may have the missing ones. */
   | { readonly kind: 'older' }
   | { readonly kind: 'snap' };
 
 export interface HistoryOptions {
-  /** So many delivered proposals are kept (`commitLogCount`), and up to twice as many; 0: there are no learners. */
+  /** Keep this many delivered proposals (`commitLogCount`), or up to twice as many. 0 if there are no learners. */
   readonly recentMax: number;
   readonly recent?: readonly Proposal[];
-  /** A learner may refuse a larger one (`proposalBytesMax`). Default: any is sent. */
+  /** The largest proposal that a learner is sure to accept. Default: no limit. */
   readonly proposalBytesMax?: number;
 }
 
 /**
- * This server's history, as far as agreement must know it: where the log ends, up to where the database has been told, the
- * proposals between the two, and the last ones before.
+ * ZAB's view of this server's history: the last logged and delivered zxids, the proposals between them, and recently
+ * delivered proposals.
  *
- * What must always hold: delivered is a prefix of logged; and what a server has delivered it has been told by a leader whom a
- * quorum followed, so the database never holds what may still be dropped. (The original's does, while it looks for a leader:
- * ZOOKEEPER-2845 and what followed.) The exception is what recovery has replayed: nobody knows of the log's end whether it was
- * agreed on.
+ * Invariants: delivered is a prefix of logged. A server delivers only on the word of a leader that a quorum followed,
+ * so the database holds nothing that may still be dropped. Apache ZooKeeper's database does during an election
+ * (ZOOKEEPER-2845 and its successors). The exception is recovery, which replays the end of the log without knowing
+ * whether it was committed.
  */
 export class History {
   #lastLogged: Zxid;
@@ -37,16 +37,16 @@ export class History {
   /** Logged and not delivered, oldest first. */
   #pending = new Fifo<Proposal>();
   /**
-   * Delivered, oldest first, without a gap: a gap empties it (ZOOKEEPER-4925). All that is not durable in this server's own log is
-   * among it, so what is not at hand is there.
+   * Delivered proposals, oldest first. A gap empties the list (ZOOKEEPER-4925). It includes all that are not yet
+   * durable here, so each delivered proposal is in memory or in the log.
    */
   #recent: Proposal[] = [];
-  /** The one before them; undefined if nobody knows. */
+  /** The zxid just before `#recent`; undefined if unknown. */
   #beforeRecent: Zxid | undefined;
   #recentBytes = 0;
   readonly #recentMax: number;
   readonly #proposalBytesMax: number;
-  /** With more, the oldest ones are dropped. */
+  /** `#recent` is trimmed when it exceeds either limit. */
   #trimBeyond = { count: 0, bytes: 0 };
 
   /**
@@ -63,7 +63,7 @@ export class History {
     if (recentMax > 0) for (const proposal of recent) this.#keep(proposal);
   }
 
-  /** Where the log ends, or will when what was appended is written. */
+  /** The last appended zxid, which may not be written yet. */
   get lastLogged(): Zxid {
     return this.#lastLogged;
   }
@@ -72,12 +72,12 @@ export class History {
     return this.#lastDelivered;
   }
 
-  /** Up to where the log is durable. */
+  /** The last durable zxid. */
   get lastSynced(): Zxid {
     return this.#lastSynced;
   }
 
-  /** Up to where what is delivered can be read in this server's own log. */
+  /** The last zxid that is both delivered and readable from this server's log. */
   get lastReadable(): Zxid {
     if (this.#lastSynced < this.#lastDelivered) return this.#lastSynced;
     return this.#lastDelivered;
@@ -87,7 +87,7 @@ export class History {
     return this.#pending;
   }
 
-  /** The zxids of what was logged behind `after`, up to `upTo`, and is still at hand, oldest first. */
+  /** The logged zxids from `after` (exclusive) to `upTo` that are still in memory, oldest first. */
   logged(after: Zxid, upTo: Zxid): Zxid[] {
     const zxids: Zxid[] = [];
     const first = this.#recent.findLastIndex(({ zxid }) => zxid <= after) + 1;
@@ -110,7 +110,7 @@ export class History {
     if (zxid > this.#lastSynced && zxid <= this.#lastLogged) this.#lastSynced = zxid;
   }
 
-  /** Takes out what is pending up to `zxid`, in order, to be delivered now. */
+  /** Removes and returns the pending proposals up to `zxid`. The caller must deliver them now, in order. */
   deliverUpTo(zxid: Zxid): Proposal[] {
     const delivered: Proposal[] = [];
     for (let next = this.#pending.peek(); next !== undefined && next.zxid <= zxid; next = this.#pending.peek()) {
@@ -129,7 +129,7 @@ export class History {
     if (this.#recent.length > count || this.#recentBytes > bytes) this.#trim();
   }
 
-  /** Drops the oldest ones, but none that only memory has. */
+  /** Drops the oldest proposals, but only durable ones. */
   #trim(): void {
     const kept = this.#recent.slice(-this.#recentMax);
     const keepsCount = bytesOf(kept) <= RECENT_BYTES_MAX / 2;
@@ -143,14 +143,14 @@ export class History {
     this.#recent = recent;
     this.#beforeRecent = before;
     this.#recentBytes = bytesOf(recent);
-    // Seldom: what is left is copied each time.
+    // Trim rarely, because each trim copies the remaining proposals.
     this.#trimBeyond = {
       count: Math.max(this.#recentMax, recent.length) * 2,
       bytes: Math.max(RECENT_BYTES_MAX, this.#recentBytes * 2),
     };
   }
 
-  /** The log was cut behind `zxid`, durably, and the database recovered from what is left: that is as if it were delivered. */
+  /** Records a durable truncation to `zxid`. Recovery has replayed the rest, so it counts as delivered. */
   truncate(zxid: Zxid): void {
     this.deliverUpTo(zxid);
     this.#pending = new Fifo();
@@ -161,7 +161,7 @@ export class History {
     this.#lastDelivered = zxid;
   }
 
-  /** All of it was replaced by a snapshot at `zxid`, which is durable. */
+  /** Records that a durable snapshot at `zxid` has replaced the history. */
   replace(zxid: Zxid): void {
     this.#pending = new Fifo();
     this.#setRecent([], zxid);
@@ -170,7 +170,7 @@ export class History {
     this.#lastSynced = zxid;
   }
 
-  /** What was delivered behind `zxid`, which is a part of this history; undefined if not all of it is at hand. */
+  /** The proposals delivered after `zxid`; undefined if `zxid` is unknown or they aren't all in memory. */
   deliveredSince(zxid: Zxid): readonly Proposal[] | undefined {
     if (zxid === this.#lastDelivered) return [];
     if (zxid === this.#beforeRecent) return this.#recent.slice();
@@ -179,9 +179,11 @@ export class History {
   }
 
   /**
-   * How a learner whose log ends at `last` gets what is delivered here (`LearnerHandler.syncFollower`). A zxid inside the range
-   * counts only if it is present: a server may have logged what nobody else ever had (ZOOKEEPER-1154). What is larger than a learner
-   * takes can only have come from a server alone, or one of an earlier version: a snapshot has it in smaller pieces.
+   * Chooses how to synchronize a learner whose log ends at `last` (`LearnerHandler.syncFollower`). A zxid within the
+   * range must really be present, because a server may have logged a proposal that no other has (ZOOKEEPER-1154).
+   *
+   * A standalone server or an earlier version may have logged a proposal that is too large for a learner. That forces a
+   * snapshot, which has the same data in smaller pieces.
    */
   syncFor(last: Zxid): Sync {
     const sync = this.#syncFor(last);

@@ -30,7 +30,7 @@ export interface ZabTiming {
   readonly tickTimeMs: Millis;
   /** Ticks until discovery and synchronization must be over. */
   readonly initLimit: number;
-  /** Ticks of silence after which the other one counts as gone. */
+  /** Ticks of silence after which a leader or learner drops its peer. */
   readonly syncLimit: number;
 }
 
@@ -42,18 +42,18 @@ export interface LeaderOptions {
   readonly timing: ZabTiming;
   readonly now: Millis;
   readonly version?: AnnouncedVersion;
-  /** The last counter that it uses: the next transaction is of another epoch. Default: 2^32 - 2; all ones never is used. */
+  /** The last counter of an epoch; the next transaction needs a new epoch. Default: 2^32 - 2, to avoid all ones. */
   readonly counterMax?: number | undefined;
 }
 
 /**
- * - `discovery`: a quorum must come with its epochs; the new one is above all of them.
- * - `savingAccepted`: it is being written down.
- * - `acceptance`: a quorum must accept it; nobody in it may have more history than this server.
- * - `savingCurrent`: it is being written down that this history is the epoch's beginning.
- * - `synchronization`: a quorum must have that history durably.
- * - `broadcast`: the leader leads.
- * - `ended`
+ * - `discovery`: waits for the accepted epochs of a quorum. The new epoch exceeds all of them.
+ * - `savingAccepted`: stores the new epoch as accepted.
+ * - `acceptance`: waits until a quorum accepts the epoch. No server in it may be ahead of the leader.
+ * - `savingCurrent`: stores the new epoch as current, which makes this history the start of the epoch.
+ * - `synchronization`: waits until that history is durable on a quorum.
+ * - `broadcast`: proposes and commits.
+ * - `ended`: has given up leadership.
  */
 type Phase =
   | { readonly kind: 'discovery' }
@@ -67,9 +67,9 @@ type Phase =
 /**
  * A server that was elected, until it has lost its quorum (ZAB paper, section 5; `Leader.java`, `LearnerHandler.java`).
  *
- * What must be durable before what is said: the accepted epoch before LEADERINFO; for UPTODATE the history on a quorum's disks,
- * this server's included, and its current epoch. A learner gets all proposals from the step on in which it was sent the last of what is
- * delivered, so none can fall between the two.
+ * Invariants: the accepted epoch is durable before LEADERINFO. Before UPTODATE, the current epoch is durable, and so is
+ * the history on a quorum that includes this server. A learner starts to receive new proposals in the step that sends
+ * it the last delivered one, so it misses none.
  *
  * Timeouts use `now`, and leases use `clockMs`: see `QuorumPeer.step`.
  */
@@ -86,17 +86,17 @@ export class Leader {
   /** Rounds of pings: the last one that was sent for syncs, and the one that the newest sync needs. */
   readonly #syncRounds = { sent: 0, needed: 0 };
   readonly #learners = new Map<LinkId, LearnerProgress>();
-  /** The epochs that voters have come with. */
+  /** The accepted epoch that each voter reported. */
   readonly #acceptedEpochs = new Map<ServerId, Epoch>();
-  /** Voters that have accepted the new epoch with a history that counts. */
+  /** Voters that have accepted the new epoch and whose history was checked. */
   readonly #acceptors = new Set<ServerId>();
-  /** Voters that have the epoch's beginning durably. */
+  /** Voters that have durably stored the epoch's initial history. */
   readonly #beginners = new Set<ServerId>();
   #epoch: Epoch;
   #phase: Phase = { kind: 'discovery' };
-  /** Until when the phases before broadcast must be over. */
+  /** The deadline for reaching broadcast. */
   readonly #establishedBy: Millis;
-  /** When the next pings are due, and the quorum is looked at. */
+  /** When the next pings and quorum check are due. */
   #nextPing: Millis;
 
   constructor({ self, ensemble, history, epochs, timing, now, version, counterMax = COUNTER_MAX }: LeaderOptions) {
@@ -114,7 +114,7 @@ export class Leader {
     this.#nextPing = now + timing.tickTimeMs / 2;
   }
 
-  /** The new one, once discovery is over. */
+  /** The new epoch, once discovery is over. */
   get epoch(): Epoch {
     return this.#epoch;
   }
@@ -133,7 +133,7 @@ export class Leader {
     return this.#broadcast().nextZxid;
   }
 
-  /** Syncs that wait for what was proposed before them. */
+  /** The number of incomplete syncs. */
   get pendingSyncs(): number {
     return this.#phase.kind === 'broadcast' ? this.#phase.broadcast.pendingSyncs : 0;
   }
@@ -155,7 +155,7 @@ export class Leader {
     return this.#phase.kind === 'broadcast' ? this.#nextPing : Math.min(this.#establishedBy, this.#nextPing);
   }
 
-  /** Begins, with this server's own epoch: alone it may be a quorum. */
+  /** Starts discovery with this server's own epoch. This server alone may already be a quorum. */
   start(): Output[] {
     this.#acceptedEpochs.set(this.#self, this.#epochs.accepted);
     return this.#discover();
@@ -207,7 +207,7 @@ export class Leader {
     }
   }
 
-  /** The learner takes what it is sent. */
+  /** The learner is reading its history, so it is alive. */
   onHeard(link: LinkId, now: Millis): void {
     const learner = this.#learners.get(link);
     if (learner !== undefined) learner.heardAt = now;
@@ -266,13 +266,16 @@ export class Leader {
     for (const { link, isVoter, phase } of this.#learners.values()) {
       if (isVoter && isForwarded(phase)) outputs.push(send(link, message));
     }
-    // The next one would be of another epoch, which only an election can begin (ZOOKEEPER-1277).
+    // The next proposal would need a new epoch, which only an election can begin (ZOOKEEPER-1277).
     if (counterOf(proposal.zxid) >= this.#counterMax)
       outputs.push(...this.#abandon('the zxids of this epoch are used up'));
     return outputs;
   }
 
-  /** Completes after a quorum has answered a later ping. That proves that no other leader had committed anything before the sync. */
+  /**
+   * Completes after a quorum has answered a later ping. That proves that no other leader had committed anything before
+   * the sync.
+   */
   sync(id: number, clockMs: Millis): Output[] {
     this.#syncRounds.needed = this.#lease.lastRound + 1;
     return [...this.#broadcast().sync(id, this.#syncRounds.needed), ...this.#advanceSyncs(clockMs)];
@@ -399,7 +402,7 @@ export class Leader {
 
   // --- synchronization ----------------------------------------------------------------------------------------------
 
-  /** This server's history, all of it, is what the epoch begins with. */
+  /** Delivers this server's whole history, which becomes the start of the epoch, and sends it to the learners. */
   #synchronize(): Output[] {
     this.#phase = { kind: 'synchronization' };
     const outputs: Output[] = this.#history
@@ -414,14 +417,14 @@ export class Leader {
     return this.#keepUp(learner, this.#sync.begin(learner));
   }
 
-  /** @param sent to a learner: once that is all it lacked, it is kept at this history from now on */
+  /** Once `sent` completes the learner's history, adds the uncommitted proposals and NEWLEADER. */
   #keepUp(learner: LearnerProgress, sent: Output[]): Output[] {
     const { link, isVoter, phase } = learner;
     if (phase !== 'syncing') return sent;
     const outputs = [...sent];
-    // What is proposed and not committed yet: observers are told when it is.
+    // Only voters get uncommitted proposals. Observers are informed on commit.
     if (isVoter) for (const proposal of this.#history.pending) outputs.push(send(link, { kind: 'proposal', proposal }));
-    // The rest has a proposal to be acknowledged.
+    // The learner has to acknowledge only the proposals after this zxid.
     learner.acked = this.#phase.kind === 'broadcast' ? this.#phase.broadcast.lastCommitted : makeZxid(this.#epoch, 0);
     outputs.push(send(link, { kind: 'newLeader', epoch: this.#epoch, configuration: this.#ensemble.text }));
     return outputs;
@@ -442,7 +445,7 @@ export class Leader {
       if (learner.isVoter) this.#beginners.add(learner.id);
       return this.#establish();
     }
-    // Before that nobody knows what else is in its log.
+    // Ignore acks before synchronization, because the rest of the learner's log is unknown.
     if (learner.phase !== 'synced' && learner.phase !== 'serving') return [];
     if (this.#phase.kind !== 'broadcast' || !learner.isVoter || epochOf(zxid) !== this.#epoch) return [];
     if (zxid > learner.acked) {
@@ -477,7 +480,7 @@ export class Leader {
 
   // --- broadcast ----------------------------------------------------------------------------------------------------
 
-  /** Learners are told of what is committed before this server's own clients. */
+  /** Sends each commit to the learners before delivering it to this server's clients. */
   #commit(committed: ReturnType<Broadcast['onAck']>): Output[] {
     const outputs: Output[] = [];
     for (const output of committed) {
@@ -519,7 +522,7 @@ export class Leader {
     const outputs: Output[] = [];
     for (const learner of [...this.#learners.values()]) {
       const { id, link, phase } = learner;
-      // It waits for this server's own disk.
+      // The learner is waiting for the leader's disk, so it can't time out.
       if (phase === 'searching') continue;
       const limit = phase === 'synced' || phase === 'serving' ? syncLimit : initLimit;
       const last = Math.min(learner.heardAt, this.#lastProgress(learner, now));
@@ -531,7 +534,7 @@ export class Leader {
     return outputs;
   }
 
-  /** When a voter that serves last got further with what it has to acknowledge: now, if there is nothing. */
+  /** When a serving voter last made progress with its acks. Returns `now` if it owes none. */
   #lastProgress(learner: LearnerProgress, now: Millis): Millis {
     const hasAll = this.#phase.kind !== 'broadcast' || learner.acked >= this.#phase.broadcast.lastProposed;
     if (hasAll || !learner.isVoter || learner.phase !== 'serving') learner.ackedAt = now;
@@ -541,6 +544,6 @@ export class Leader {
 
 const COUNTER_MAX = 0xffff_fffe;
 
-/** Whether it gets what is proposed. */
+/** Whether a learner in this phase receives new proposals. */
 const isForwarded = (phase: LearnerProgress['phase']): boolean =>
   phase === 'syncing' || phase === 'synced' || phase === 'serving';

@@ -5,39 +5,39 @@ import type { GrantedLease } from './lease.ts';
 import type { AnnouncedVersion } from './messages.ts';
 
 /**
- * How far a learner has come, as its leader sees it:
+ * A learner's phase, as its leader sees it:
  *
  * - `info`: it has introduced itself, and waits for the new epoch.
- * - `epoch`: it was told the epoch.
- * - `accepted`: it has accepted it, and waits until a quorum has.
- * - `searching`: it lacks more than is at hand: the log is looked through for the end of its history.
- * - `behind`: a snapshot, or a part of the log, is on its way to it. What is proposed meanwhile it will get from there, too.
- * - `syncing`: all that is delivered was sent, and NEWLEADER; from here on it gets what is proposed.
+ * - `epoch`: the leader has sent the epoch.
+ * - `accepted`: it has accepted the epoch, and waits until a quorum has.
+ * - `searching`: it lacks more than memory holds, so the leader searches the log for its last zxid.
+ * - `behind`: the leader is sending a snapshot or a log range. Newer transactions follow in a later round.
+ * - `syncing`: the leader has sent all delivered transactions and NEWLEADER, and now sends it new proposals.
  * - `synced`: it has acknowledged NEWLEADER, and waits until a quorum has.
- * - `serving`: it was told UPTODATE.
+ * - `serving`: the leader has sent UPTODATE.
  */
 export type LearnerPhase = 'info' | 'epoch' | 'accepted' | 'searching' | 'behind' | 'syncing' | 'synced' | 'serving';
 
-/** What a leader knows of one learner (`LearnerHandler`). */
+/** The leader's record of one learner (`LearnerHandler`). */
 export interface LearnerProgress {
   readonly link: LinkId;
   readonly id: ServerId;
   /**
-   * Whether it follows, or else observes. One that follows may be new, and not in this server's list yet: it is brought along, and
-   * counts for nothing.
+   * True for a follower, false for an observer. A new follower may be missing from this server's list. It is then
+   * synchronized, but doesn't count toward a quorum.
    */
   readonly isVoter: boolean;
   readonly version: AnnouncedVersion;
   readonly lease: GrantedLease;
   phase: LearnerPhase;
-  /** Up to where it has this history: at first the end of its log, as it said when it accepted the epoch. */
+  /** How far the learner has this history. It starts as the last zxid in its ACKEPOCH. */
   lastZxid: Zxid;
-  /** When it was heard last. */
+  /** The time of the learner's last activity. */
   heardAt: Millis;
-  /** Up to where it has acknowledged proposals, or 0. */
+  /** The last acknowledged zxid, or 0. */
   acked: Zxid;
-  /** When it last had acknowledged all, or some more. */
+  /** When the learner last acknowledged a new proposal, or had none to acknowledge. */
   ackedAt: Millis;
-  /** Commits that it will be told when it serves: servers of 3.8 fail over one between NEWLEADER and UPTODATE (ZOOKEEPER-4394). */
+  /** Commits held until UPTODATE. Version 3.8 fails on a commit between NEWLEADER and UPTODATE (ZOOKEEPER-4394). */
   readonly heldCommits: Zxid[];
 }

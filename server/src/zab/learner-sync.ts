@@ -7,23 +7,24 @@ import type { QuorumMessage } from './messages.ts';
 import type { Proposal } from './proposal.ts';
 
 /**
- * How a learner gets all that its leader has delivered (`LearnerHandler.syncFollower`): what it lacks, from memory or from the log, or
- * a snapshot. While a snapshot or a part of the log goes out, at the pace at which the learner takes it, nothing is kept for it in
- * memory: what has been delivered since is read from the log, too, until the rest is at hand.
+ * Brings a learner up to date from memory, from the log or with a snapshot (`LearnerHandler.syncFollower`). Snapshots
+ * and logs stream at the learner's pace, and the leader buffers nothing for it meanwhile. Newer transactions follow
+ * from the log, until the rest is in memory.
  *
- * What must hold: a learner is sent what follows its last transaction in this history, each once and in order (ZOOKEEPER-2418); in the
- * step in which it has all, its phase becomes `syncing`, and from then on it gets what is proposed, so nothing falls between the two.
+ * Invariants: a learner receives each transaction after its last one exactly once, in order (ZOOKEEPER-2418). The step
+ * that sends the last of them sets the phase to `syncing`. The learner receives new proposals from then on, so it
+ * misses none.
  */
 export class LearnerSync {
   readonly #history: History;
-  /** Where the histories of those ended that were told to cut them. */
+  /** The last zxid of each learner at the time it was sent TRUNC. */
   readonly #cut = new Map<ServerId, Zxid>();
 
   constructor(history: History) {
     this.#history = history;
   }
 
-  /** A learner has told where its history ends. */
+  /** Starts synchronization, after the learner has reported its last zxid. */
   begin(learner: LearnerProgress): Output[] {
     const { link, lastZxid } = learner;
     const sync = this.#history.syncFor(lastZxid);
@@ -41,7 +42,10 @@ export class LearnerSync {
     return [send(link, { kind: sync.kind, zxid: sync.zxid }), ...committed(link, sync.proposals)];
   }
 
-  /** It comes with the same end again: what has to go is in its snapshot, or it would not come any further with any other cut. */
+  /**
+   * Whether the learner returned with the same zxid after TRUNC. Its snapshot may hold the transactions to drop, so
+   * another TRUNC won't help.
+   */
   #hasCutInVain({ id, lastZxid }: LearnerProgress): boolean {
     const isAgain = this.#cut.get(id) === lastZxid;
     this.#cut.set(id, lastZxid);
@@ -52,7 +56,7 @@ export class LearnerSync {
     if (place === undefined) return this.#sendSnapshot(learner);
     const { link, lastZxid } = learner;
     const isCut = place.last !== lastZxid && counterOf(lastZxid) !== 0;
-    // It may have been cut in the middle of an epoch; of one that is over nobody knows how much of it was agreed on.
+    // Truncate only within an epoch. At the end of an epoch, it is unknown how much of it was committed.
     if (isCut && (epochOf(place.next) !== epochOf(lastZxid) || this.#hasCutInVain(learner)))
       return this.#sendSnapshot(learner);
     learner.phase = 'behind';

@@ -22,17 +22,17 @@ export interface LearnerOptions {
 }
 
 /**
- * - `dialling`: the leader's port is being tried, again and again for a while.
- * - `discovery`: introduced; the leader will tell its epoch when it has a quorum.
- * - `savingAccepted`: that epoch is being written down.
- * - `accepted`: waits for how its history becomes the leader's.
- * - `receiving`: a snapshot arrives.
- * - `changing`: its own history is being cut, or replaced by that snapshot; nothing is read from the leader.
- * - `synchronization`: what it lacks arrives, up to NEWLEADER.
- * - `beginning`: NEWLEADER has come; the history becomes durable, then the epoch.
- * - `acknowledged`: waits until a quorum has come as far.
- * - `broadcast`: it serves.
- * - `ended`
+ * - `dialling`: connects to the leader's quorum port, with retries for a limited time.
+ * - `discovery`: has introduced itself. The leader sends its epoch once it has a quorum.
+ * - `savingAccepted`: stores that epoch.
+ * - `accepted`: waits for DIFF, TRUNC or SNAP.
+ * - `receiving`: receives a snapshot.
+ * - `changing`: truncates its history or installs the snapshot, and reads nothing from the leader.
+ * - `synchronization`: receives the missing transactions, up to NEWLEADER.
+ * - `beginning`: has received NEWLEADER. It syncs the history, then stores the epoch.
+ * - `acknowledged`: has acknowledged NEWLEADER, and waits for UPTODATE.
+ * - `broadcast`: serves clients.
+ * - `ended`: has left this leader.
  */
 type Phase =
   | { readonly kind: 'dialling' }
@@ -47,17 +47,20 @@ type Phase =
   | { readonly kind: 'broadcast' }
   | { readonly kind: 'ended' };
 
-/** A leader may have been elected and not listen yet: so often is it tried again, for so long. Then it is gone. */
+/** Retry interval and time limit for dialling. A newly elected leader may not be listening yet. */
 const DIAL_EVERY_MS = 100;
 const DIAL_MS_MAX = 600;
 
 /**
- * A server that follows a leader, or observes one (ZAB paper, section 5; `Learner.java`, `Follower.java`, `Observer.java`).
+ * A follower or observer (ZAB paper, section 5; `Learner.java`, `Follower.java`, `Observer.java`).
  *
- * What must be durable before what is said: the accepted epoch before ACKEPOCH; all of the history that the leader has sent, and
- * after that the current epoch, before NEWLEADER is acknowledged (ZOOKEEPER-3911, 4643, 4646, 4785); a proposal and all before it
- * before its ACK, none of which leaves before that of NEWLEADER (4685). Nothing is delivered before UPTODATE: until then nobody
- * knows whether this leader has a quorum, and the database never has to be taken back (2845).
+ * Invariants:
+ * - The accepted epoch is durable before ACKEPOCH.
+ * - The received history is durable, and then the current epoch, before the ACK of NEWLEADER (ZOOKEEPER-3911, 4643,
+ *   4646, 4785).
+ * - A proposal and all earlier ones are durable before its ACK. No such ACK precedes that of NEWLEADER (4685).
+ * - Nothing is delivered before UPTODATE, which proves that the leader has a quorum. The database therefore never needs
+ *   a rollback (2845).
  */
 export class Learner {
   readonly #self: ServerId;
@@ -73,7 +76,7 @@ export class Learner {
   #link: LinkId;
   #phase: Phase = { kind: 'dialling' };
   #epoch: Epoch;
-  /** Up to where the leader has said that it is committed, and nothing before UPTODATE is delivered. */
+  /** The last zxid that the leader has committed. Delivery waits for UPTODATE. */
   #committed: Zxid;
   /** The last proposal that was acknowledged. */
   #acked: Zxid;
@@ -217,7 +220,7 @@ export class Learner {
     }
   }
 
-  /** The leader is alive, whatever it sends. */
+  /** Any bytes from the leader show that it is alive. */
   onHeard(link: LinkId, now: Millis): void {
     if (link === this.#link) this.#heardAt = now;
   }
@@ -250,7 +253,7 @@ export class Learner {
     this.#heardAt = now;
   }
 
-  /** A message to the leader, in whatever order it comes: session, sync and writes of clients. */
+  /** Sends a client's write, sync or session check to the leader. Does nothing before broadcast. */
   send(message: QuorumMessage): Output[] {
     return this.#phase.kind === 'broadcast' ? [this.#send(message)] : [];
   }
@@ -302,7 +305,7 @@ export class Learner {
   #onProposal(proposal: Proposal): Output[] {
     const { zxid } = proposal;
     const last = this.#history.lastLogged;
-    // It may come twice: with the history, and as it is proposed.
+    // A proposal may arrive twice: with the history, and in broadcast.
     if (zxid <= last) return [];
     if (epochOf(zxid) === epochOf(last) && zxid !== last + 1n) {
       return this.#abandon(`proposal ${toHex(zxid)} does not follow ${toHex(last)}`);
@@ -320,13 +323,15 @@ export class Learner {
   #onNewLeader(epoch: Epoch): Output[] {
     if (this.#phase.kind !== 'synchronization') return this.#abandon('NEWLEADER comes after synchronization, once');
     if (epoch !== this.#epoch) return this.#abandon(`NEWLEADER of epoch ${epoch}; ${this.#epoch} was accepted`);
-    // What the leader has called committed by now NEWLEADER's ACK speaks for.
+    // The ACK of NEWLEADER covers all proposals that are committed by now.
     if (this.#committed > this.#acked) this.#acked = this.#committed;
     this.#phase = { kind: 'beginning', isSaving: false };
     return this.#begin();
   }
 
-  /** First the history, then the epoch: the other way round a crash leaves a high epoch with a short log (ZOOKEEPER-4643). */
+  /**
+   * Syncs the history before the epoch. Otherwise a crash could leave a high epoch with a short log (ZOOKEEPER-4643).
+   */
   #begin(): Output[] {
     assert(this.#phase.kind === 'beginning', 'ZAB-3: the epoch begins after NEWLEADER');
     if (this.#phase.isSaving || this.#history.lastSynced < this.#history.lastLogged) return [];
@@ -347,7 +352,7 @@ export class Learner {
     return this.#history.deliverUpTo(this.#committed).map((proposal) => ({ kind: 'deliver', proposal }));
   }
 
-  /** Tells the leader what is durable of its proposals, one by one, as servers of Apache's expect. */
+  /** Acknowledges each durable proposal separately, as an Apache ZooKeeper leader expects. */
   #acknowledge(): Output[] {
     if (!this.#isVoter || (this.#phase.kind !== 'acknowledged' && this.#phase.kind !== 'broadcast')) return [];
     const outputs: Output[] = [];
@@ -366,14 +371,14 @@ export class Learner {
     ];
   }
 
-  /** How long the leader may be silent. While nothing is read from it, for ever. */
+  /** How long the leader may be silent. There is no limit while this learner isn't reading. */
   #limit(): Millis {
     if (this.#phase.kind === 'changing') return Number.POSITIVE_INFINITY;
     const { tickTimeMs, initLimit, syncLimit } = this.#timing;
     return tickTimeMs * (this.#isSynced() ? syncLimit : initLimit);
   }
 
-  /** NEWLEADER is acknowledged. What a leader of Apache's hears before that must be the ACK: it drops who answers a ping first. */
+  /** Whether NEWLEADER is acknowledged. An Apache ZooKeeper leader drops a learner that answers a ping before that. */
   #isSynced(): boolean {
     return this.#phase.kind === 'acknowledged' || this.#phase.kind === 'broadcast';
   }

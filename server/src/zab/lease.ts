@@ -1,8 +1,8 @@
 /**
- * Leases limit how long a server answers clients without contact to a quorum. Not part of Apache ZooKeeper; the reasons are in
- * `docs/decisions/0008-servers-answer-under-a-lease.md`.
+ * Leases limit how long a server answers clients without contact to a quorum. Not part of Apache ZooKeeper; the reasons
+ * are in `docs/decisions/0008-servers-answer-under-a-lease.md`.
  *
- * What must hold:
+ * Invariants:
  * - The leader's lease ends {@link LEASE_TICKS} after it sent the newest ping that a quorum has answered.
  * - A learner's lease ends no later than its leader's, and the leader knows an upper bound of that end.
  *
@@ -79,7 +79,10 @@ interface GrantedLeaseOptions {
   readonly syncLimit: number;
 }
 
-/** The leader's record of one learner's lease. It outlives the link: the learner may not have noticed that the link ended. */
+/**
+ * The leader's record of one learner's lease. It outlives the link: the learner may not have noticed that the link
+ * ended.
+ */
 export class GrantedLease {
   /** The learner has reported all clients that it heard before this time. */
   reportedAt = NEVER;
@@ -121,7 +124,9 @@ export class GrantedLease {
     return ping;
   }
 
-  /** Whether the learner has no lease, and a ping would give it one. Its clients should not wait for the regular ping. */
+  /**
+   * Whether the learner has no lease, and a ping would give it one. Its clients should not wait for the regular ping.
+   */
   needsRenewal(leaderLeaseEnd: Millis, now: Millis): boolean {
     if (!this.#options.obeysLease || this.#lastAnswer === undefined) return false;
     return this.servesUntil <= now && this.#endAfter(this.#lastAnswer, leaderLeaseEnd) > now;
@@ -132,7 +137,10 @@ export class GrantedLease {
   }
 }
 
-/** A learner's lease. It counts from an answer that the leader has confirmed: to hear the leader doesn't prove that it hears us. */
+/**
+ * A learner's lease. It counts from a pong that the leader has confirmed, because a link may work in only one
+ * direction.
+ */
 export class LearnerLease {
   readonly #answers = new Fifo<Ping>();
   #end = NEVER;
@@ -141,7 +149,7 @@ export class LearnerLease {
     return this.#end;
   }
 
-  /** @param now no later than the answer to this ping leaves */
+  /** @param now must not be later than the time at which the pong is sent */
   onPing(zxid: Zxid, grant: LeaseGrant | undefined, now: Millis): void {
     this.#answers.push({ round: Number(zxid), at: now });
     if (grant === undefined) return;

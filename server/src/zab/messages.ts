@@ -26,8 +26,8 @@ import { assertNever } from '../invariant.ts';
 import type { Proposal } from './proposal.ts';
 
 /**
- * What leader and learners say to each other, in words of the protocol, and how that stands in quorum packets
- * (`LearnerHandler.packetToString`, `Learner.java`).
+ * The messages between leader and learners. This file maps them to quorum packets (`LearnerHandler.packetToString`,
+ * `Learner.java`).
  */
 export type QuorumMessage =
   /** A learner introduces itself. */
@@ -38,30 +38,32 @@ export type QuorumMessage =
       readonly acceptedEpoch: Epoch;
       readonly version?: AnnouncedVersion;
     }
-  /** The leader's epoch, which is new. */
+  /** The leader's new epoch. */
   | { readonly kind: 'leaderInfo'; readonly epoch: Epoch; readonly version?: AnnouncedVersion }
-  /** The learner has accepted it. No current epoch: it had accepted it before, and its history counts no more. */
+  /**
+   * The learner accepts the epoch. If it did so before, it omits `currentEpoch` and doesn't count toward the quorum.
+   */
   | { readonly kind: 'ackEpoch'; readonly lastZxid: Zxid; readonly currentEpoch: Epoch | undefined }
-  /** Your history is a part of mine: what you lack follows, up to `zxid`. */
+  /** The learner's history is a prefix of the leader's. The missing transactions up to `zxid` follow. */
   | { readonly kind: 'diff'; readonly zxid: Zxid }
-  /** Drop what you have behind `zxid`; what you lack follows. */
+  /** The learner must drop all transactions after `zxid`. The missing ones follow. */
   | { readonly kind: 'trunc'; readonly zxid: Zxid }
-  /** Drop all that you have: a snapshot follows on the same stream, then what it lacks. */
+  /** The learner must replace its history. A snapshot follows on the same stream, then later transactions. */
   | { readonly kind: 'snap'; readonly zxid: Zxid }
-  /** All that belongs to the beginning of this epoch has been sent. */
+  /** The leader has sent the epoch's whole initial history. */
   | { readonly kind: 'newLeader'; readonly epoch: Epoch; readonly configuration: string }
-  /** A quorum has it: serve clients. */
+  /** A quorum has that history, so the learner may serve clients. */
   | { readonly kind: 'upToDate' }
   | { readonly kind: 'proposal'; readonly proposal: Proposal }
-  /** It and all before it are durable: one of several in a row may stand for all of them. */
+  /** All proposals up to `zxid` are durable. The last of several acks can replace the others. */
   | { readonly kind: 'ack'; readonly zxid: Zxid }
-  /** It and all before it are committed. */
+  /** All proposals up to `zxid` are committed. */
   | { readonly kind: 'commit'; readonly zxid: Zxid }
-  /** Proposal and commit in one, for those who don't vote. */
+  /** Proposal and commit in one message, for observers. */
   | { readonly kind: 'inform'; readonly proposal: Proposal }
   /** Every learner echoes `zxid` and does nothing else with it. Our leader puts the number of the round there. */
   | { readonly kind: 'ping'; readonly zxid: Zxid; readonly grant?: LeaseGrant }
-  /** The answer: sessions whose clients were heard since the last one, with their timeouts. */
+  /** The answer to a ping: the sessions that were active since the last one, with their timeouts. */
   | { readonly kind: 'pong'; readonly zxid: Zxid; readonly touched: readonly TouchedSession[] }
   | { readonly kind: 'request'; readonly request: ForwardedRequest }
   | { readonly kind: 'revalidate'; readonly sessionId: SessionId; readonly timeoutMs: number }
@@ -71,8 +73,8 @@ export type QuorumMessage =
   | SecretMessage;
 
 /**
- * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the data of the
- * member's first packet as `curator-ts/<version>`, where those don't read.
+ * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the
+ * data of the member's first packet as `curator-ts/<version>`, which those servers ignore.
  */
 export type AnnouncedVersion = string | undefined;
 
@@ -82,14 +84,20 @@ export interface LeaseGrant {
   readonly ms: number;
 }
 
-/** The sender's session secret, as the text of its file. Only between members that have announced a version. Two strings. */
+/**
+ * The sender's session secret, as the text of its file. Only between members that have announced a version. Two
+ * strings.
+ */
 export interface SecretMessage {
   readonly kind: 'secret';
   readonly text: string;
   readonly mode: PasswordMode;
 }
 
-/** Where the passwords of new sessions come from. `pending`: the last members are storing the secret, and new sessions wait. */
+/**
+ * Where the passwords of new sessions come from. `pending`: the last members are storing the secret, and new sessions
+ * wait.
+ */
 export type PasswordMode = (typeof PASSWORD_MODES)[number];
 const PASSWORD_MODES = ['constant', 'pending', 'secret'] as const;
 
@@ -108,17 +116,17 @@ export interface ForwardedRequest {
   /** An operation code, as the client sent it. */
   readonly type: number;
   readonly body: Uint8Array;
-  /** Whom the client has proved to be. */
+  /** The client's authenticated identities. */
   readonly identities: readonly Id[];
 }
 
-/** From whom a packet comes: some of them mean another thing in the other direction. */
+/** The sender of a packet. Some packet types mean different things in each direction. */
 export type Sender = 'leader' | 'learner';
 
 const NO_ZXID = toZxid(-1n);
 const NO_EPOCH = -1;
 const EMPTY = Buffer.alloc(0);
-/** The number of a server. */
+/** The size of a server id. */
 const LEADER_BYTES = 8;
 
 /** @throws MarshallingError for a packet that this sender can't send */
@@ -165,7 +173,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       return { kind: 'proposal', proposal: { zxid, bytes: required(data, 'proposal') } };
     case QuorumPacketType.INFORM:
       return { kind: 'inform', proposal: { zxid, bytes: required(data, 'inform') } };
-    // The same for a reconfiguration. Whom it wants to lead next is in front; an election tells that, too.
+    // INFORM for a reconfiguration. Skip the designated leader's id in front: an election finds the leader too.
     case QuorumPacketType.INFORMANDACTIVATE:
       return { kind: 'inform', proposal: { zxid, bytes: required(data, 'inform').subarray(LEADER_BYTES) } };
     case QuorumPacketType.ACK:
@@ -278,7 +286,7 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
   }
 }
 
-/** Writes a message as a packet. What there is of every transaction takes no detour over one. */
+/** Writes a message as a packet. Per-transaction messages are encoded directly, without a packet object. */
 export function writeMessage(writer: JuteWriter, message: QuorumMessage): void {
   switch (message.kind) {
     case 'proposal':
