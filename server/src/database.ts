@@ -22,28 +22,28 @@ import { DIGEST_VERSION } from './tree/tree-digest.ts';
 import type { Znode } from './tree/znode.ts';
 
 /**
- * The replicated state: the tree, the sessions, and the zxid of the last transaction that made them so (the original's
- * `ZKDatabase` and `DataTree.processTxn`). Every server of the ensemble applies the same transactions in the same order and
- * has the same database at the same zxid.
+ * The replicated state: the tree, the sessions and the last applied zxid (Apache ZooKeeper's `ZKDatabase` and
+ * `DataTree.processTxn`). All servers apply the same transactions in the same order, so they have the same database at
+ * the same zxid.
  *
- * Applying is idempotent: recovery replays the log over a snapshot that already has some of its effects. A transaction that
- * finds its work done, or its znode gone, is answered with an error code as a value; the live server never sees one, because
- * it proposes only what will succeed.
+ * Applying is idempotent, because recovery may replay the log over a snapshot that already has some of its effects. A
+ * transaction that is already applied, or whose znode is missing, returns an error code. That happens only in a replay:
+ * a leader validates each write before proposing it.
  */
 export class Database {
   readonly tree: DataTree;
   readonly quotas: Quotas;
   /** Timeouts in ms, by session. */
   readonly sessions: Map<SessionId, number>;
-  /** Of these some ephemerals were deleted, because the session ends: see `session/session-end.ts`. */
+  /** Closing sessions whose ephemerals are partly deleted. See `session/session-end.ts`. */
   readonly #endingSessions = new Set<SessionId>();
   #lastZxid: Zxid;
-  /** Up to here the tree may hold parts of transactions that are still to be replayed; undefined: nobody knows up to where. */
+  /** A fuzzy snapshot may hold parts of transactions up to this zxid. Undefined if that zxid is unknown. */
   readonly #digestsCountFrom: Zxid | undefined;
   #digestMismatches = 0;
   readonly #digestLog: DigestLogEntry[] = [];
 
-  /** Empty, or what a snapshot holds. */
+  /** Creates an empty database, or one with the contents of a snapshot. */
   constructor(contents: DatabaseContents = {}) {
     const { tree = new DataTree(), sessions = new Map(), lastZxid = ZERO_ZXID } = contents;
     this.tree = tree;
@@ -53,7 +53,7 @@ export class Database {
     this.#digestsCountFrom = contents.tree === undefined ? ZERO_ZXID : contents.digestsCountFrom;
   }
 
-  /** Of the last transaction that was applied, or of the snapshot. */
+  /** The zxid of the last applied transaction, or of the snapshot. */
   get lastZxid(): Zxid {
     return this.#lastZxid;
   }
@@ -62,7 +62,7 @@ export class Database {
     return this.#endingSessions;
   }
 
-  /** Transactions that came with the digest of another tree than they made here: `digest_mismatches_count`. */
+  /** Counts transactions whose digest differed from this tree's: `digest_mismatches_count`. */
   get digestMismatches(): number {
     return this.#digestMismatches;
   }
@@ -91,9 +91,9 @@ export class Database {
   }
 
   /**
-   * Deletes the ephemerals of sessions that there are not, as the original does when it starts to serve: a crash between the two
-   * halves of a fuzzy snapshot, or an old bug, may have left them.
-   * @returns those sessions
+   * Deletes ephemerals whose session doesn't exist, as Apache ZooKeeper does when it starts to serve. A crash between
+   * the two halves of a fuzzy snapshot, or an old bug, may have left them.
+   * @returns the missing sessions
    */
   deleteOrphans(): SessionId[] {
     const gone = [...this.tree.sessionsWithEphemerals()].filter((sessionId) => !this.sessions.has(sessionId));
@@ -117,17 +117,17 @@ export class Database {
     if (BigInt.asUintN(64, treeDigest) !== this.tree.digest) this.#digestMismatches++;
   }
 
-  /** Executed whole, or not at all if one of its parts is an error. */
+  /** Applies all parts, or none if one of them is an error. */
   #applyMulti(header: TxnHeader, parts: readonly TxnBody[], changes: Change[]): AppliedPart[] {
     const failed = parts.some((part) => part.type === OpCode.error);
     return parts.map((body) => {
       if (failed) {
-        // The parts before the one that failed are still what they were asked to be; nothing was wrong with them.
+        // The parts before the failed one are logged unchanged, and report OK.
         const error = body.type === OpCode.error ? body.err : ErrorCode.OK;
         return { body, error, stat: undefined };
       }
       const { error, node } = this.#applyBody(header, body, changes);
-      // As it is between this part and the next.
+      // Take the Stat now, before the next part changes it.
       return { body, error, stat: node === undefined ? undefined : this.tree.stat(node) };
     });
   }
@@ -221,8 +221,8 @@ export class Database {
   }
 
   /**
-   * Deletes the session and its ephemerals: those that the leader listed, even when they are missing here, so that a replay
-   * leaves the same pzxids; and then all that are left, so that none outlives its session.
+   * Deletes a session and its ephemerals. The leader's list comes first, even paths that are missing here, so that a
+   * replay gives the same pzxids. Any remaining ephemerals follow, so that none outlives its session.
    */
   #closeSession({ sessionId, zxid }: TxnHeader, paths: readonly string[], changes: Change[]): void {
     for (const path of paths) this.#delete(path, zxid, changes);
@@ -232,13 +232,13 @@ export class Database {
   }
 }
 
-/** What a database starts with. */
+/** The initial contents of a database. */
 export interface DatabaseContents {
   readonly tree?: DataTree;
   /** Timeouts in ms, by session. */
   readonly sessions?: Map<SessionId, number>;
   readonly lastZxid?: Zxid;
-  /** The zxid behind which the digests of transactions are those of the tree; undefined if nobody knows. */
+  /** Transaction digests must match the tree after this zxid. Undefined if unknown. */
   readonly digestsCountFrom?: Zxid | undefined;
 }
 
@@ -252,27 +252,27 @@ export interface DigestLogEntry {
 const DIGEST_LOG_BITS = 7;
 const DIGEST_LOG_ENTRIES_MAX = 1024;
 
-/** What a transaction did. */
+/** The result of applying a transaction. */
 export interface Applied {
   readonly txn: Txn;
   /**
-   * 0, or why nothing was done: the code of an error transaction, NODE_EXISTS or NO_NODE in a replay. Always 0 of a multi, as
-   * in the header of its reply: what went wrong stands in its results.
+   * 0, the code of an error transaction, or NODE_EXISTS or NO_NODE in a replay. A multi always has 0, like its reply
+   * header, and reports errors in `results`.
    */
   readonly error: number;
-  /** What watchers may be told, in the order in which it happened. */
+  /** The changes that may fire watches, in order. */
   readonly changes: readonly Change[];
   /** The znode that was created or changed, for the reply. Its slot is good until the next transaction is applied. */
   readonly node: Znode | undefined;
-  /** Of a multi, one for each part. */
+  /** For a multi: one result per part. */
   readonly results: readonly AppliedPart[] | undefined;
 }
 
-/** What a part of a multi did. */
+/** The result of one part of a multi. */
 export interface AppliedPart {
   readonly body: TxnBody;
   readonly error: number;
-  /** Of the znode that the part created or changed, as it was before the next part. */
+  /** The Stat of the created or changed znode, before the next part ran. */
   readonly stat: Stat | undefined;
 }
 
@@ -280,14 +280,14 @@ export interface AppliedPart {
 export type Change = {
   readonly path: string;
   readonly acl: readonly Acl[];
-  /** Of the data that was written. */
+  /** The size of the written data. */
   readonly bytes?: number;
   /** For the znodes of a quota: the ACL of the limited znode. */
   readonly quotaAcl?: readonly Acl[] | undefined;
 } & (
   | {
       readonly type: typeof EventType.NodeCreated | typeof EventType.NodeDeleted;
-      /** For the NodeChildrenChanged of the parent that comes with it. */
+      /** Decides who receives the parent's NodeChildrenChanged event. */
       readonly parentAcl: readonly Acl[];
     }
   | { readonly type: typeof EventType.NodeDataChanged }

@@ -7,7 +7,7 @@ export interface Member extends MemberAddresses {
   readonly type: 'participant' | 'observer';
   /** More addresses of the same server, on other networks (`multiAddress.enabled`). */
   readonly otherAddresses?: readonly MemberAddresses[];
-  /** Where clients go, where its line says so. */
+  /** The client address, if the `server.N` line has one. */
   readonly clientAddress?: MemberAddress | undefined;
 }
 
@@ -25,24 +25,25 @@ export interface MemberAddress {
 
 export interface EnsembleOptions {
   readonly members: readonly Member[];
-  /** Groups of voters, by number (`group.N`): a quorum is a majority of groups, each with the majority of its weight. */
+  /**
+   * Groups of voters, by number (`group.N`): a quorum is a majority of groups, each with the majority of its weight.
+   */
   readonly groups?: ReadonlyMap<number, readonly ServerId[]>;
-  /** Weights that are not 1 (`weight.N`); without groups they have no effect, as in the original. */
+  /** Weights that are not 1 (`weight.N`); without groups they have no effect, as in Apache ZooKeeper. */
   readonly weights?: ReadonlyMap<ServerId, number>;
-  /** Version of the configuration: 0 of a static one. */
+  /** The version of the configuration; 0 if it is static. */
   readonly version?: bigint;
 }
 
 /**
- * Who takes part, and what makes a quorum (`QuorumMaj`, `QuorumHierarchical`). A standalone server is an ensemble of one voter;
- * nothing else in the server knows the difference.
+ * The members and the quorum rule (`QuorumMaj`, `QuorumHierarchical`). A standalone server is an ensemble of one voter.
  */
 export class Ensemble {
   readonly #members: ReadonlyMap<ServerId, Member>;
   readonly #groups: ReadonlyMap<number, readonly ServerId[]>;
   readonly #weights: ReadonlyMap<ServerId, number>;
   readonly version: bigint;
-  /** Those who vote, in the order of their ids. */
+  /** The voting members, sorted by id. */
   readonly voters: readonly ServerId[];
 
   constructor({ members, groups = new Map(), weights = new Map(), version = 0n }: EnsembleOptions) {
@@ -53,7 +54,7 @@ export class Ensemble {
     this.voters = [...this.#members.values()].filter(({ type }) => type === 'participant').map(({ id }) => id);
   }
 
-  /** Of one voter, who needs nobody and is never dialled. */
+  /** Creates the ensemble of a standalone server: one voter without peer addresses. */
   static of(self: ServerId): Ensemble {
     const nowhere = { host: '', port: 0 };
     return new Ensemble({
@@ -61,7 +62,7 @@ export class Ensemble {
     });
   }
 
-  /** Whether there is nobody to agree with, and nobody to be dialled by. */
+  /** Whether this is the ensemble of a standalone server. */
   get isAlone(): boolean {
     const [only] = this.#members.values();
     return this.#members.size === 1 && only?.quorumAddress.port === 0;
@@ -93,7 +94,7 @@ export class Ensemble {
     return count * 2 > this.voters.length;
   }
 
-  /** As servers send it to each other, and as it stands in `/zookeeper/config`. */
+  /** The configuration text that servers exchange and store in `/zookeeper/config`. */
   get text(): string {
     const lines = [...this.#members.values()].map((member) => `server.${member.id}=${memberText(member)}`);
     for (const [group, ids] of this.#groups) lines.push(`group.${group}=${ids.join(':')}`);

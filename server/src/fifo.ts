@@ -1,12 +1,12 @@
 /**
- * First in, first out, in a ring: constant time at both ends, however long it is. (`Array.shift` moves all that is left, which
- * is felt at a thousand proposals under way.)
+ * A queue in a ring buffer, with constant-time `push` and `shift`. `Array.shift` moves all remaining items, which is
+ * noticeable with a thousand outstanding proposals.
  *
- * What was taken out is forgotten at once, and the ring stays the same one while it is long enough. An array that is replaced
- * now and then would keep what stood in it alive until the next full collection: a million creates left 150 MB of that.
+ * Removed items are released immediately, and the ring is replaced only to grow. A discarded array would keep its items
+ * alive until the next full garbage collection: a million creates left 150 MB that way.
  */
 export class Fifo<T> implements Iterable<T> {
-  /** A power of two long. Undefined outside of the `length` items from `#head` on. */
+  /** Its length is a power of two. Only the `length` slots from `#head` on hold items. */
   #ring: (T | undefined)[] = new Array(LENGTH_AT_FIRST).fill(undefined);
   #head = 0;
   #length = 0;
@@ -20,17 +20,17 @@ export class Fifo<T> implements Iterable<T> {
     this.#ring[this.#place(this.#length++)] = item;
   }
 
-  /** The oldest, which stays. */
+  /** Returns the oldest item without removing it. */
   peek(): T | undefined {
     return this.#ring[this.#head];
   }
 
-  /** The one that is `index` behind the oldest. There is one: `index` is below the length. */
+  /** Returns the item at `index`, counted from the oldest. `index` must be below `length`. */
   at(index: number): T {
     return this.#ring[this.#place(index)] as T; // Every place up to `#length` has an item.
   }
 
-  /** Takes out the oldest. */
+  /** Removes and returns the oldest item. */
   shift(): T | undefined {
     if (this.#length === 0) return undefined;
     const item = this.#ring[this.#head];
@@ -40,7 +40,10 @@ export class Fifo<T> implements Iterable<T> {
     return item;
   }
 
-  /** Takes out all but the oldest `length`. @returns what was taken out, oldest first */
+  /**
+   * Keeps only the oldest `length` items.
+   * @returns the removed items, oldest first
+   */
   cut(length: number): T[] {
     const taken: T[] = [];
     for (let i = length; i < this.#length; i++) {
@@ -55,7 +58,7 @@ export class Fifo<T> implements Iterable<T> {
     for (let i = 0; i < this.#length; i++) yield this.at(i);
   }
 
-  /** Where the item stands that is so many behind the oldest. */
+  /** Maps a queue index to a slot of the ring. */
   #place(index: number): number {
     return (this.#head + index) & (this.#ring.length - 1);
   }
@@ -65,7 +68,7 @@ export class Fifo<T> implements Iterable<T> {
     const items = [...this];
     this.#ring = [...items, ...new Array<undefined>(items.length).fill(undefined)];
     this.#head = 0;
-    // It may live on among old objects, and what it points to with it.
+    // The old ring may stay in the old generation, where it would keep its items alive.
     ring.fill(undefined);
   }
 }

@@ -1,10 +1,10 @@
 /**
- * What must be true, in production too. A broken invariant is a bug of this program or damage to its memory; the server stops,
- * because a wrong answer of a coordination service costs more than none.
+ * Assertions that also run in production. A broken invariant means a bug or corrupted memory. The server then stops,
+ * because a wrong answer from a coordination service is worse than none.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 
-/** A statement about the program's own state was false. Never caught to go on. */
+/** An internal assertion failed. The server never continues after this error. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
   readonly code = 'INVARIANT';

@@ -13,19 +13,19 @@ import { Learner } from './zab/learner.ts';
 import type { AnnouncedVersion, QuorumMessage } from './zab/messages.ts';
 import { type Proposal, proposalBytesMax } from './zab/proposal.ts';
 
-/** What a server is at the moment; the words are those that `srvr` prints. Undefined: it serves nobody. */
+/** A server's current role, as `srvr` prints it. A server without a role serves no clients. */
 export type Role = 'standalone' | 'leader' | 'follower' | 'observer';
 
 export type Input =
   | ZabInput
   | { readonly kind: 'notification'; readonly from: ServerId; readonly notification: Notification }
-  /** The connection for elections with this server has ended, or can't be made. */
+  /** The election connection to `server` was lost or can't be made. */
   | { readonly kind: 'unreachable'; readonly server: ServerId };
 
 export type Output =
   | Exclude<ZabOutput, { readonly kind: 'established' | 'abandoned' }>
   | Extract<ElectionOutput, { readonly kind: 'notify' }>
-  /** From now on it serves as this; undefined: it stops serving, for it looks for a leader. */
+  /** Serve in this role. Undefined means: stop serving, because an election begins. */
   | { readonly kind: 'roleChanged'; readonly role: Role | undefined; readonly reason: string };
 
 export interface QuorumPeerOptions {
@@ -33,13 +33,13 @@ export interface QuorumPeerOptions {
   readonly ensemble: Ensemble;
   /** Where the recovered history ends. */
   readonly lastZxid: Zxid;
-  /** The last proposals of it, for learners that lack them. Default: none. */
+  /** The last proposals of that history, for learners that lack them. Default: none. */
   readonly recent?: readonly Proposal[];
-  /** How many of them are kept. Not used by a server alone. */
+  /** How many recent proposals to keep. A standalone server ignores it. */
   readonly commitLogCount: number;
-  /** The largest request of a client. Default: 1 048 575 bytes. Not used by a server alone. */
+  /** The largest request of a client. Default: 1 048 575 bytes. A standalone server ignores it. */
   readonly frameBytesMax?: number;
-  /** As they are on the disk. Not used by a server alone. */
+  /** The stored epochs. A standalone server ignores them. */
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
   /** What this server announces to the others. Default: nothing. */
@@ -48,12 +48,12 @@ export interface QuorumPeerOptions {
   readonly counterMax?: number | undefined;
 }
 
-/** An election may go wrong a few times, and is held again at once; who is refused for good must not keep the others busy. */
+/** This many failed attempts are retried immediately. After that, a server backs off to spare its peers. */
 const FAILURES_AT_ONCE = 3;
-/** Then it rests, twice as long each time, for a tick at the most. */
+/** The first back-off. It doubles each time, up to one tick. */
 const REST_MS_MIN = 50;
 
-/** What a role wants that its server's state hangs on. */
+/** Outputs that `QuorumPeer` must see before they are passed on. */
 const CONCERNS_PEER: ReadonlySet<ZabOutput['kind']> = new Set([
   ...(['saveEpoch', 'truncate', 'receiveSnapshot', 'established', 'abandoned'] as const),
 ]);
@@ -61,11 +61,11 @@ const CONCERNS_PEER: ReadonlySet<ZabOutput['kind']> = new Set([
 const NOT_LEADING = 'this server does not lead';
 
 /**
- * - `alone`: the only voter of an ensemble that needs no election.
- * - `settling`: the disk is still busy with what an earlier role wanted: until that is done nobody knows what there is to vote with.
- *   And a server that was refused again and again rests: `until`.
- * - `looking`
- * - `leading`, `learning`: elected, from discovery on.
+ * - `alone`: a standalone server, which needs no election.
+ * - `settling`: waits for the previous role's disk writes, because its vote depends on them. After repeated failures it
+ *   also backs off until `until`.
+ * - `looking`: takes part in an election.
+ * - `leading`, `learning`: the election is over. These cover discovery and all later phases.
  */
 type Status =
   | { readonly kind: 'new' }
@@ -76,9 +76,9 @@ type Status =
   | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote };
 
 /**
- * Agreement as a state machine: inputs in, outputs out, no clock, socket, file or randomness inside. A server looks for a leader,
- * leads or follows, and looks again when that ends (`QuorumPeer.run`). An ensemble of one needs no votes: it leads from the start,
- * on the history that it recovered, and its epoch stays that of its log.
+ * Election and ZAB as one pure state machine, without clock, socket, file or randomness. A server looks for a leader,
+ * leads or follows, and looks again when that ends (`QuorumPeer.run`). A standalone server needs no votes. It leads
+ * from the start, with its recovered history and the epoch of its log.
  */
 export class QuorumPeer {
   readonly #self: ServerId;
@@ -91,15 +91,15 @@ export class QuorumPeer {
   #epochs: Epochs;
   #status: Status = { kind: 'new' };
   /**
-   * Who has come to this server as its leader before it has been elected by its own count: an election ends at each server in its
-   * own time. Emptied when it has a leader. (The original doesn't listen before it leads, and is dialled again.)
+   * Learners that connected before this server finished its own election; servers finish at different times. Cleared
+   * when the election ends. Apache ZooKeeper listens only once it leads, so its learners must redial.
    */
   readonly #early = new Map<LinkId, QuorumMessage>();
-  /** What the other members have told last while this server was settling. Emptied when it looks. */
+  /** The last notification that each member sent while this server was settling. The next election reads them. */
   readonly #unread = new Map<ServerId, Notification>();
-  /** Epochs being written, and changes of the history under way: agreement waits for them before it begins anew. */
+  /** Outstanding epoch writes and history changes. The next election waits for them. */
   #writes = 0;
-  /** Roles in a row that have ended before anybody was served. */
+  /** Consecutive attempts to lead or follow that were abandoned. Reset when a role is established. */
   #failures = 0;
   #nextLink = 1;
 
@@ -157,7 +157,7 @@ export class QuorumPeer {
     }
   }
 
-  /** The zxid that the next proposal must have. Only of who leads. */
+  /** The zxid that the next proposal must have. Only valid on a leader. */
   get nextZxid(): Zxid {
     const status = this.#status;
     if (status.kind === 'alone') return status.broadcast.nextZxid;
@@ -165,13 +165,13 @@ export class QuorumPeer {
     return status.leader.nextZxid;
   }
 
-  /** Of an established leader or learner. */
+  /** The elected leader; undefined during an election and on a standalone server. */
   get leader(): ServerId | undefined {
     if (this.#status.kind === 'leading') return this.#self;
     return this.#status.kind === 'learning' ? this.#status.learner.leader : undefined;
   }
 
-  /** What the leader of this learner has announced. */
+  /** The version that this learner's leader has announced. */
   get leaderVersion(): AnnouncedVersion {
     return this.#status.kind === 'learning' ? this.#status.learner.leaderVersion : undefined;
   }
@@ -184,12 +184,12 @@ export class QuorumPeer {
     return status.kind === 'alone' ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
   }
 
-  /** Who follows and observes this server, and how many syncs wait; undefined of who doesn't lead. */
+  /** The leader's epoch, learners and pending syncs; undefined unless this server leads. */
   get reign(): Pick<Leader, 'epoch' | 'learner' | 'learners' | 'pendingSyncs'> | undefined {
     return this.#status.kind === 'leading' ? this.#status.leader : undefined;
   }
 
-  /** A number for a stream that came, or will be made. */
+  /** Allocates the id for a new incoming or outgoing stream. */
   nextLink(): LinkId {
     return this.#nextLink++ as LinkId;
   }
@@ -225,8 +225,8 @@ export class QuorumPeer {
   }
 
   /**
-   * @param now for timeouts. It leaves out the time for which this server was frozen: the others were not silent meanwhile
-   * @param clockMs for leases: the machine's clock, which leaves out nothing
+   * @param now time for timeouts. It excludes this server's own freezes, so they don't count as silence of its peers
+   * @param clockMs time for leases: the machine's monotonic clock, including freezes
    */
   step(input: Input, now: Millis, clockMs = now): Output[] {
     switch (input.kind) {
@@ -287,7 +287,7 @@ export class QuorumPeer {
     }
   }
 
-  /** Sends the leader what a learner's clients want of it; nothing while there is none. */
+  /** Sends a message to the leader on behalf of clients. Does nothing without a leader. */
   toLeader(message: QuorumMessage): Output[] {
     if (this.#status.kind !== 'learning') return [];
     return this.#status.learner.send(message) as Output[]; // sends only
@@ -381,7 +381,7 @@ export class QuorumPeer {
   #onNotification(from: ServerId, notification: Notification, now: Millis): Output[] {
     const status = this.#status;
     if (status.kind === 'looking') {
-      // Who doesn't vote asks only.
+      // A notification from a non-voter is only a query.
       if (!this.#ensemble.isVoter(from)) return [this.#election.tell(from)] as Output[];
       return this.#elect(this.#election.onNotification(from, notification, now), now);
     }
@@ -391,7 +391,7 @@ export class QuorumPeer {
     return [{ kind: 'notify', to: from, notification: this.#currentVote(status) }];
   }
 
-  /** For those who look for a leader: whom this server follows, and in which epoch. */
+  /** Builds the reply to a server that is still looking: the current leader and epoch. */
   #currentVote(status: Extract<Status, { readonly vote: Vote }>): Notification {
     const role = status.kind === 'leading' ? status.leader : status.learner;
     const state = status.kind === 'leading' ? 'LEADING' : this.#isVoter ? 'FOLLOWING' : 'OBSERVING';
@@ -405,7 +405,7 @@ export class QuorumPeer {
     };
   }
 
-  /** Begins to look for a leader, as soon as the disk is done with what was before, and not in a hot loop. */
+  /** Starts an election once disk writes have finished and the back-off has passed. */
   #look(now: Millis): Output[] {
     const restMs = this.#failures <= FAILURES_AT_ONCE ? 0 : REST_MS_MIN * 2 ** (this.#failures - FAILURES_AT_ONCE - 1);
     this.#status = { kind: 'settling', until: now + Math.min(restMs, this.#timing.tickTimeMs) };
@@ -456,10 +456,10 @@ export class QuorumPeer {
     return [...closes, ...this.#follow(learner.start(), now)];
   }
 
-  // --- what the roles want ------------------------------------------------------------------------------------------
+  // --- outputs of Leader and Learner ---
 
   #follow(outputs: ZabOutput[], now: Millis): Output[] {
-    // What most steps lead to is for others.
+    // Fast path: most outputs don't affect this state machine.
     if (!outputs.some(({ kind }) => CONCERNS_PEER.has(kind))) return outputs as Output[];
     return outputs.flatMap((output): Output[] => {
       switch (output.kind) {
