@@ -16,14 +16,14 @@ export const ADLER32_EMPTY = 1;
 
 /**
  * The checksum of `bytes`, unsigned 32-bit.
- * @param checksum the checksum of the bytes before them, to go on from
+ * @param checksum the checksum of the bytes before them, to continue from
  */
 export function adler32(bytes: Uint8Array, checksum: number = ADLER32_EMPTY): number {
   let low = checksum & 0xffff;
   let high = checksum >>> 16;
   for (let at = 0; at < bytes.length; ) {
     const end = Math.min(at + BLOCK_BYTES, bytes.length);
-    // In range: `end` is at most the length. Eight at a time take two thirds of the time.
+    // The indices are in range, because `end` is at most the length. Unrolling by eight saves a third of the time.
     for (const last = end - 7; at < last; at += 8) {
       low += bytes[at] as number;
       high += low;

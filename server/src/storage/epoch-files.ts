@@ -4,8 +4,8 @@ import { replaceFile } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 
 /**
- * The files `acceptedEpoch` and `currentEpoch` beside the snapshots (`QuorumPeer`, `AtomicFileOutputStream`): a decimal number,
- * written to a file `….tmp`, synced, renamed over the old one.
+ * The files `acceptedEpoch` and `currentEpoch` beside the snapshots (`QuorumPeer`, `AtomicFileOutputStream`): a decimal
+ * number, written to a file `….tmp`, synced, renamed over the old one.
  */
 export type EpochFile = 'acceptedEpoch' | 'currentEpoch';
 
@@ -14,25 +14,25 @@ export interface SavedEpochs {
   readonly current: Epoch;
 }
 
-/** Of a server that has never taken part in an ensemble. */
+/** The epochs of a server that has never taken part in an ensemble. */
 export const epochsOf = (lastZxid: Zxid): SavedEpochs => ({ accepted: epochOf(lastZxid), current: epochOf(lastZxid) });
 
 /**
- * What is on the disk; a server that has never taken part has the epoch of its history.
+ * Reads the saved epochs. A server that has never joined an ensemble uses the epoch of its last transaction.
  *
- * The history may be of a later epoch than the current one: synchronization makes the history durable first, and a server may die
- * in between. It goes on with the lower epoch, whose claim is the smaller one, and is synchronized again: it has not acknowledged
- * NEWLEADER. (The original, which saves the epoch first, does not start then, and takes `currentEpoch.tmp` where there is one;
- * that file is not needed here.)
+ * The history may have a later epoch than `currentEpoch`. Synchronization makes the history durable first, and the
+ * server may crash before it saves the epoch. It has not acknowledged NEWLEADER then, so it continues with the lower
+ * epoch and is synchronized again. (Apache ZooKeeper saves the epoch first. In this state it uses `currentEpoch.tmp` if
+ * that exists, or refuses to start. This server does not need that file.)
  *
- * @throws StorageError if a file holds no epoch, or they are at odds with each other or with the history
+ * @throws StorageError if a file holds no epoch, or the files contradict each other or the history
  */
 export function readEpochs(disk: Disk, lastZxid: Zxid): SavedEpochs {
   const names = disk.list();
   const ofHistory = epochOf(lastZxid);
   const savedAccepted = readEpoch(disk, names, 'acceptedEpoch');
   const accepted = savedAccepted ?? ofHistory;
-  // Who has accepted an epoch, and begun none, claims nothing for what it has.
+  // A server that has accepted an epoch but never entered one claims epoch 0 for its history.
   const current = readEpoch(disk, names, 'currentEpoch') ?? (savedAccepted === undefined ? ofHistory : toEpoch(0));
   const problem =
     ofHistory > accepted

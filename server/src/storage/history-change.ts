@@ -19,11 +19,12 @@ import { logName } from './txn-log-format.ts';
 import { readTxnLog } from './txn-log-reader.ts';
 
 /**
- * How a learner's files become its leader's: cut behind a transaction, or replaced by a snapshot (`FileTxnLog.truncate`, and the
- * SNAP branch of `Learner.syncWithLeader`). Nobody may write to the log meanwhile, and afterwards the folder is recovered anew.
+ * Aligns a learner's files with its leader, by truncating the log or installing a snapshot (`FileTxnLog.truncate`, and
+ * the SNAP branch of `Learner.syncWithLeader`). The log must not be written meanwhile. Afterwards the server recovers
+ * from the folder again.
  *
- * What must hold: whatever a crash leaves is a history that this server had before, or the new one (ZOOKEEPER-2832); snapshots
- * that have what was dropped go with it.
+ * Invariants: a crash leaves either an earlier history of this server or the new one (ZOOKEEPER-2832). Snapshots that
+ * contain dropped transactions are removed too.
  */
 export interface Folders {
   readonly logDisk: Disk;
@@ -32,8 +33,8 @@ export interface Folders {
 }
 
 /**
- * Whether the files have the history up to `zxid`, so that it can be cut there. Before a snapshot that came from a leader there is
- * nothing, or what a crash has left of the history before it: cut there, something else would be left.
+ * Whether the files hold the history up to `zxid`, so that it can be truncated there. Files older than a snapshot from
+ * a leader can only be leftovers of a crash. Truncating there would leave a different history.
  * @throws StorageError when the log that should have the transaction can't be read
  */
 export function goesBackTo({ logDisk, snapshotDisk }: Folders, zxid: Zxid): boolean {
@@ -58,7 +59,7 @@ function hasTransaction(disk: Disk, log: string, wanted: Zxid): boolean {
   }
 }
 
-/** Drops all transactions behind `after`, to which the files {@link goesBackTo go back}. @param done called when that is durable */
+/** Drops all transactions after `after`. Check {@link goesBackTo} first. @param done called when that is durable */
 export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid, done: Done): void {
   const logs = logsInOrder(logDisk.list());
   const [first, ...later] = logsFrom(logs, after);
@@ -78,7 +79,7 @@ export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid,
   inOrder(steps, done);
 }
 
-/** One durably before the other: whatever a crash leaves of them follows what stands before them. */
+/** Removes the newest log first and syncs after each removal, so that a crash leaves no gap. */
 const removeFromTheEnd = (disk: Disk, logs: readonly string[]): Step[] =>
   logs.toReversed().flatMap((name): Step[] => [(next) => disk.remove(name, next), (next) => disk.syncDirectory(next)]);
 
@@ -115,13 +116,13 @@ function endOf(disk: Disk, name: string, after: Zxid): number {
   }
 }
 
-/** How far a history that is given up was durable says nothing any more. */
+/** Removes the synced mark, which is meaningless for a discarded history. */
 const forgetMark = (disk: Disk): Step[] =>
   disk.list().includes(SYNCED_MARK_NAME)
     ? [(next) => disk.remove(SYNCED_MARK_NAME, next), (next) => disk.syncDirectory(next)]
     : [];
 
-/** A snapshot that comes from the leader, on its way into the folder. */
+/** Writes a snapshot from the leader into the folder as it arrives. */
 export class ReceivedSnapshot {
   readonly #folders: Folders;
   readonly #zxid: Zxid;
@@ -129,7 +130,7 @@ export class ReceivedSnapshot {
   readonly #onWritten: () => void;
   #checksum = ADLER32_EMPTY;
   #position = 0;
-  /** Arrived and not on its way to the file yet. */
+  /** Received chunks that wait to be written. */
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #isWriting = false;
@@ -138,7 +139,7 @@ export class ReceivedSnapshot {
   #done: Done | undefined;
 
   /**
-   * @param onWritten {@link queuedBytes} has become less
+   * @param onWritten called when {@link queuedBytes} has decreased
    * @throws when the file can't be opened
    */
   constructor(folders: Folders, zxid: Zxid, onWritten: () => void = () => undefined) {
@@ -150,7 +151,7 @@ export class ReceivedSnapshot {
     writer.writeInt(SNAPSHOT_MAGIC);
     writer.writeInt(SNAPSHOT_VERSION);
     writer.writeLong(SNAPSHOT_DBID);
-    // In front of all that arrives while the file is being emptied.
+    // Queue the header first, because data may arrive while the file is being truncated.
     this.#queue.push(writer.take());
     this.#isWriting = true;
     this.#file.truncate(0, (error) => {
@@ -160,29 +161,29 @@ export class ReceivedSnapshot {
     });
   }
 
-  /** Bytes that have arrived and wait for the file. Whoever writes bounds them by looking here. */
+  /** Received bytes that wait to be written. The caller must check this to apply backpressure. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** The next part of its contents. */
+  /** Appends the next part of the contents. */
   write(bytes: Uint8Array): void {
-    // Of the stream's own memory, which may be a chunk shared by others.
+    // Copy the bytes, because the stream may share its chunk with other data.
     this.#queue.push(Buffer.from(bytes));
     this.#queuedBytes += bytes.length;
     this.#writeNext();
   }
 
   /**
-   * All has arrived: makes it the folder's history.
-   * @param done called when it is, durably, and nothing of the former one is left
+   * Makes the complete snapshot the folder's history.
+   * @param done called when the snapshot is durable and the old history is removed
    */
   install(done: Done): void {
     this.#done = done;
     this.#writeNext();
   }
 
-  /** It will not arrive whole. */
+  /** Gives up an incomplete snapshot. */
   abandon(): void {
     this.#failure ??= new Error(`snapshot ${toHex(this.#zxid)} did not arrive whole`);
     if (!this.#isWriting) this.#finish();
@@ -236,7 +237,10 @@ export class ReceivedSnapshot {
     });
   }
 
-  /** From the rename on the folder has the leader's history; what is left of the old one must not be taken for its end. */
+  /**
+   * The rename switches the folder to the leader's history. The old files must go, or they could pass for its
+   * continuation.
+   */
   #publish(done: Done): void {
     const { logDisk, snapshotDisk } = this.#folders;
     const name = snapshotName(this.#zxid);

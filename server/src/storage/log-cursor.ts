@@ -7,7 +7,9 @@ import { FileWindow, findAt, type TxnLogEntry } from './txn-log-reader.ts';
 
 export interface LogCursorOptions {
   readonly disk: Disk;
-  /** From here on the logs were replayed, or written, by this server: they are its history, also where an epoch begins. */
+  /**
+   * This server has replayed or written the logs from this zxid on. They are its history, even across epoch boundaries.
+   */
   readonly provenFrom: Zxid;
 }
 
@@ -15,17 +17,17 @@ export interface LogCursorOptions {
 interface Place {
   readonly file: string;
   readonly offset: number;
-  /** The one before it. */
+  /** The zxid of the previous transaction. */
   readonly zxid: Zxid;
 }
 
 /**
- * A place in the log of a server that serves: from there on the log is read while it is being written, rolled and purged
+ * A position in the log of a running server. It reads the log while that is written, rolled and purged
  * (`ZKDatabase.getProposalsFromTxnLog`). Nothing is open between two reads.
  *
- * What must hold: what is read follows, without a gap, what the cursor stands behind (ZOOKEEPER-2418). Before the snapshot that the
- * server recovered from, that an epoch begins says nothing: a server of 3.8 that was sent a snapshot leaves its old logs, with what was
- * never agreed on at their end, in front of the new ones. Within an epoch a zxid is one transaction, and a later one vouches for it.
+ * Invariant: each read continues without a gap from the cursor's position (ZOOKEEPER-2418). An epoch boundary before
+ * the recovery snapshot proves no continuity. A 3.8 server that receives a snapshot keeps its old logs, which may end
+ * in uncommitted transactions. Within an epoch, a zxid identifies one transaction, and a later zxid confirms it.
  */
 export class LogCursor {
   readonly #disk: Disk;
@@ -37,12 +39,12 @@ export class LogCursor {
     this.#provenFrom = provenFrom;
   }
 
-  /** The transaction that it stands behind; undefined before it was moved. */
+  /** The last transaction that the cursor has passed. Undefined before the first move. */
   get zxid(): Zxid | undefined {
     return this.#place?.zxid;
   }
 
-  /** The same place again. */
+  /** An independent cursor at the same position. */
   copy(): LogCursor {
     const copy = new LogCursor({ disk: this.#disk, provenFrom: this.#provenFrom });
     copy.#place = this.#place;
@@ -50,9 +52,8 @@ export class LogCursor {
   }
 
   /**
-   * Moves behind the last transaction that is not behind `zxid`. Yields the bytes of each that it passes: whoever runs it gives others
-   * their turn in between.
-   * @returns whether the log goes back so far; otherwise it stands at the log's beginning, as if behind `zxid`
+   * Moves past all transactions up to `zxid`. Yields the size of each, so that the caller can pause in between.
+   * @returns whether the log reaches back to `zxid`; if not, the cursor is at the start of the log, as if after `zxid`
    * @throws when the disk can't be read
    */
   *moveTo(zxid: Zxid): Generator<number, boolean> {
@@ -70,8 +71,8 @@ export class LogCursor {
   }
 
   /**
-   * What follows, up to and with `upTo`, which must be durable. After each, the cursor stands behind it.
-   * @throws StorageError LOG_GAP for what is not there, or what the disk says when it can't be read
+   * Yields the next transactions up to and including `upTo`, which must be durable. The cursor advances past each.
+   * @throws StorageError LOG_GAP for a missing transaction, or the disk's error if a read fails
    */
   *read(upTo: Zxid): Generator<TxnLogEntry, void> {
     if (this.#place === undefined) throw this.#gap('there is no log', this.#disk.name);
@@ -79,7 +80,7 @@ export class LogCursor {
     while (place.zxid < upTo) {
       const { file } = place;
       for (const { entry, endOffset } of this.#entriesOf(file, place.offset)) {
-        // A server of 3.8 logs some twice (ZOOKEEPER-4685).
+        // A 3.8 server logs some transactions twice (ZOOKEEPER-4685).
         if (entry.zxid <= place.zxid) continue;
         if (entry.zxid > upTo || !this.#follows(place.zxid, entry.zxid)) {
           throw this.#gap(`zxid ${toHex(entry.zxid)} is the next one`, file, place.zxid);
@@ -95,12 +96,12 @@ export class LogCursor {
     }
   }
 
-  /** Ends where there is none any more, whatever stands there. */
+  /** Yields entries until it meets anything that is not a valid entry. */
   *#entriesOf(
     name: string,
     offset: number,
   ): Generator<{ readonly entry: TxnLogEntry; readonly endOffset: number }, void> {
-    // Opening a file that was removed would make another one.
+    // Opening a file that was removed would create it again.
     if (!this.#disk.list().includes(name)) return;
     const file = this.#disk.open(name);
     try {

@@ -17,8 +17,8 @@ export interface LogNoteOptions {
 export const LOG_NOTE_NAME = 'txnlog-location';
 
 /**
- * Says that a server has a transaction log, and where, for the case that the disk of the log isn't mounted. Without the note an empty
- * folder would pass for the log of a server that has never written one, and everything since the last snapshot would be lost.
+ * Records where the transaction log is, to detect a log disk that is not mounted. Without the note an empty folder
+ * would pass for the log of a server that has never written one, and everything since the last snapshot would be lost.
  *
  * What must hold: the note is durable before the first record of the log, and gone before the last log file is removed.
  */
@@ -41,7 +41,7 @@ export class LogNote {
     throw new StorageError('LOG_MISSING', `${what} ${way}`, { file: logDisk.name });
   }
 
-  /** There is a log now, or will be. It goes on without the note if that can't be written. */
+  /** Writes the note for an existing or imminent log. If that fails, it warns and continues. */
   keep(done: Done): void {
     const { disk, logDisk, isLogApart, runLog } = this.#options;
     if (this.#isKept || !isLogApart) return done(null);
@@ -59,7 +59,7 @@ export class LogNote {
     });
   }
 
-  /** The log is given up. */
+  /** Removes the note before the log is discarded. */
   drop(done: Done): void {
     const { disk } = this.#options;
     this.#isKept = false;

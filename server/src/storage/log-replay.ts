@@ -22,7 +22,9 @@ import { readTxnLog, type TxnLogEnd, type TxnLogEntry } from './txn-log-reader.t
 
 /** What the logs are replayed into. */
 export interface Replay {
-  /** Applies the next transaction. It and its bytes are views of a chunk of the file: what is kept must be copied. */
+  /**
+   * Applies the next transaction. It and its bytes are views of a chunk of the file, so copy anything that you keep.
+   */
   apply(txn: Txn, bytes: Uint8Array): void;
 }
 
@@ -35,7 +37,7 @@ export type ReplayStart =
   /** Nothing, and the logs are trusted to begin where they do (`snapshot.trust.empty`). */
   | { readonly kind: 'trust' };
 
-/** Remains of a write that a crash cut short: nothing that was ever acknowledged. */
+/** The remains of a write that a crash interrupted. They were never acknowledged. */
 export interface TornTail {
   readonly file: string;
   /** The size that the file should have. */
@@ -43,7 +45,7 @@ export interface TornTail {
   readonly problem: string;
 }
 
-/** A part of a log of which nobody knows whether it is on the disk, though it can be read. */
+/** A part of a log that is readable but may not be durable. */
 export interface UnprovenTail {
   readonly file: string;
   /** Bytes from here on, up to the end of the last transaction. */
@@ -54,26 +56,27 @@ export interface UnprovenTail {
 export interface Replayed {
   /** The last transaction of the history, in the logs or before them; 0 if there is none. */
   readonly lastZxid: Zxid;
-  /** How many were replayed. */
+  /** How many transactions were replayed. */
   readonly transactions: number;
   /** The logs that were read and hold transactions, in order. */
   readonly files: readonly string[];
   readonly tornTails: readonly TornTail[];
   /** Logs without a single transaction, as a crash right after a roll leaves them. */
   readonly emptyFiles: readonly string[];
-  /** Of the last log that holds transactions. */
+  /** The tail of the last log that holds transactions. */
   readonly unprovenTail: UnprovenTail | undefined;
 }
 
 /**
- * Replays the logs of a folder in zxid order, from behind a snapshot on. Changes nothing on the disk, see {@link repairLogs}.
+ * Replays the logs of a folder in zxid order, starting after a snapshot. Changes nothing on the disk, see
+ * {@link repairLogs}.
  *
- * What must hold of the history: zxids rise, without gaps within an epoch, and an epoch starts at counter 1 (LOG-2); it reaches
- * as far as the folder's mark says that it was durable. What stands in the logs up to the snapshot's zxid doesn't matter, and nor
- * does a transaction that the same log has already: a follower of 3.8 logs what it is sent of a new epoch each time it has to begin
- * anew (ZOOKEEPER-4685).
+ * Invariants: zxids increase without gaps within an epoch, and each epoch starts at counter 1 (LOG-2). The history
+ * reaches the zxid in the synced mark. Transactions up to the snapshot's zxid are skipped, and so are duplicates within
+ * one log. A 3.8 follower logs the transactions of a new epoch again whenever it restarts synchronization
+ * (ZOOKEEPER-4685).
  *
- * @throws StorageError where it doesn't hold: serving a part of the history would be serving guesses
+ * @throws StorageError if an invariant is violated, because the server must not serve a partial history
  */
 export function replayLogs(disk: Disk, start: ReplayStart, database: Replay): Replayed {
   const names = logsInOrder(disk.list());
@@ -108,17 +111,20 @@ export function logsInOrder(names: readonly string[]): string[] {
   return logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1)).map((log) => log.name);
 }
 
-/** Of logs in order, those that may have a transaction behind `zxid`: the last one that starts at it or before, and all later. */
+/**
+ * Selects from sorted logs those that may have a transaction after `zxid`: the last one that starts at it or before,
+ * and all later.
+ */
 export function logsFrom(logs: readonly string[], zxid: Zxid): string[] {
   const first = logs.findLastIndex((name) => (zxidOfLogName(name) ?? ZERO_ZXID) <= zxid);
   return logs.slice(Math.max(first, 0));
 }
 
 /**
- * Repairs what a replay found: torn ends are cut off, empty logs removed, and what was read is made durable, because after a
- * crash of the process alone it may only be in the operating system's memory. There a sync alone is not enough: after one that
- * has failed the system takes what it has for written, and the next one says that all is well. So the end is written again.
- * Nothing may be appended, and nothing that was read may be shown to anyone, before `done`, which is never called within the call.
+ * Repairs the logs after a replay: truncates torn tails, removes empty logs, and makes the replayed data durable. After
+ * a process crash, that data may exist only in the page cache. A sync is not enough, because after a failed sync the
+ * system treats the pages as written and reports success. The tail is therefore written again. Do not append or serve
+ * replayed data before `done`, which is never called synchronously.
  */
 export function repairLogs(disk: Disk, { files, tornTails, emptyFiles, unprovenTail }: Replayed, done: Done): void {
   const steps: Step[] = [(next) => disk.syncDirectory(next)];
@@ -134,7 +140,7 @@ export function repairLogs(disk: Disk, { files, tornTails, emptyFiles, unprovenT
   inOrder(steps, done);
 }
 
-/** Puts the bytes where they are already. */
+/** Rewrites the bytes in place. */
 function writeAgain(file: DiskFile, { from, to }: UnprovenTail, done: Done): void {
   const go = (at: number): void => {
     if (at >= to) return done(null);
@@ -149,10 +155,10 @@ function writeAgain(file: DiskFile, { from, to }: UnprovenTail, done: Done): voi
   go(from);
 }
 
-/** At a time. */
+/** The size of one rewrite. */
 const REWRITE_BYTES = 1024 * 1024;
 
-/** @returns how its entries ended, and where those end that the mark says are durable */
+/** @returns how the entries ended, and the offset up to which the synced mark proves them durable */
 function replayFile(
   disk: Disk,
   name: string,
@@ -171,7 +177,7 @@ function replayFile(
       if (next.done === true) return { end: next.value, proven: unprovenFrom ?? (isProven ? next.value.offset : 0) };
       const { zxid, offset } = next.value;
       if (synced !== undefined && zxid <= synced) isProven = true;
-      // Without a first transaction that is, the header may not be either.
+      // If the first transaction is not proven durable, neither is the header.
       else unprovenFrom ??= isProven ? offset : 0;
       history.replay(next.value, name, earlier);
     }
@@ -180,19 +186,19 @@ function replayFile(
   }
 }
 
-/** What a log holds before a place in it. Read only when that is asked for, which is seldom. */
+/** The earlier entries of a log, for detecting duplicates. They are rarely needed, so they are read lazily. */
 class EarlierEntries {
   readonly #entries: Iterator<TxnLogEntry>;
   /** By zxid, the checksum of the transaction. */
   readonly #checksums = new Map<Zxid, number>();
-  /** The first one that is not among them yet. */
+  /** The first entry that is not in `#checksums` yet. */
   #next: TxnLogEntry | undefined;
 
   constructor(file: DiskFile, name: string) {
     this.#entries = readTxnLog(file, name);
   }
 
-  /** Whether this transaction stands in the log before, the same to the byte. */
+  /** Whether the log has an earlier entry with the same zxid and checksum. */
   has({ zxid, bytes, offset }: TxnLogEntry): boolean {
     this.#next ??= this.#read();
     for (; this.#next !== undefined && this.#next.offset < offset; this.#next = this.#read()) {
@@ -220,7 +226,7 @@ class History {
   /** 0 before the first. */
   last: Zxid;
   transactions = 0;
-  /** Replayed, and passed over because the snapshot has them. */
+  /** All entries seen, including those skipped because the snapshot has them. */
   entries = 0;
   readonly #start: ReplayStart;
   readonly #database: Replay;
@@ -233,7 +239,7 @@ class History {
     this.last = start.kind === 'snapshot' ? start.zxid : ZERO_ZXID;
   }
 
-  /** @param earlier what stands in the same file before */
+  /** @param earlier the preceding entries of the same file */
   replay(entry: TxnLogEntry, file: string, earlier: EarlierEntries): void {
     const place = { file, offset: entry.offset, zxid: this.last };
     if (file !== this.#file && entry.zxid !== zxidOfLogName(file)) {
@@ -254,7 +260,7 @@ class History {
     this.transactions++;
   }
 
-  /** A transaction that nobody would have proposed is damage in the file, and no broken invariant of this program. */
+  /** Reports an impossible transaction as file damage, and not as a violated invariant. */
   #apply(decoded: Txn, bytes: Uint8Array, place: Place): void {
     const problem = nonsenseIn(decoded.body);
     if (problem !== undefined) throw senseless(decoded, problem, place);
@@ -283,13 +289,13 @@ class History {
 
   #follows(zxid: Zxid): boolean {
     if (zxid === this.last + 1n) return true;
-    // Without a snapshot, only the transaction 1 is certain to be the first: an epoch may have had one before.
+    // Without a snapshot, only zxid 1 is certainly the first transaction. Any other epoch may have had a predecessor.
     const known = this.#start.kind === 'snapshot' || this.transactions > 0;
     return known && zxid > this.last && epochOf(zxid) !== epochOf(this.last) && counterOf(zxid) === 1;
   }
 }
 
-/** Where a transaction stands; the zxid is that of the one before it. */
+/** The position of a transaction, with the zxid of the previous one. */
 interface Place {
   readonly file: string;
   readonly offset: number;
@@ -305,7 +311,7 @@ function decode(entry: TxnLogEntry, place: Place): Txn {
   }
 }
 
-/** What would spoil the tree, if there is such a thing: every other senseless change finds no znode to change. */
+/** Describes a transaction that would corrupt the tree. Other invalid changes find no znode and do no harm. */
 function nonsenseIn(body: TxnBody): string | undefined {
   switch (body.type) {
     case OpCode.create:

@@ -13,13 +13,13 @@ export interface MemoryDiskOptions {
   readonly soon: (run: () => void) => void;
   /** What the files contain at first. */
   readonly files?: Iterable<readonly [name: string, bytes: Uint8Array]>;
-  /** Sees every operation when it is asked for; with an error, the operation fails and changes nothing. */
+  /** Called when an operation is requested. If it returns an error, the operation fails and changes nothing. */
   readonly onOperation?: (operation: DiskOperation) => Error | undefined;
 }
 
 /**
- * A disk in memory: the folder of a server that need not outlive its process, and the disk of unit tests. It does what a real
- * one does, except that nothing is ever lost, so a sync has nothing to do.
+ * A disk in memory: the folder of a server that need not outlive its process, and the disk of unit tests. It does what
+ * a real one does, except that nothing is ever lost, so a sync has nothing to do.
  */
 export class MemoryDisk implements Disk {
   readonly name = 'memory';
@@ -93,7 +93,7 @@ export class MemoryDisk implements Disk {
 
 shareClasses({ MemoryDisk });
 
-/** The bytes, in a buffer that grows by doubling. Behind its size it is zeros. */
+/** The bytes, in a buffer that grows by doubling. The bytes beyond the file's size are zero. */
 class MemoryFile {
   #buffer: Uint8Array;
   #size: number;
@@ -163,7 +163,7 @@ class OpenMemoryFile implements DiskFile {
     this.#open = false;
   }
 
-  /** What was asked for before the file was closed is still done. */
+  /** Operations requested before the file was closed still complete. */
   #ask(kind: 'write' | 'sync' | 'truncate', run: () => void, done: Done): void {
     const open = this.#open;
     const runIfOpen = () => {

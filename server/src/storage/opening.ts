@@ -5,10 +5,10 @@ import { type Recovered, type RecoveryOptions, recover } from './recovery.ts';
 import type { Gzip, SnapshotCompression, SnapshotCompressor } from './snapshot-format.ts';
 import { Snapshots, type SnapshotsOptions } from './snapshots.ts';
 
-/** What recovery and snapshots need to know, but for what the one tells the other. */
+/** The options of recovery and snapshots, except those that opening derives. */
 export type OpeningOptions = RecoveryOptions &
   Omit<SnapshotsOptions, 'recoveredFrom' | 'compressor'> & {
-    /** How snapshots are written; those that there are may be otherwise. */
+    /** The compression of new snapshots. Existing ones may differ. */
     readonly compression: SnapshotCompression;
   };
 
@@ -20,8 +20,8 @@ export interface Opened {
 }
 
 /**
- * Opens a data folder: recovers what is in it, tells the operator what was found, and makes an empty folder one that has its
- * first snapshot, for without one logs may not be the whole history.
+ * Opens a data folder, recovers its contents and logs what was found. An empty folder gets a first snapshot, because
+ * logs alone may not be the whole history.
  *
  * @param opened called once
  */
@@ -51,13 +51,14 @@ export function openStorage(
 }
 
 /**
- * A znode that 3.5.3 gave a time to live. It looks like an ephemeral of a session that is long over, and would be deleted like one. Who has
- * such znodes has run the original with `emulate353TTLNodes` ever since: without, it deletes them, too.
+ * Finds a TTL znode in the format of ZooKeeper 3.5.3. It looks like an ephemeral of an expired session, and would be
+ * deleted like one. Apache ZooKeeper deletes such znodes too, unless it runs with `emulate353TTLNodes`.
  * @returns its path
  */
 export function oldTtlZnode({ tree, sessions }: Database): string | undefined {
   for (const sessionId of tree.sessionsWithEphemerals()) {
-    // The first bit, and the time in milliseconds: less than 34 years. Session ids have the time of their server's start there.
+    // The owner is the top bit plus a TTL in ms of under 34 years. Real session ids hold the server's start time in
+    // between.
     if (BigInt.asUintN(64, sessionId) >> 40n === 0x800000n && !sessions.has(sessionId)) {
       return tree.ephemeralsOf(sessionId)[0];
     }
@@ -65,7 +66,7 @@ export function oldTtlZnode({ tree, sessions }: Database): string | undefined {
   return undefined;
 }
 
-/** What an operator should know of what was found, and what became of it. */
+/** Logs what recovery found and repaired, and deletes orphaned ephemerals. */
 function tell(recovered: Recovered, database: Database, runLog: RunLog): void {
   const { snapshot, unusableSnapshots, unfinishedSnapshots, transactions, files, tornTails, emptyFiles, lastZxid } =
     recovered;
@@ -86,7 +87,7 @@ function tell(recovered: Recovered, database: Database, runLog: RunLog): void {
   runLog.info(`recovered ${from}${transactions} transactions from ${files.length} logs, up to zxid ${toHex(lastZxid)}`);
 }
 
-/** Without gzip on this machine nothing is compressed: a snapshot is worth more than its size. */
+/** Falls back to no compression if gzip is unavailable. A large snapshot is better than none. */
 const compressorOf = (compression: SnapshotCompression, gzip: Gzip | undefined): SnapshotCompressor => {
   if (compression !== 'gz') return { kind: compression };
   return gzip === undefined ? { kind: 'none' } : { kind: compression, gzip };

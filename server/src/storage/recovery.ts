@@ -14,7 +14,7 @@ export interface RecoveryOptions {
   readonly gzip?: Gzip | undefined;
   /** Compare the tree with the digest of the snapshot (`digest.enabled`). */
   readonly checkDigest: boolean;
-  /** So many of the last transactions are handed out as they stand in the log, for servers that lack them. Default: none. */
+  /** How many of the last log entries to return, for synchronizing other servers. Default: none. */
   readonly recentMax?: number;
   /** Without a snapshot, believe that the logs are the whole history (`snapshot.trust.empty`). */
   readonly trustEmpty: boolean;
@@ -27,9 +27,9 @@ export interface Recovered extends Replayed {
   readonly snapshot: SnapshotName | undefined;
   /** The last transactions, oldest first, without a gap up to the end. */
   readonly recent: readonly RecentEntry[];
-  /** Newer ones that can't be used, newest first. */
+  /** Newer snapshots that can't be used, newest first. */
   readonly unusableSnapshots: readonly UnusableSnapshot[];
-  /** Removed: the process that wrote them didn't get to their end. */
+  /** Snapshots that were never completed. Recovery removes them. */
   readonly unfinishedSnapshots: readonly string[];
 }
 
@@ -38,25 +38,28 @@ export interface UnusableSnapshot {
   readonly problem: string;
 }
 
-/** A whole history, replayed and durable; or why the server can't start from these files, with nothing on the disk changed. */
+/**
+ * A whole history, replayed and durable; or why the server can't start from these files, with nothing on the disk
+ * changed.
+ */
 export type RecoveryOutcome =
   | { readonly recovered: Recovered; readonly database: Database }
   | { readonly error: Error };
 
-/** Older ones are not looked at, as in the original. */
+/** Older snapshots are ignored, as in Apache ZooKeeper. */
 const CANDIDATES_MAX = 100;
 
 /**
- * Rebuilds the database, within the call: the newest snapshot that can be used, and the logs from there on (the original's
- * `FileTxnSnapLog.restore`). Then it repairs the folders. Nothing may be appended, and nothing that was read may be shown to
- * anyone, before `done`.
+ * Synchronously rebuilds the database from the newest usable snapshot and the logs after it (Apache ZooKeeper's
+ * `FileTxnSnapLog.restore`). Then it repairs the folders. Do not append or serve recovered data before `done`.
  *
- * A snapshot can be used if all its checksums are right; if the logs go on from its zxid without a gap; and if they reach the
- * zxid of its digest, for until then it may hold parts of transactions, and the tree then has that digest (SNAP-2). Otherwise
- * the next older one is taken. When there are snapshots and none of them can be used, the server doesn't start: taking that
- * for an empty folder is how data are lost (ZOOKEEPER-2325). Except that logs from transaction 1 on need no snapshot.
+ * A snapshot is usable if its checksums match and the logs continue from its zxid without a gap. The logs must also
+ * reach the zxid of its digest, because until then it may hold partial transactions. At that zxid, the tree must have
+ * that digest (SNAP-2). Otherwise the next older snapshot is tried. If none is usable, the server refuses to start,
+ * because treating the folder as empty would lose data (ZOOKEEPER-2325). Logs that start at transaction 1 need no
+ * snapshot.
  *
- * @param done called once; within the call if the files are refused, and later otherwise
+ * @param done called once; synchronously if the files are refused, and later otherwise
  */
 export function recover(options: RecoveryOptions, done: (outcome: RecoveryOutcome) => void): void {
   let restored: { recovered: Recovered; database: Database };
@@ -101,7 +104,7 @@ function restore(options: RecoveryOptions): { recovered: Recovered; database: Da
   };
 }
 
-/** The problem of the snapshots says more than that one is missing. */
+/** Replays the logs alone. If they need a snapshot, throws the snapshots' own problem, which is more informative. */
 function withoutSnapshot(
   disk: Disk,
   start: ReplayStart,
@@ -115,7 +118,7 @@ function withoutSnapshot(
   }
 }
 
-/** Why the snapshot can't be used, or what came of it. */
+/** Restores from one snapshot. Returns the result, or the reason why the snapshot is unusable. */
 function restoreFrom(
   candidate: SnapshotName,
   options: RecoveryOptions,
@@ -150,13 +153,13 @@ function restoreFrom(
       throw halfReplayed(candidate, digest, replayed.lastZxid);
     return { replayed, database, recent: recent.entries };
   } catch (error) {
-    // What is wrong with the logs an older snapshot doesn't mend.
+    // An older snapshot cannot fix a problem in the logs.
     if (error instanceof StorageError && /^(SNAPSHOT_|DIGEST_)/.test(error.code)) return error;
     throw error;
   }
 }
 
-/** A transaction as it stands in the log. */
+/** A transaction as stored in the log. */
 export interface RecentEntry {
   readonly zxid: Zxid;
   readonly bytes: Uint8Array;
@@ -208,7 +211,8 @@ function refuseMixedFolders({ logDisk, snapshotDisk }: RecoveryOptions): void {
 function repair({ logDisk, snapshotDisk }: RecoveryOptions, recovered: Recovered, done: Done): void {
   const steps: Step[] = recovered.unfinishedSnapshots.map((name) => (next) => snapshotDisk.remove(name, next));
   const { snapshot } = recovered;
-  // The original renames without syncing: what the logs are cut down to later must not vanish.
+  // Apache ZooKeeper renames snapshots without syncing. This one must be durable before the logs that it covers are
+  // purged.
   if (snapshot !== undefined) steps.push(onFile(snapshotDisk, snapshot.name, (file, next) => file.sync(next)));
   if (steps.length > 0) steps.push((next) => snapshotDisk.syncDirectory(next));
   inOrder([...steps, (next) => repairLogs(logDisk, recovered, next)], done);

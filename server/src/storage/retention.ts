@@ -7,21 +7,24 @@ import { inOrder, type Step } from './steps.ts';
 export interface RetentionOptions {
   readonly logDisk: Disk;
   readonly snapshotDisk: Disk;
-  /** So many snapshots are kept; at least 1. */
+  /** How many snapshots to keep; at least 1. */
   readonly snapshots: number;
-  /** A snapshot that is known to be good, because the server recovered from it or wrote it: it is kept if no newer one is. */
+  /**
+   * A snapshot that is known to be good, because the server recovered from it or wrote it: it is kept if no newer one
+   * is.
+   */
   readonly good: Zxid;
 }
 
-/** What isn't needed any more. */
+/** The files that are no longer needed. */
 export interface Obsolete {
   readonly snapshots: readonly string[];
   readonly logs: readonly string[];
 }
 
 /**
- * Which files may go: the snapshots older than the newest few, and the logs that none of those that stay needs (the original's
- * `PurgeTxnLog`). Only snapshots that look whole are counted among the few (ZOOKEEPER-3231).
+ * Finds the snapshots beyond the retention count, and the logs that no retained snapshot needs (Apache ZooKeeper's
+ * `PurgeTxnLog`). Only snapshots that look complete count as retained (ZOOKEEPER-3231).
  *
  * What must hold: a good snapshot stays, and all logs from it on (SNAP-3).
  */
@@ -39,7 +42,7 @@ export function obsoleteFiles({ logDisk, snapshotDisk, snapshots, good }: Retent
   };
 }
 
-/** Removes files. Snapshots first, oldest first: whatever is left at a crash, the logs that it needs are there. */
+/** Removes snapshots, oldest first, and then logs. Any snapshot that survives a crash still has its logs. */
 export function removeObsolete({ logDisk, snapshotDisk }: RetentionOptions, obsolete: Obsolete, done: Done): void {
   const oldestFirst = [...obsolete.snapshots].reverse();
   const steps: Step[] = [
@@ -59,7 +62,10 @@ export function removeObsolete({ logDisk, snapshotDisk }: RetentionOptions, obso
   inOrder(steps, done);
 }
 
-/** The original's quick test: long enough, and it ends as the last section does; a compressed file begins as it should. */
+/**
+ * Apache ZooKeeper's quick check: the file has a minimum size and an end marker. A compressed file needs only its magic
+ * bytes.
+ */
 function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
   const file = disk.open(name);
   try {

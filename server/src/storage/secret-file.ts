@@ -62,7 +62,9 @@ export class SecretFile {
     return this.#secret;
   }
 
-  /** Reads the file. A standalone server uses its secret from the start, so it saves a new one before `done` is called. */
+  /**
+   * Reads the file. A standalone server uses its secret from the start, so it saves a new one before `done` is called.
+   */
   open({ isAlone }: { readonly isAlone: boolean }, done: Done): void {
     try {
       this.#read();

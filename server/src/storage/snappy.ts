@@ -1,20 +1,21 @@
 /**
- * Snappy, in the form in which the original writes snapshots with it (snappy-java's `SnappyOutputStream`; the blocks are those of
+ * The Snappy stream format of Apache ZooKeeper's snapshots (snappy-java's `SnappyOutputStream`; the blocks are those of
  * google/snappy's `format_description.txt`):
  *
  *     stream  = 82 "SNAPPY" 00, version int 1, compatible int 1, chunk*
  *     chunk   = length int, block
- *     block   = length of what it becomes (varint), element*
+ *     block   = decompressed length (varint), element*
  *     element = literal: tag (length - 1) << 2 | 0, or 60 … 63 << 2 | 0 and the length - 1 in 1 … 4 bytes; the bytes
  *             | copy of 4 … 11 bytes: tag offset >> 8 << 5 | (length - 4) << 2 | 1, low byte of the offset
  *             | copy of 1 … 64 bytes: tag (length - 1) << 2 | 2, offset in 2 bytes; or | 3, offset in 4 bytes
  *
- * Numbers in blocks are little-endian, the others big-endian. A copy repeats what stands `offset` bytes before, and may overlap itself.
+ * Numbers in blocks are little-endian, the others big-endian. A copy repeats the data `offset` bytes earlier, and may
+ * overlap itself.
  *
- * What must hold: nothing is allocated for a length that the bytes at hand can't become.
+ * Invariant: memory is allocated only for a length that the input can expand to.
  */
 
-/** Bytes that are not of this form: cut short, or saying what can't be. */
+/** The input is truncated or malformed. */
 export class SnappyError extends Error {
   override readonly name = 'SnappyError';
   readonly code = 'SNAPPY';
@@ -25,11 +26,11 @@ export const SNAPPY_HEADER: Uint8Array = Buffer.from('82534e41505059000000000100
 
 const MAGIC_BYTES = 8;
 const LENGTH_BYTES = 4;
-/** A copy of 64 bytes takes 3: what a block becomes has at most so many times its bytes. */
+/** The largest expansion factor of a block: a copy of 64 bytes takes 3. */
 const GROWTH_MAX = 22;
 
 /**
- * What a whole stream holds.
+ * Decompresses a whole stream.
  * @throws SnappyError
  */
 export function decompressSnappy(stream: Uint8Array): Uint8Array {
@@ -55,10 +56,10 @@ export function decompressSnappy(stream: Uint8Array): Uint8Array {
 }
 
 interface Block {
-  /** Of its elements, in the stream. */
+  /** The range of the block's elements in the stream. */
   readonly start: number;
   readonly end: number;
-  /** What it becomes. */
+  /** The decompressed length. */
   readonly length: number;
 }
 
@@ -101,30 +102,30 @@ function decompressBlock(bytes: Buffer, { start, end, length }: Block, out: Buff
     if (offset === 0 || offset > to - outStart || to + count > outEnd) {
       throw new SnappyError(`a copy of ${count} bytes from ${offset} before can't follow`);
     }
-    // Byte by byte, for it may repeat what it has just written.
+    // Copy byte by byte, because source and destination may overlap.
     for (let i = 0; i < count; i++, to++) out[to] = out[to - offset] ?? 0;
   }
   if (to !== outEnd) throw new SnappyError(`a block ends ${outEnd - to} bytes before it should`);
   return to;
 }
 
-/** Bytes behind the tag of a copy, by its last two bits. */
+/** Bytes after the tag of a copy, by its last two bits. */
 const MORE_BYTES = [0, 1, 2, 4];
 
-/** So far back copies reach: their offset has two bytes. */
+/** How far back a copy can reach with its two-byte offset. */
 const FRAGMENT_BYTES = 0x1_0000;
 const HASH_BITS = 14;
-/** A match is at least so long, and begins where so many bytes hash alike. */
+/** The minimum length of a match, and the number of bytes that are hashed to find one. */
 const MATCH_BYTES = 4;
 const COPY_BYTES_MAX = 64;
 
 /**
- * One chunk of a stream, behind {@link SNAPPY_HEADER} or other chunks: what is repeated within 64 KiB is copied, what is found first
- * is taken, as in google/snappy.
+ * Compresses one chunk, which follows {@link SNAPPY_HEADER} or another chunk. Takes the first match found within 64
+ * KiB, as google/snappy does.
  */
 export function compressSnappyChunk(bytes: Uint8Array): Uint8Array {
   const from = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  // No element is longer than what it stands for but by its tag and length.
+  // An element exceeds its source only by its tag and length.
   const out = Buffer.allocUnsafe(32 + from.length + Math.ceil(from.length / 6));
   let to = LENGTH_BYTES;
   let left = from.length;
@@ -138,7 +139,7 @@ export function compressSnappyChunk(bytes: Uint8Array): Uint8Array {
   return out.subarray(0, to);
 }
 
-/** @param heads where the last place of each hash is; @returns where it ends in `out` */
+/** @param heads the last position of each hash; @returns the end offset in `out` */
 function compressFragment(
   from: Buffer,
   start: number,
@@ -155,7 +156,7 @@ function compressFragment(
     const candidate = heads[hash] ?? -1;
     heads[hash] = at;
     if (candidate < 0 || from.readInt32LE(candidate) !== word) {
-      // Where nothing is repeated, ever fewer places are looked at.
+      // Take growing steps through data without matches.
       at += 1 + ((at - literal) >> 5);
       continue;
     }

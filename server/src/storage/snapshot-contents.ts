@@ -3,10 +3,10 @@ import type { Database } from '../database.ts';
 import { SECTION_END } from './snapshot-format.ts';
 
 /**
- * The contents of a snapshot, of a file or of one that is sent: session table, ACL table, znodes, and their end. The database is
- * shown as it is at the call; the slices are made as they are asked for, while transactions go on.
+ * Serializes a snapshot for a file or the network: session table, ACL table, znodes and end marker. It shows the
+ * database at the time of the call. Slices are produced on demand while transactions continue.
  *
- * Whoever asks must ask until the end, or `return()`: until then the tree keeps what changes.
+ * The caller must iterate to the end or call `return()`. Until then, the tree buffers the old state of changed znodes.
  */
 export function snapshotContents(database: Database, sliceBytes: number): Generator<Uint8Array, void, void> {
   const { tree } = database;
@@ -43,7 +43,7 @@ export function snapshotContents(database: Database, sliceBytes: number): Genera
   }
 
   const started = slices();
-  // From here on `return` runs what is behind `finally`.
+  // Start the generator, so that `return` runs its `finally` block.
   started.next();
   return started;
 }

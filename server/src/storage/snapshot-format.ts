@@ -13,12 +13,12 @@ import { toZxid, type Zxid } from 'zookeeper-protocol-ts';
  *     digest   = zxid long, version int 2, digest long               the tree's, when that zxid had been applied
  *     last     = zxid long                                           the last one applied while the file was written
  *
- * The root's path is empty; parents stand before their children. The name has the zxid of the last transaction whose work is
- * all in the file. A file of ours holds the work of no later one; the original writes while its tree changes, so in its files
- * there may be parts of later ones, and the log must be replayed over them at least up to the digest's zxid.
+ * The root's path is empty, and parents precede their children. The name has the zxid of the last transaction that the
+ * file fully contains. This server's snapshots contain nothing later. Apache ZooKeeper's are fuzzy and may contain
+ * parts of later transactions. The log must be replayed over them at least up to the digest's zxid.
  *
- * Compressed, all of it is one stream, of gzip (`.gz`) or of snappy (`.snappy`, see `snappy.ts`), and the checksums are over the
- * bytes inside.
+ * A compressed file is one stream, of gzip (`.gz`) or of snappy (`.snappy`, see `snappy.ts`). The checksums cover the
+ * uncompressed bytes.
  */
 
 /** "ZKSN" */
@@ -27,7 +27,7 @@ export const SNAPSHOT_VERSION = 2;
 export const SNAPSHOT_DBID = -1n;
 /** Ends the znodes, and each seal. */
 export const SECTION_END = '/';
-/** `checksum long`, and {@link SECTION_END} behind its length. */
+/** `checksum long`, and {@link SECTION_END} with its length prefix. */
 export const SEAL_BYTES = 13;
 export const DIGEST_SECTION_BYTES = 20;
 export const LAST_ZXID_SECTION_BYTES = 8;
@@ -44,7 +44,7 @@ const hexOf = (zxid: Zxid): string => BigInt.asUintN(64, zxid).toString(16);
 export const snapshotName = (zxid: Zxid, compression: SnapshotCompression = 'none'): string =>
   compression === 'none' ? `snapshot.${hexOf(zxid)}` : `snapshot.${hexOf(zxid)}.${compression}`;
 
-/** What it is called until it is whole and durable: a name in which nobody looks for a snapshot. */
+/** The temporary name of a snapshot until it is complete and durable. Recovery never loads such a file. */
 export const unfinishedSnapshotName = (zxid: Zxid): string => `unfinished-snapshot.${hexOf(zxid)}`;
 
 export const isUnfinishedSnapshotName = (name: string): boolean => UNFINISHED_NAME.test(name);
@@ -71,16 +71,16 @@ export function snapshotsIn(names: readonly string[]): SnapshotName[] {
     .sort((a, b) => (a.zxid > b.zxid ? -1 : 1));
 }
 
-/** With what a snapshot that is being written is compressed. */
+/** The compressor for a new snapshot. */
 export type SnapshotCompressor =
   | { readonly kind: 'none' }
   | { readonly kind: 'snappy' }
   | { readonly kind: 'gz'; readonly gzip: Gzip };
 
-/** gzip, as the machine does it. */
+/** The port for gzip. */
 export interface Gzip {
-  /** Compresses bytes into a whole gzip member: a file may be several of them, one behind the other. Never calls back at once. */
+  /** Compresses bytes into a complete gzip member. A file may hold several in a row. Never calls back synchronously. */
   compress(bytes: Uint8Array, done: (error: Error | null, compressed: Uint8Array) => void): void;
-  /** @throws when the bytes are not whole gzip members, or would take more than the machine has */
+  /** @throws when the bytes are not whole gzip members, or need more memory than is available */
   decompress(bytes: Uint8Array): Uint8Array;
 }

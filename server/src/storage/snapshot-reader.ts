@@ -22,9 +22,9 @@ export interface Snapshot {
   readonly tree: DataTree;
   /** Timeouts in ms, by session. */
   readonly sessions: Map<SessionId, number>;
-  /** That of the file's name: the log from the next one on is to be replayed over it. */
+  /** The zxid in the file name. Replay starts with the next transaction. */
   readonly zxid: Zxid;
-  /** What the tree's digest must be when that zxid, or the file's own, has been applied; undefined if the file doesn't say. */
+  /** The expected digest of the tree, and the zxid at which it applies. Undefined if the file has none. */
   readonly digest: SnapshotDigest | undefined;
   /** The last transaction that was applied while the file was written, where it says so (3.9 and later). */
   readonly lastZxid: Zxid | undefined;
@@ -93,7 +93,7 @@ function readSessions(reader: SealedReader): Map<SessionId, number> {
   return sessions;
 }
 
-/** The checksum stands behind the tree: until there, bytes that were damaged can be at odds with themselves in any way. */
+/** The checksum follows the tree, so damage may first show up as a violated invariant. */
 function readUnsealedTree(reader: SealedReader): DataTree {
   try {
     return readTree(reader);
@@ -150,7 +150,7 @@ function readDigest(reader: SealedReader, snapshotZxid: Zxid): SnapshotDigest | 
   const zxid = toZxid(reader.readLong());
   const version = reader.readInt();
   const digest = BigInt.asUintN(64, reader.readLong());
-  // Of an empty database the original doesn't know it yet, and of an older tree than the file's it says nothing about that.
+  // Apache ZooKeeper has no digest for an empty database. A digest older than the snapshot cannot verify it.
   return version === DIGEST_VERSION && zxid > 0n && zxid >= snapshotZxid ? { zxid, digest } : undefined;
 }
 
@@ -160,8 +160,8 @@ const unreadable = (file: string, offset: number, what: string, cause?: unknown)
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Reads jute from a file chunk by chunk, and keeps the checksum of all that was read. Nothing is allocated for a length before
- * the file is known to be as long.
+ * Reads jute from a file chunk by chunk, and keeps the checksum of all that was read. Nothing is allocated for a length
+ * before the file is known to be as long.
  */
 class SealedReader {
   readonly #file: ReadableFile;
@@ -172,7 +172,7 @@ class SealedReader {
   #chunkOffset = 0;
   /** The next byte, in the chunk. */
   #at = 0;
-  /** Of the bytes before `#summedTo` in the chunk, and all before the chunk. */
+  /** The checksum of the file up to `#summedTo` in the current chunk. */
   #checksum = ADLER32_EMPTY;
   #summedTo = 0;
 
@@ -223,7 +223,7 @@ class SealedReader {
     return this.#chunk.toString('utf8', at, at + length);
   }
 
-  /** @param elementBytesMin the fewest bytes that each of them takes */
+  /** @param elementBytesMin the fewest bytes that one element takes */
   readCount(elementBytesMin: number): number {
     const count = this.readInt();
     if (count === -1) return 0;

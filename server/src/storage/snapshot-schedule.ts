@@ -9,8 +9,9 @@ export interface SnapshotScheduleOptions {
 }
 
 /**
- * When the next snapshot is due: after so many transactions, or bytes of log. Half of either is drawn anew each time, so that
- * the servers of an ensemble don't write theirs at the same moment (the original's `SyncRequestProcessor.shouldSnapshot`).
+ * Decides when the next snapshot is due, by transaction count or log size (Apache ZooKeeper's
+ * `SyncRequestProcessor.shouldSnapshot`). Each threshold is random between half the limit and the limit, so that
+ * servers do not write snapshots simultaneously.
  */
 export class SnapshotSchedule {
   readonly #options: SnapshotScheduleOptions;
@@ -24,7 +25,7 @@ export class SnapshotSchedule {
     this.#draw();
   }
 
-  /** A transaction was appended. @returns whether a snapshot is due; then counting starts anew */
+  /** Counts a transaction. @returns whether a snapshot is due, which resets the counts */
   isDueAfter(bytes: number): boolean {
     this.#transactions++;
     this.#bytes += bytes;

@@ -24,18 +24,18 @@ export interface SnapshotWriterOptions {
   readonly withDigest: boolean;
   /** Write the section with the last zxid, of 3.9 and later (`serializeLastProcessedZxid.enabled`). */
   readonly withLastZxid: boolean;
-  /** How much is made at a time. Default: 128 KiB, which holds the loop for about half a millisecond. */
+  /** The size of one slice. Default: 128 KiB, which blocks the event loop for about half a millisecond. */
   readonly sliceBytes?: number;
 }
 
 const SLICE_BYTES_DEFAULT = 128 * 1024;
 
 /**
- * Writes one snapshot: the database exactly as it is when the writer is made, slice by slice, while transactions go on. The next
- * slice is made when the one before has been written, so that it costs memory for one slice and for what changes meanwhile.
+ * Writes a snapshot of the database as it was when the writer was created, while transactions continue. It serializes a
+ * slice only after the previous one is written. It needs memory for one slice and for znodes that change meanwhile.
  *
- * What must hold: the zxid is read before anything is serialized (SNAP-1); the file gets its name only when it is whole and
- * durable, and counts only when the name is durable too. So there is never a part of a snapshot under a snapshot's name.
+ * Invariants: the zxid is read before anything is serialized (SNAP-1). The file is renamed only when it is complete and
+ * durable, and counts only when the rename is durable. A snapshot's name therefore never refers to a partial file.
  */
 export class SnapshotWriter {
   readonly zxid: Zxid;
@@ -52,14 +52,14 @@ export class SnapshotWriter {
     this.#slices = slicesOf(options);
   }
 
-  /** Of the file so far, compressed or not. */
+  /** The bytes written to the file so far, after any compression. */
   get bytes(): number {
     return this.#bytes;
   }
 
   /**
-   * @param done called once, never within the call: with null when the snapshot counts, or with why there is none. Then what
-   *   had been written is removed, as far as the disk allows.
+   * @param done called once and asynchronously, with null when the snapshot is durable. On an error, the partial file
+   *   is removed if possible.
    */
   write(done: Done): void {
     const { disk } = this.#options;
@@ -67,7 +67,7 @@ export class SnapshotWriter {
     const finish: Done = (error) => {
       this.#slices.return();
       if (error === null) return done(null);
-      // The name is removed by the next start, if the disk doesn't do it now.
+      // If this removal fails, the next start removes the file.
       disk.remove(unfinished, () => done(error));
     };
     let file: DiskFile;
@@ -92,7 +92,7 @@ export class SnapshotWriter {
     );
   }
 
-  /** Ends it at the next step: `done` of {@link write} is called with an error. */
+  /** Stops writing at the next step: `done` of {@link write} is called with an error. */
   abandon(): void {
     this.#abandoned = true;
   }
@@ -126,7 +126,7 @@ export class SnapshotWriter {
   }
 }
 
-/** The bytes of the file. What the snapshot shows is settled within this call; the slices are made as they are asked for. */
+/** The bytes of the file. This call fixes the state that the snapshot shows. Slices are produced on demand. */
 function slicesOf(options: SnapshotWriterOptions): Generator<Uint8Array, void, void> {
   const { database, withDigest, withLastZxid, sliceBytes = SLICE_BYTES_DEFAULT } = options;
   const { lastZxid } = database;
@@ -151,7 +151,7 @@ function slicesOf(options: SnapshotWriterOptions): Generator<Uint8Array, void, v
       if (withDigest) {
         writer.writeLong(lastZxid);
         writer.writeInt(DIGEST_VERSION);
-        // The original has no digest yet when it writes an empty database for the first time.
+        // Apache ZooKeeper has no digest yet when it writes an empty database for the first time.
         writer.writeLong(lastZxid === 0n ? 0n : BigInt.asIntN(64, digest));
         yield* seal();
       }
@@ -172,7 +172,7 @@ function slicesOf(options: SnapshotWriterOptions): Generator<Uint8Array, void, v
   }
 
   const started = sections();
-  // From here on `return` runs what is behind `finally`.
+  // Start the generator, so that `return` runs its `finally` block.
   started.next();
   return started;
 }

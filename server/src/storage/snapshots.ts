@@ -12,25 +12,25 @@ export interface SnapshotsOptions {
   readonly compressor: SnapshotCompressor;
   readonly withDigest: boolean;
   readonly withLastZxid: boolean;
-  /** How many a purge keeps. */
+  /** How many snapshots a purge keeps. */
   readonly retained: number;
-  /** Who reads the logs needs them from here on; undefined: nobody. Default: nobody ever does. */
+  /** The zxid from which readers still need the logs, or undefined if there is no reader. Default: no readers. */
   readonly neededFrom?: () => Zxid | undefined;
-  /** The one that the server recovered from; undefined if there was none. */
+  /** The snapshot that the server recovered from; undefined if there was none. */
   readonly recoveredFrom: Zxid | undefined;
   readonly runLog: RunLog;
 }
 
 /**
- * The snapshots of a server: writes them, one at a time, and purges old ones. One that can't be written is an entry in the run
- * log and nothing more: the log has everything, and the next one may succeed (ZOOKEEPER-3082).
+ * The snapshots of a server: writes them, one at a time, and purges old ones. A failed snapshot only causes a warning,
+ * because the transaction log has everything, and the next one may succeed (ZOOKEEPER-3082).
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   #writing: SnapshotWriter | undefined;
   #purging = false;
   #closing: (() => void)[] = [];
-  /** The newest one that is known to be good. */
+  /** The newest snapshot that is known to be good. */
   #good: Zxid | undefined;
 
   constructor(options: SnapshotsOptions) {
@@ -38,7 +38,7 @@ export class Snapshots {
     this.#good = options.recoveredFrom;
   }
 
-  /** The newest one that is known to be whole and durable; undefined if there is none. */
+  /** The newest snapshot that is known to be whole and durable; undefined if there is none. */
   get newest(): Zxid | undefined {
     return this.#good;
   }
@@ -49,7 +49,7 @@ export class Snapshots {
 
   /**
    * Begins a snapshot of the database as it is now, unless one is being written.
-   * @param done called once it counts, or can't be had; never if none was begun
+   * @param done called when the snapshot is durable or has failed; not called if none was started
    */
   take(database: Database, done: Done = () => undefined): void {
     if (this.isWriting) return;
@@ -69,7 +69,10 @@ export class Snapshots {
     });
   }
 
-  /** Removes the snapshots beyond those that are kept, and the logs that only they need, unless it is being done. */
+  /**
+   * Removes the snapshots beyond those that are kept, and the logs that only they need. Does nothing during another
+   * purge.
+   */
   purge(): void {
     let good = this.#good;
     if (this.#purging || good === undefined) return;
@@ -95,7 +98,7 @@ export class Snapshots {
     });
   }
 
-  /** Gives up what is being written, and calls `closed` when nothing is under way any more: at once if nothing is. */
+  /** Abandons any snapshot in progress. Calls `closed` when no write or purge is running, synchronously if none is. */
   close(closed: () => void): void {
     this.#closing.push(closed);
     this.#writing?.abandon();

@@ -4,7 +4,7 @@ import type { Disk, DiskFile, Done } from '../ports.ts';
 /** One piece of work on a disk. */
 export type Step = (next: Done) => void;
 
-/** Runs one step after the other; the first error ends it. With at least one step, `done` is called as late as the steps are. */
+/** Runs the steps in order and stops at the first error. `done` is asynchronous only if a step is. */
 export function inOrder(steps: readonly Step[], done: Done): void {
   const run = (at: number): void => {
     const step = steps[at];
@@ -30,7 +30,9 @@ export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Do
   };
 }
 
-/** Replaces a small file atomically, by way of `<name>.tmp`. @param done called when the file is durable under its name */
+/**
+ * Replaces a small file atomically, by way of `<name>.tmp`. @param done called when the file is durable under its name
+ */
 export function replaceFile(disk: Disk, name: string, bytes: Uint8Array, done: Done): void {
   const unfinished = `${name}.tmp`;
   const write = onFile(disk, unfinished, (file, next) =>

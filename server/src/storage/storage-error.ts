@@ -2,17 +2,17 @@ import { shareClasses, toHex, type Zxid } from 'zookeeper-protocol-ts';
 
 /**
  * What can be wrong with the files.
- * - `LOG_DAMAGED`: something in a log can't be read although valid transactions follow it, so it is not the torn end of the
- *   last write: transactions that were acknowledged may be lost.
- * - `LOG_GAP`: transactions are missing between two others, or stand in the wrong order.
+ * - `LOG_DAMAGED`: something in a log can't be read although valid transactions follow it. This is not a torn last
+ *   write, and acknowledged transactions may be lost.
+ * - `LOG_GAP`: transactions are missing between two others, or are in the wrong order.
  * - `LOG_UNREADABLE`: a file that is not a transaction log of a known version, or a transaction of an unknown form.
  * - `LOG_MISSING`: there is no log, although this server has written one: its disk may not be mounted.
  * - `SNAPSHOT_NEEDED`: the logs start in the middle of the history, and no snapshot reaches up to them.
  * - `SNAPSHOT_UNREADABLE`: a snapshot, or each of them, is damaged or of an unknown form.
- * - `DIGEST_MISMATCH`: the tree made of a snapshot and the log is not the one that the snapshot's digest is of.
+ * - `DIGEST_MISMATCH`: the tree rebuilt from a snapshot and the log does not match the snapshot's digest.
  * - `FOLDERS_MIXED`: there are logs in the folder of the snapshots, or snapshots in that of the logs.
- * - `EPOCH_UNREADABLE`: an epoch file holds something else.
- * - `EPOCH_INCONSISTENT`: the epoch files are at odds with each other, or with the history.
+ * - `EPOCH_UNREADABLE`: an epoch file does not hold a number.
+ * - `EPOCH_INCONSISTENT`: the epoch files contradict each other or the history.
  * - `FOLDER_UNUSABLE`: the data folder can't be created, read or written.
  * - `FOLDER_IN_USE`: another server uses the data folder.
  */
@@ -35,12 +35,12 @@ export interface StorageErrorPlace {
   readonly file: string;
   /** Where in the file, in bytes from its start. */
   readonly offset?: number;
-  /** The last transaction in order before that place. */
+  /** The last valid transaction before that offset. */
   readonly zxid?: Zxid;
   readonly cause?: unknown;
 }
 
-/** The server can't start from these files without serving guesses. It names the place, so that an operator can look. */
+/** The server cannot start safely from these files. The error names the file and the position. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code: StorageErrorCode;

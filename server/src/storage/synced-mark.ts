@@ -4,19 +4,19 @@ import type { Disk, DiskFile, Done } from '../ports.ts';
 import { adler32 } from './adler32.ts';
 
 /**
- * How far the log is known to be durable: a small file beside the logs, which the original neither has nor looks at.
+ * The synced mark is a small file beside the logs that records how far they are durable. Apache ZooKeeper ignores it.
  *
- *     file = slot slot        512 bytes each, written in turn, so that one is whole whatever a crash does to the other
- *     slot = "ZKSY", version int 1, log long, synced long, checksum long        Adler-32 of what stands before it
+ *     file = slot slot        512 bytes each, written in turn, so that a crash leaves one intact
+ *     slot = "ZKSY", version int 1, log long, synced long, checksum long        Adler-32 of the preceding bytes
  *
- * `log` is the first zxid of the log file being written, `synced` the last transaction that was durable when the mark was made.
- * The slot that says more is the one that counts.
+ * `log` is the first zxid of the log file being written, `synced` the last transaction that was durable when the mark
+ * was made. The slot with the later position counts.
  *
- * What it is for: a power loss may leave any pages of the last write on the disk, so that a good record stands behind a torn
- * one. Behind `synced`, in that log file, this is the end of the log. Before it, and in any other file, it is damage.
+ * A power loss may persist any pages of the last write, so a valid record can follow a torn one. After `synced` in that
+ * log file, a torn record is the end of the log. Anywhere else it is damage.
  *
- * What must hold: it never says more than what is durable. The mark is durable before the first record of its log file is
- * written; from then on it goes along with the batches, without a sync of its own, so after a power loss it may say less.
+ * Invariant: the mark never claims more than is durable. It is durable before the first record of its log file is
+ * written. Later updates accompany the batches without their own sync, so the mark may lag after a power loss.
  */
 export interface Synced {
   /** The first zxid of the log file. */
@@ -33,7 +33,7 @@ const SLOT_BYTES = 512;
 const MARK_BYTES = 32;
 const CHECKED_BYTES = 24;
 
-/** What the mark of a folder says; undefined if there is none, or none that can be read. */
+/** Reads the mark of a folder. Undefined if it is missing or unreadable. */
 export function readSyncedMark(disk: Disk): Synced | undefined {
   if (!disk.list().includes(SYNCED_MARK_NAME)) return undefined;
   const file = disk.open(SYNCED_MARK_NAME);
@@ -76,7 +76,7 @@ export class SyncedMark {
   }
 
   /**
-   * A log file begins. `done` when the mark is durable, its name excepted: the caller syncs the folder.
+   * Marks the start of a log file. Calls `done` when the mark's contents are durable. The caller syncs the folder.
    * @param synced what is durable now, before the file's first record
    */
   begin(log: Zxid, synced: Zxid, done: Done): void {
@@ -84,7 +84,7 @@ export class SyncedMark {
     this.#durably(synced, done);
   }
 
-  /** So much is durable. Written when the disk gets to it; left out while another one is being written. */
+  /** Updates the mark without a sync. Does nothing while another update is being written. */
   advance(synced: Zxid): void {
     if (this.#writing || this.#file === undefined) return;
     this.#write(synced, (error) => {
@@ -92,7 +92,7 @@ export class SyncedMark {
     });
   }
 
-  /** The log is complete: `done` when the mark says so durably. */
+  /** Marks the log as complete. Calls `done` when the mark is durable. */
   end(synced: Zxid, done: Done): void {
     if (this.#file === undefined) return done(null);
     this.#durably(synced, (error) => {
@@ -139,7 +139,7 @@ export class SyncedMark {
       const next = this.#next;
       this.#next = undefined;
       done(error);
-      // After a failure nobody waits any more: the log has failed.
+      // A failure stops the whole log, so the queued write is dropped.
       if (error === null) next?.();
     });
   }

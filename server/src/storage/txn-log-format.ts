@@ -20,14 +20,14 @@ export const LOG_VERSION = 2;
 export const LOG_HEADER_BYTES = 16;
 /** Checksum and length. */
 export const ENTRY_HEAD_BYTES = 12;
-/** "B", behind every record. */
+/** "B", after every record. */
 export const ENTRY_END = 0x42;
 /** A TxnHeader: the shortest record there can be. */
 export const RECORD_BYTES_MIN = 32;
 
-/** Where the zxid stands in a record: behind the header's session id and cxid. */
+/** The offset of the zxid in a record, after the header's session id and cxid. */
 const RECORD_ZXID_OFFSET = 12;
-/** A file is extended when it has less room left than this, as in the original. */
+/** A file is extended when it has less room left than this, as in Apache ZooKeeper. */
 const ROOM_BYTES_MIN = 4096;
 
 const LOG_NAME = /^log\.([0-9a-f]{1,16})$/;
@@ -60,9 +60,9 @@ export function writeLogEntry(writer: JuteWriter, record: Uint8Array): void {
 }
 
 /**
- * The size that a file of `fileBytes` must have before entries are written at `position` (`calculateFileSizeWithPadding`):
- * larger by one allocation when the room left is short, or the next multiple of an allocation when the entries have already
- * outgrown the file.
+ * The size that a file of `fileBytes` must have before entries are written at `position`
+ * (`calculateFileSizeWithPadding`). A file with little room left grows by one allocation. It grows to the next multiple
+ * of an allocation when the entries have already outgrown the file.
  */
 export function paddedSize(position: number, fileBytes: number, preallocateBytes: number): number {
   if (preallocateBytes <= 0 || position + ROOM_BYTES_MIN < fileBytes) return fileBytes;

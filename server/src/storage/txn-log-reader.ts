@@ -25,24 +25,24 @@ export interface TxnLogEntry {
 /**
  * How the entries of a file ended.
  * - `clean`: at the end of the file, or at its padding.
- * - `torn`: at the remains of a write that was cut short. They were never durable, so they were never acknowledged, and may be
- *   cut off at `offset`.
+ * - `torn`: at the remains of a write that was cut short. They were never durable, so they were never acknowledged, and
+ *   may be cut off at `offset`.
  */
 export type TxnLogEnd =
   | { readonly kind: 'clean'; readonly offset: number }
   | { readonly kind: 'torn'; readonly offset: number; readonly problem: string };
 
-/** A file as far as it is read from. */
+/** The read-only part of a file's interface. */
 export type ReadableFile = Pick<DiskFile, 'size' | 'readAt'>;
 
 export interface ReadTxnLogOptions {
   /** The last transaction that is known to have been durable when the last write to this file was begun. */
   readonly synced?: Zxid | undefined;
-  /** Where an entry starts, or the last ones ended: to go on there. Default: the first one. */
+  /** The offset at which to resume: the start of an entry, or the previous end. Default: the first entry. */
   readonly from?: number;
 }
 
-/** What stands at a place in the file: an entry, the zeros of padding, or something else. */
+/** The content at an offset in the file: an entry, the zeros of padding, or something else. */
 export type Found =
   | { readonly kind: 'entry'; readonly entry: TxnLogEntry; readonly endOffset: number }
   | { readonly kind: 'padding' }
@@ -52,13 +52,13 @@ const CHUNK_BYTES = 256 * 1024;
 const ZEROS = new Uint8Array(CHUNK_BYTES);
 
 /**
- * Reads the entries of a log in order, chunk by chunk, and returns how they ended. The memory it takes is a chunk, or one
- * entry if that is larger.
+ * Reads the entries of a log in order, chunk by chunk, and returns how they ended. The memory it takes is a chunk, or
+ * one entry if that is larger.
  *
- * The original takes a length of 0, or a missing 'B', for the end of the file, and a wrong checksum for an error. Here all
- * three end the file where nothing but ruins of the last write can follow, and are damage where a valid transaction follows:
- * cutting there could drop transactions that were acknowledged. Unless it is known that nothing from there on was: a power
- * loss may leave the later part of a write and not the earlier one.
+ * Apache ZooKeeper treats a length of 0 or a missing 'B' as the end of the file, and a wrong checksum as an error. Here
+ * all three end the file if no valid transaction follows. If one follows, they are damage, because truncating could
+ * drop acknowledged transactions. Beyond `synced` they always end the file: a power loss may persist only the later
+ * part of a write.
  *
  * @param file closed by the caller
  * @param name the file's name, for messages
@@ -92,7 +92,7 @@ export function* readTxnLog(
   }
 }
 
-/** Why the header isn't one, as far as a write that was cut short explains it: undefined if it is a header. */
+/** Describes a torn header. Returns undefined for a valid header, and throws for any other. */
 function problemOfHeader(bytes: FileWindow, name: string): string | undefined {
   const header = Buffer.alloc(LOG_HEADER_BYTES);
   header.set(bytes.at(0, LOG_HEADER_BYTES));
@@ -102,7 +102,8 @@ function problemOfHeader(bytes: FileWindow, name: string): string | undefined {
   const expected = Buffer.alloc(8);
   expected.writeInt32BE(LOG_MAGIC, 0);
   expected.writeInt32BE(LOG_VERSION, 4);
-  // A torn header is one whose end is missing, or still zeros. Anything else was never a log of ours or of the original.
+  // A torn header is one whose end is missing, or still zeros. Anything else was never a log of ours or of Apache
+  // ZooKeeper.
   if (expected.every((byte, i) => header[i] === byte || header[i] === 0))
     return 'the header was not written to its end';
   const found = `magic ${header.toString('hex', 0, 4)}, version ${version}`;
@@ -112,7 +113,7 @@ function problemOfHeader(bytes: FileWindow, name: string): string | undefined {
   });
 }
 
-/** Reads what stands at `offset`, and no further. The entry's bytes are a view of the window's chunk. */
+/** Reads the entry at `offset`, and no further. The entry's bytes are a view of the window's chunk. */
 export function findAt(bytes: FileWindow, offset: number): Found {
   const head = bytes.at(offset, ENTRY_HEAD_BYTES);
   if (isZero(head)) return { kind: 'padding' };
@@ -122,7 +123,7 @@ export function findAt(bytes: FileWindow, offset: number): Found {
   const room = bytes.size - offset - ENTRY_HEAD_BYTES - 1;
   if (length < RECORD_BYTES_MIN || length > room)
     return broken(`a transaction of ${length} bytes, with room for ${room}`);
-  // Before all of it is read: the length may be anything.
+  // Check the end marker before reading the record, because the length may be garbage.
   if (bytes.byteAt(offset + ENTRY_HEAD_BYTES + length) !== ENTRY_END) {
     return broken('a transaction that was not written to its end');
   }
@@ -163,19 +164,19 @@ function endAt({ bytes, name, synced, offset, problem, last }: Break): TxnLogEnd
 /** The last transaction before those of a file, as far as its name says. */
 const lastBefore = (name: string): bigint => (zxidOfLogName(name) ?? ZERO_ZXID) - 1n;
 
-/** The first valid entry at `from` or behind it with a zxid above `last`, wherever it starts. */
+/** The first valid entry at or after `from` with a zxid above `last`, wherever it starts. */
 export function nextEntry(bytes: FileWindow, from: number, last: Zxid | undefined): TxnLogEntry | undefined {
   for (let offset = from; ; offset++) {
     const nonZero = bytes.nonZeroFrom(offset);
     if (nonZero === undefined) return undefined;
-    // Zeros are passed over in one step: an entry's length is not 0, so that byte is in its head at the latest.
+    // Skip zeros in one step. An entry's length is not 0, so its head contains a non-zero byte.
     offset = Math.max(offset, nonZero - ENTRY_HEAD_BYTES + 1);
     const found = findAt(bytes, offset);
     if (found.kind === 'entry' && (last === undefined || found.entry.zxid > last)) return found.entry;
   }
 }
 
-/** Bytes of a file by their offset, as it was when the window was made, read in chunks that are never overwritten. */
+/** Random access to a file, with its size fixed at construction. It reads chunks and never overwrites them. */
 export class FileWindow {
   readonly size: number;
   readonly #file: ReadableFile;
@@ -196,14 +197,14 @@ export class FileWindow {
     return this.#chunk.subarray(0, length);
   }
 
-  /** One byte, without giving up the present chunk for it. */
+  /** Reads one byte without replacing the current chunk. */
   byteAt(offset: number): number | undefined {
     const start = offset - this.#chunkOffset;
     if (start >= 0 && start < this.#chunk.length) return this.#chunk[start];
     return this.#file.readAt(offset, 1)[0];
   }
 
-  /** Where the first byte at `offset` or behind it is that is not zero. */
+  /** The position of the first non-zero byte at or after `offset`. */
   nonZeroFrom(offset: number): number | undefined {
     for (let at = offset; at < this.size; ) {
       const start = at - this.#chunkOffset;
@@ -217,7 +218,7 @@ export class FileWindow {
   }
 }
 
-/** By comparing memory, many times faster than byte by byte: padding is 64 MB at a time. */
+/** Compares memory in blocks, which is much faster than a loop over 64 MB of padding. */
 function isZero(bytes: Uint8Array): boolean {
   if (bytes.length > 0 && bytes[0] !== 0) return false;
   for (let at = 0; at < bytes.length; at += ZEROS.length) {

@@ -4,44 +4,46 @@ import type { Clock, Disk, DiskFile, Done, Millis } from '../ports.ts';
 import { SyncedMark } from './synced-mark.ts';
 import { LOG_HEADER_BYTES, logName, paddedSize, writeLogEntry, writeLogHeader } from './txn-log-format.ts';
 
-/** Apache ZooKeeper's `preAllocSize`: a log file grows by so many bytes of zeros at a time. */
+/** Apache ZooKeeper's `preAllocSize`: a log file grows by this many bytes of zeros at a time. */
 export const PREALLOCATE_BYTES_DEFAULT = 64 * 1024 * 1024;
 
 export interface TxnLogOptions {
   readonly disk: Disk;
   /** The last zxid of the history that is already on disk: the first append must be above it. */
   readonly lastZxid: Zxid;
-  /** A file grows by so many bytes of zeros at a time, so that a sync seldom has to change its size. 0 turns it off. */
+  /**
+   * A file grows by this many bytes of zeros at a time, so that a sync seldom has to change its size. 0 turns it off.
+   */
   readonly preallocateBytes?: number;
-  /** A file larger than this is the last one of its kind: the next append starts another. Default: no limit. */
+  /** Once a file exceeds this size, the next append starts a new one. Default: no limit. */
   readonly fileBytesMax?: number | undefined;
-  /** `forceSync`: false leaves it to the system when it writes, and calls "synced" what a power loss may take. Default: true. */
+  /** If false, writes are reported as synced without a sync, and a power loss may lose them. Default: true. */
   readonly forceSync?: boolean;
-  /** Called before each log file; the file waits until this is done. */
+  /** Called before each new log file, which is not created until `done`. */
   readonly beforeFile?: (done: Done) => void;
   readonly clock: Pick<Clock, 'now'>;
-  /** A sync that took longer is told of. Default: none is. */
+  /** A sync that takes longer is reported to `onSlowSync`. Default: no threshold. */
   readonly syncWarningMs?: Millis;
   readonly onSlowSync?: (ms: Millis, fileBytes: number) => void;
-  /** Told how long each sync took. */
+  /** Receives the duration of each sync. */
   readonly onSyncTime?: (ms: Millis) => void;
   /** All transactions up to this one are durable. Rises with every call. Never called from inside a call to the log. */
   readonly onSynced: (zxid: Zxid) => void;
   /**
-   * The disk failed. Called once, possibly from inside `flush`; from then on the log accepts nothing and reports nothing:
-   * after a failed sync nobody knows what is on the disk, so the server must stop.
+   * The disk failed. Called once, possibly from inside `flush`. The log then accepts and reports nothing. The disk's
+   * contents are unknown after a failed sync, so the server must stop.
    */
   readonly onFailure: (error: Error) => void;
 }
 
-/** How often the mark of what is durable is brought up to date while batches are written. */
+/** How often the synced mark is updated while batches are written. */
 const MARK_EVERY_MS: Millis = 100;
 
 /** Entries that go to the disk in one write and one sync. */
 interface Batch {
   readonly bytes: Uint8Array;
   readonly lastZxid: Zxid;
-  /** The first zxid of the file that it starts; undefined if it goes on in the present one. */
+  /** The first zxid of the file that the batch starts. Undefined if it continues the current file. */
   readonly startsFile: Zxid | undefined;
 }
 
@@ -58,15 +60,15 @@ type State =
   | { readonly kind: 'closed' };
 
 /**
- * The transaction log: appends records in zxid order and tells how far they are durable. What is appended while a batch is
- * being synced goes into the next one, which starts when the one before is done: group commit without a timer.
+ * The transaction log appends records in zxid order and reports how far they are durable. Records appended during a
+ * sync form the next batch, which starts when that sync ends. This is group commit without a timer.
  *
- * What must always hold: zxids rise (LOG-1); only what a sync has covered that started after the write was done is reported
- * as synced, in order, and with the name of its file durable too (LOG-3); one operation on the log's file is in flight at a
- * time (LOG-4). A file that was there before is never appended to: the first append after a start or a roll begins a new one.
+ * Invariants: zxids increase (LOG-1). Records are reported as synced in order, once their file's name is durable and a
+ * sync started after their write has completed (LOG-3). One operation on the log file is in flight at a time (LOG-4).
+ * The first append after a start or a roll always begins a new file.
  *
- * Memory: the bytes appended and not yet synced. Whoever appends bounds them by looking at {@link TxnLog.queuedBytes}.
- * From the original's `FileTxnLog` and `SyncRequestProcessor`.
+ * Unsynced bytes stay in memory. The caller must bound them by checking {@link TxnLog.queuedBytes}. Corresponds to
+ * Apache ZooKeeper's `FileTxnLog` and `SyncRequestProcessor`.
  */
 export class TxnLog {
   readonly #disk: Disk;
@@ -81,7 +83,7 @@ export class TxnLog {
   readonly #onFailure: (error: Error) => void;
 
   #state: State = { kind: 'idle' };
-  /** Says on the disk how far it is durable; undefined if nobody knows, without syncs. */
+  /** Records on disk how far the log is durable. Undefined if `forceSync` is off. */
   readonly #mark: SyncedMark | undefined;
   #markedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The open file; undefined before the first batch. Between batches all of it is synced. */
@@ -167,8 +169,8 @@ export class TxnLog {
   }
 
   /**
-   * Writes and syncs what was appended, then closes the file, padding and all, as the original leaves it. May be called
-   * twice. `done` is called at once when there is nothing to wait for.
+   * Writes and syncs what was appended, then closes the file, padding and all, as Apache ZooKeeper leaves it. May be
+   * called twice. `done` is called at once when there is nothing to wait for.
    */
   close(done: Done): void {
     const state = this.#state;
@@ -188,7 +190,7 @@ export class TxnLog {
     }
   }
 
-  /** Cuts off what was appended so far: it goes into one file. */
+  /** Turns the appended entries into a batch, which goes into one file. */
   #seal(): void {
     if (this.#writer.length === 0) return;
     const batch = { bytes: this.#writer.take(), lastZxid: this.#lastAppended, startsFile: this.#startsFile };
@@ -220,7 +222,7 @@ export class TxnLog {
       return this.#fail(toError(error, `${name} can't be opened`));
     }
     this.#position = 0;
-    // As in a new file of the original, which pads behind the header: 16 bytes and one allocation.
+    // Apache ZooKeeper pads after the header, so a new file has 16 bytes plus one allocation.
     this.#fileBytes = LOG_HEADER_BYTES;
     // Nothing in a file of this name can be part of the history, which ends before its first zxid.
     if (this.#file.size > 0)
@@ -245,7 +247,7 @@ export class TxnLog {
     const start = Math.max(this.#position, LOG_HEADER_BYTES);
     const end = this.#position + batch.bytes.length;
     let size = paddedSize(start, this.#fileBytes, this.#preallocateBytes);
-    // The original looks at the position before each transaction; one batch may need several allocations.
+    // Apache ZooKeeper looks at the position before each transaction; one batch may need several allocations.
     if (end > size) size = paddedSize(end, size, this.#preallocateBytes);
     if (size === this.#fileBytes) return this.#write(batch);
     this.#open().truncate(
@@ -270,7 +272,10 @@ export class TxnLog {
     );
   }
 
-  /** Along with a batch, now and then: the system takes seconds to write it, unless a sync of the same disk does. */
+  /**
+   * Periodically updates the mark along with a batch. The system takes seconds to persist it, unless a sync of the same
+   * disk does so.
+   */
   #advanceMark(): void {
     if (this.#mark === undefined) return;
     const now = this.#clock.now();
@@ -316,7 +321,7 @@ export class TxnLog {
     else this.#mark.end(this.#lastSynced, finish);
   }
 
-  /** Goes on with the next step of the batch, or fails for good. */
+  /** Continues with the next step of the batch, or fails the log permanently. */
   #then(next: () => void): Done {
     return (error) => {
       // The mark failed meanwhile.
