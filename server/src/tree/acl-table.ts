@@ -3,9 +3,9 @@ import { assert } from '../invariant.ts';
 import { crc32 } from './crc32.ts';
 
 /**
- * Each distinct ACL once, under a number that znodes and snapshots refer to (the original's `ReferenceCountedACLCache`): a
- * million znodes with the same ACL share one list. Numbers start at 1 and are never given twice, so that a snapshot which is
- * written while the tree changes can't mix two lists up. -1 is the open ACL of znodes without one; it is never in the table.
+ * Stores each distinct ACL once, under an id that znodes and snapshots refer to (Apache ZooKeeper's
+ * `ReferenceCountedACLCache`). Ids start at 1 and are never reused, so a snapshot of a changing tree cannot confuse two
+ * ACLs. -1 means the open ACL of znodes without one, and is never in the table.
  */
 export class AclTable {
   readonly #entries = new Map<number, Entry>();
@@ -13,7 +13,7 @@ export class AclTable {
   #lastId = 0;
   /** The creates of one connection often share one list. */
   #last: { readonly acl: readonly Acl[]; readonly key: string } | undefined;
-  /** Until {@link purgeUnused}: a znode that is still to come may have an ACL that none has now. */
+  /** True until {@link purgeUnused}. Unused ACLs are kept meanwhile, because later znodes may refer to them. */
   #isLoading: boolean;
 
   /** @param entries a snapshot's table; nothing refers to it yet, see {@link purgeUnused} */
@@ -27,7 +27,7 @@ export class AclTable {
     }
   }
 
-  /** The number of an ACL, with one user more. */
+  /** Returns the id of an ACL and increments its reference count. */
   acquire(acl: readonly Acl[] | null): number {
     if (acl === null) return OPEN_ACL_ID;
     const key = acl === OPEN_ACL ? OPEN_ACL_KEY : this.#keyOf(acl);
@@ -44,9 +44,9 @@ export class AclTable {
   }
 
   /**
-   * One user more for a number of the snapshot that is being loaded. A fuzzy snapshot may have one that its table lacks: then
-   * nobody's ACL stands in, so that nothing is open by mistake until the log behind the snapshot sets the right one again.
-   * @returns the number to keep
+   * Increments the reference count of an id from the snapshot being loaded. A fuzzy snapshot may use an id that its
+   * table lacks. The znode then gets a deny-all ACL until log replay sets the right one.
+   * @returns the id to keep
    */
   acquireRestored(id: number): number {
     if (id === OPEN_ACL_ID) return id;
@@ -56,7 +56,7 @@ export class AclTable {
     return id;
   }
 
-  /** One user less; the last one takes the ACL along. */
+  /** Decrements the reference count, and removes the ACL at zero. */
   release(id: number): void {
     if (id === OPEN_ACL_ID) return;
     const entry = this.#entryOf(id);
@@ -68,7 +68,7 @@ export class AclTable {
     return id === OPEN_ACL_ID ? OPEN_ACL : this.#entryOf(id).acl;
   }
 
-  /** How many znodes have the ACL of a number. */
+  /** How many znodes have the ACL with this id. */
   usersOf(id: number): number {
     return this.#entries.get(id)?.users ?? 0;
   }
@@ -96,12 +96,12 @@ export class AclTable {
 
   #remove(id: number, entry: Entry): void {
     this.#entries.delete(id);
-    // Two numbers of a foreign snapshot may have the same list; the later one owns the key.
+    // Two ids of a foreign snapshot may have the same list; the later one owns the key.
     if (this.#ids.get(entry.key) === id) this.#ids.delete(entry.key);
   }
 }
 
-/** The number of {@link OPEN_ACL} when no list was given. */
+/** The id of {@link OPEN_ACL} when no list was given. */
 export const OPEN_ACL_ID = -1;
 
 interface Entry {
@@ -113,7 +113,7 @@ interface Entry {
 /** Not the empty list, which allows everything to everybody. */
 const NOBODY_ACL: readonly Acl[] = [{ perms: 0, id: { scheme: 'world', id: 'anyone' } }];
 
-/** Equal for equal lists only: lengths in front keep apart what separators in an id would blur. */
+/** A key that is unique for each list. Length prefixes avoid ambiguity when an id contains a separator. */
 function keyOf(acl: readonly Acl[]): string {
   const key = acl.map(({ perms, id }) => `${perms}:${keyPart(id.scheme)}${keyPart(id.id)}`).join('');
   // A map compares long keys of equal length one by one. With a checksum in front, each comparison ends early.
@@ -125,5 +125,5 @@ const HASHED_LENGTH_MAX = 16_383;
 
 const keyPart = (text: string | null): string => (text === null ? '-' : `${text.length}:${text}`);
 
-/** Of the list that nearly all creates come with. */
+/** The key of the ACL that nearly all creates use. */
 const OPEN_ACL_KEY = keyOf(OPEN_ACL);

@@ -1,9 +1,12 @@
 /**
- * Searches among the ancestors of a path. Looking up each ancestor costs the square of the path's length, and a path may have
- * thousands of components.
+ * Searches among the ancestors of a path. Looking up each ancestor costs the square of the path's length, and a path
+ * may have thousands of components.
  */
 
-/** What `find` returns for the path, or for its nearest ancestor that exists. A binary search: the parent of a znode exists. */
+/**
+ * What `find` returns for the path, or for its nearest ancestor that exists. A binary search: the parent of a znode
+ * exists.
+ */
 export function nearestExisting<T>(path: string, find: (path: string) => T | undefined): T | undefined {
   const own = find(path);
   if (own !== undefined) return own;

@@ -1,6 +1,6 @@
 /**
- * CRC-32 as in zlib (polynomial 0xedb88320, reflected): the checksum of one znode in the digest of the tree. Four bytes a step
- * ("slicing by four"): the tables say what a byte does to the remainder 0, 1, 2 or 3 bytes later.
+ * CRC-32 as in zlib (polynomial 0xedb88320, reflected): the checksum of one znode in the digest of the tree. Four bytes
+ * a step ("slicing by four"): the tables say what a byte does to the remainder 0, 1, 2 or 3 bytes later.
  */
 
 /** The checksum of no bytes. */
@@ -11,7 +11,7 @@ const [TABLE_0, TABLE_1, TABLE_2, TABLE_3] = makeTables();
 
 /**
  * The checksum of a part of `bytes`, as a signed 32-bit number; `>>> 0` makes it unsigned.
- * @param checksum the checksum of the bytes before them, to go on from
+ * @param checksum the checksum of the bytes before them, to continue from
  */
 export function crc32(
   bytes: Uint8Array,

@@ -1,11 +1,12 @@
 import { assert } from '../invariant.ts';
 
 /**
- * The bytes of many small values, in a few large pieces of memory. One `Uint8Array` for each value would cost several times a
- * small value's size, and give the garbage collector a million objects to visit.
+ * The bytes of many small values, in a few large pieces of memory. One `Uint8Array` for each value would cost several
+ * times a small value's size, and give the garbage collector a million objects to visit.
  *
- * Values of about the same size share slabs of equal cells; a cell that is given back is used again by its size. Values beyond
- * {@link CELL_BYTES_MAX} have memory of their own. A place is a number: keep it together with the value's length.
+ * Values of similar size share slabs of equal cells, and freed cells are reused. Values larger than
+ * {@link CELL_BYTES_MAX} are allocated separately. A value's address is a number, its "place". Keep it together with
+ * the value's length.
  */
 export class DataSlabs {
   readonly #slabs: Uint8Array[] = [];
@@ -26,7 +27,7 @@ export class DataSlabs {
     return place;
   }
 
-  /** A view of a value: good until it is given back. */
+  /** A view of a value, valid until the value is released. */
   view(place: number, length: number): Uint8Array {
     const large = this.#large.get(place);
     if (large !== undefined) return large;
@@ -34,7 +35,7 @@ export class DataSlabs {
     return this.#slabOf(place).subarray(start, start + length);
   }
 
-  /** Gives a value's memory back. */
+  /** Frees a value's memory. */
   release(place: number, length: number): void {
     if (place < 0) {
       const known = this.#large.delete(place);
@@ -63,7 +64,10 @@ export class DataSlabs {
     return place;
   }
 
-  /** The first slab of a size begins small, for most trees are. Views of what it held before stay right: nothing in it changes. */
+  /**
+   * The first slab of a size class starts small, because most trees are small. Growing copies it, so existing views
+   * stay valid.
+   */
   #growFor(place: number, cellUnits: number): void {
     const slab = this.#slabOf(place);
     if (offsetOf(place) + cellUnits * UNIT_BYTES <= slab.length) return;
@@ -91,7 +95,7 @@ export class DataSlabs {
 interface SizeClass {
   /** The size of its cells. */
   readonly cellUnits: number;
-  /** Places that were given back. */
+  /** Freed places. */
   readonly free: number[];
   /** The next place that was never used, and the end of its slab. In units. */
   next: number;
@@ -106,13 +110,13 @@ const UNIT_BYTES = 16;
 const PLACES_MAX = 0x7fff_ffff;
 const SLAB_BYTES = 1024 * 1024;
 const SLAB_UNITS = SLAB_BYTES / UNIT_BYTES;
-/** A multiple of no cell's size, but larger than each of them. */
+/** Larger than any cell. It need not be a multiple of the cell size. */
 const FIRST_SLAB_BYTES = 16 * 1024;
 
 /** The largest value that shares a slab. */
 export const CELL_BYTES_MAX = 4096;
 
-/** Sizes of cells, in units, growing by an eighth at the most, or by one: what is left over in a cell stays small. */
+/** Cell sizes in units. Each grows by one unit or by at most an eighth, so that little space is wasted. */
 const CELL_UNITS: readonly number[] = (() => {
   const sizes: number[] = [];
   for (let units = 1; units * UNIT_BYTES < CELL_BYTES_MAX; units = Math.max(units + 1, Math.floor((units * 9) / 8))) {
@@ -121,7 +125,7 @@ const CELL_UNITS: readonly number[] = (() => {
   return [...sizes, CELL_BYTES_MAX / UNIT_BYTES];
 })();
 
-/** Size class by value length in units: a table, for a value is stored with every write. */
+/** Size class by value length in units. It is precomputed because every write stores a value. */
 const CLASS_OF_UNITS: readonly number[] = (() => {
   const table: number[] = [];
   for (let units = 0, index = 0; units <= CELL_BYTES_MAX / UNIT_BYTES; units++) {

@@ -21,25 +21,27 @@ import { ROOT, StatField, type Znode, ZnodeColumns } from './znode.ts';
 import { type Contents, type NewZnode, NO_STAT, type RestoredZnode } from './znode-contents.ts';
 
 /**
- * The tree of znodes (the original's `DataTree`): what it holds, and how a transaction changes it. It checks neither
- * permissions nor versions; that was done before the transaction was proposed.
+ * The tree of znodes (Apache ZooKeeper's `DataTree`): what it holds, and how a transaction changes it. It checks
+ * neither permissions nor versions; that was done before the transaction was proposed.
  *
- * Changes are idempotent, because a snapshot is written while the tree changes and the log behind it is replayed from its
- * start: creating what exists and deleting what is missing only touch the parent, and nothing of a parent ever goes back
- * (storage rules "Recovery").
+ * Changes are idempotent, because the log is replayed over fuzzy snapshots that may already contain them. Creating an
+ * existing znode or deleting a missing one still updates the parent, whose counters never decrease.
  *
- * What must hold: every znode but the root is in its parent's list of children, once (TREE-1); a session's ephemerals are
- * exactly the znodes that it owns (TREE-2); containers and TTL znodes are the znodes with such an owner (TREE-5); an ACL's
- * users are the znodes that have it (TREE-6). {@link assertConsistent} checks all four.
+ * Invariants: every znode except the root appears once among its parent's children (TREE-1). A session's ephemerals are
+ * exactly the znodes that it owns (TREE-2). The sets of containers and TTL znodes match the owner fields (TREE-5). An
+ * ACL's reference count is the number of znodes that have it (TREE-6). {@link assertConsistent} checks all four.
  */
 export class DataTree {
   readonly #slots = new PathIndex();
-  /** The parent that was looked up last, while it is there: znodes are often created, and restored, next to one another. */
+  /**
+   * Caches the last parent lookup, because siblings are often created or restored together. Cleared when that parent is
+   * deleted.
+   */
   #lastParent: { readonly path: string; readonly node: Znode } | undefined;
   readonly #columns = new ZnodeColumns();
   readonly #acls: AclTable;
   readonly #digest = new TreeDigest(this.#columns);
-  /** The images that are being taken, to be told before a znode changes. */
+  /** The images in progress. Each is notified before a znode changes. */
   readonly #images = new Set<TreeImage>();
   readonly #ephemerals = new Map<SessionId, Set<string>>();
   readonly #containers = new Set<Znode>();
@@ -60,7 +62,7 @@ export class DataTree {
     if (restoredAcls === undefined) this.#addReserved();
   }
 
-  /** The znodes, as `srvr` and `zk_znode_count` count them: the original has the root under two names. */
+  /** The znodes, as `srvr` and `zk_znode_count` count them: Apache ZooKeeper has the root under two names. */
   get nodeCount(): number {
     return this.#slots.size + 1;
   }
@@ -88,7 +90,7 @@ export class DataTree {
     return this.#columns.pathOf(node);
   }
 
-  /** A view of the tree's own bytes: not to be changed, and good until this znode is set or deleted. */
+  /** A view of the stored bytes. Do not modify it. It is valid until the znode is set or deleted. */
   data(node: Znode): Uint8Array | null {
     return this.#columns.dataOf(node);
   }
@@ -121,7 +123,7 @@ export class DataTree {
     return this.#columns.int(node, StatField.version);
   }
 
-  /** The stored one, which counts creates of children only: the number of the next sequential child. */
+  /** The stored cversion, which counts creates of children only: the number of the next sequential child. */
   cversion(node: Znode): number {
     return this.#columns.int(node, StatField.cversion);
   }
@@ -157,7 +159,7 @@ export class DataTree {
     return this.#columns.long(node, StatField.owner);
   }
 
-  /** As clients see it. */
+  /** The `Stat` as clients see it. */
   stat(node: Znode): Stat {
     const columns = this.#columns;
     return {
@@ -175,7 +177,7 @@ export class DataTree {
     };
   }
 
-  /** The 68 bytes of {@link stat}, without making one: a copy of the slot but for two fields. */
+  /** Writes the 68 bytes of {@link stat} without building the object. All but two fields are copied from the slot. */
   writeStat(node: Znode, writer: JuteWriter): void {
     this.#columns.writeStatInts(node, writer, StatField.czxid, StatField.cversion);
     writer.writeInt(this.#cversionSeenByClients(node));
@@ -186,8 +188,8 @@ export class DataTree {
   }
 
   /**
-   * Creates a znode; its data is copied. If it exists already, only its ACL becomes the given one, as a replay needs it. The
-   * parent's cversion and pzxid are raised in both cases.
+   * Creates a znode; its data is copied. If it exists already, only its ACL becomes the given one, as a replay needs
+   * it. The parent's cversion and pzxid are raised in both cases.
    * @returns undefined if it exists already, or if its parent doesn't exist
    */
   create({ path, data, acl, owner, parentCversion, zxid, time }: NewZnode): Znode | undefined {
@@ -208,8 +210,8 @@ export class DataTree {
   }
 
   /**
-   * Deletes a znode and raises its parent's pzxid, which it does for a missing znode too. Children there can be only when a
-   * replay deletes a former life of the znode; they go along, and the log behind, or the rest of the same multi, has their creation.
+   * Deletes a znode. Raises the parent's pzxid even if the znode is missing. The znode has children only when a replay
+   * deletes an earlier incarnation. They are deleted too, and the rest of the log or multi creates them again.
    * @returns false if it doesn't exist
    */
   delete(path: string, zxid: Zxid): boolean {
@@ -237,7 +239,9 @@ export class DataTree {
     columns.setTime(node, StatField.mtime, time);
   }
 
-  /** Replaces the data, which is copied, and nothing else: the usage of a quota, which no transaction counts. */
+  /**
+   * Copies in new data without changing versions or zxids. Quota usage is updated this way, outside any transaction.
+   */
   overwriteData(node: Znode, data: Uint8Array): void {
     this.#beforeChange(node);
     this.#approximateBytes += data.length - this.#columns.int(node, StatField.dataLength);
@@ -256,7 +260,8 @@ export class DataTree {
     const paths = this.#ephemerals.get(session);
     if (paths !== undefined) return [...paths];
     if (ttlOf(session) === undefined) return [];
-    // Of an Apache ZooKeeper with the number 255 whose machine runs for less than five hours: its ids are like the owners of TTL znodes.
+    // Apache ZooKeeper with server id 255 and under five hours of machine uptime creates session ids that look like TTL
+    // owners.
     return [...this.#ttlZnodes].filter((node) => this.owner(node) === session).map((node) => this.pathOf(node));
   }
 
@@ -317,7 +322,7 @@ export class DataTree {
   }
 
   /**
-   * Puts a znode of a snapshot in its place, instead of what was there. The root is `/`, whatever the file calls it.
+   * Inserts a znode from a snapshot, replacing any existing one. The root is `/`, whatever the file calls it.
    * @returns false if its parent didn't come before: then the snapshot is broken
    */
   restore({ path, ...znode }: RestoredZnode): boolean {
@@ -329,7 +334,7 @@ export class DataTree {
     const parent = path.startsWith('/') ? this.#findParent(path) : undefined;
     if (parent === undefined) return false;
     const node = this.#columns.allocate(path);
-    // That it is there already is so rare that a look-up for each of a million znodes would cost more.
+    // Duplicates are rare, so inserting first is cheaper than a lookup for every znode.
     if (this.#slots.set(path, node)) {
       this.#fillNew(node, path, contents);
       this.#columns.link(node, parent);
@@ -345,7 +350,10 @@ export class DataTree {
     return true;
   }
 
-  /** Ends a restore: drops ACLs that nothing uses, adds reserved znodes that an old snapshot doesn't have, and sorts children. */
+  /**
+   * Ends a restore: drops ACLs that nothing uses, adds reserved znodes that an old snapshot doesn't have, and sorts
+   * children.
+   */
   finishRestore(): void {
     this.#acls.purgeUnused();
     this.#addReserved();
@@ -364,7 +372,10 @@ export class DataTree {
     }
   }
 
-  /** Below 0 if `a` is older. Znodes of one transaction are taken in the order of their names: a snapshot has no other. */
+  /**
+   * Negative if `a` is older. Znodes of one transaction are ordered by name, because a snapshot does not record their
+   * order.
+   */
   #byAge(a: Znode, b: Znode): number {
     const [czxidOfA, czxidOfB] = [this.#columns.long(a, StatField.czxid), this.#columns.long(b, StatField.czxid)];
     if (czxidOfA !== czxidOfB) return czxidOfA < czxidOfB ? -1 : 1;
@@ -431,7 +442,7 @@ export class DataTree {
   }
 
   #cversionSeenByClients(node: Znode): number {
-    // Creates and deletes: every create counted, minus those that are still there, twice over.
+    // Clients see creates plus deletes, and the deletes are the creates minus the remaining children.
     return (2 * this.cversion(node) - this.numChildren(node)) | 0;
   }
 
@@ -450,7 +461,7 @@ export class DataTree {
     this.#columns.setLong(node, StatField.pzxid, zxid);
   }
 
-  /** To be called before anything changes that the digest or an image has of a znode. */
+  /** Call this before changing any field that the digest or an image covers. */
   #beforeChange(node: Znode): void {
     if (this.#images.size > 0) for (const image of this.#images) image.beforeChange(node);
     this.#digest.changed(node);
@@ -458,12 +469,15 @@ export class DataTree {
 
   #replaceAcl(node: Znode, acl: readonly Acl[] | null): void {
     const former = this.#columns.aclIdOf(node);
-    // In this order, so that an ACL of this znode alone keeps its number when it is set again.
+    // Acquire before releasing, so that an ACL used only by this znode keeps its id when it is set again.
     this.#columns.setAclId(node, this.#acls.acquire(acl));
     this.#acls.release(former);
   }
 
-  /** Shows the members of the ensemble in `/zookeeper/config`. No transaction, and not part of the digest: each server does it. */
+  /**
+   * Shows the members of the ensemble in `/zookeeper/config`. Each server does this locally, outside transactions and
+   * the digest.
+   */
   setConfig(text: Uint8Array, time: number): void {
     const node = this.#slots.get('/zookeeper/config');
     assert(node !== undefined, 'TREE-1: a reserved znode is missing');
@@ -477,13 +491,13 @@ export class DataTree {
       assert(parent !== undefined, 'TREE-1: a reserved znode has no parent', { path });
       const isConfig = path === '/zookeeper/config';
       const aclId = this.#acls.acquire(isConfig ? READ_ACL : null);
-      // The original sets this ACL with the version "any", and stores that.
+      // Apache ZooKeeper sets this ACL with the version "any", and stores that.
       const stat = isConfig ? { ...NO_STAT, aversion: -1 } : NO_STAT;
       this.#columns.link(this.#add(path, { data: NO_BYTES, aclId, stat }), parent);
     }
   }
 
-  /** A new znode that is nobody's child yet. */
+  /** Adds a znode without linking it to a parent. */
   #add(path: string, contents: Contents): Znode {
     const node = this.#columns.allocate(path);
     this.#slots.set(path, node);
@@ -501,7 +515,7 @@ export class DataTree {
     this.#fill(node, path, contents);
   }
 
-  /** The child of that path, by looking through all. */
+  /** Finds the child with this path by a linear search. */
   #childOf(parent: Znode, path: string): Znode {
     for (let child = this.#columns.firstChildOf(parent); child !== ROOT; child = this.#columns.nextSiblingOf(child)) {
       if (this.pathOf(child) === path) return child;
@@ -539,7 +553,7 @@ export class DataTree {
     }
   }
 
-  /** Undoes all of `#fill` that stands outside of the columns. */
+  /** Undoes the effects of `#fill` outside the columns. */
   #forgetContents(node: Znode): void {
     this.#approximateBytes -= this.#columns.int(node, StatField.dataLength);
     this.#acls.release(this.#columns.aclIdOf(node));
@@ -584,7 +598,7 @@ export class DataTree {
     this.#columns.release(node);
   }
 
-  /** The znode behind `node` in a walk through the subtree of `top`, parents first; `top` at the end. */
+  /** The znode after `node` in a walk through the subtree of `top`, parents first; `top` at the end. */
   #nextInSubtree(node: Znode, top: Znode): Znode {
     const child = this.#columns.firstChildOf(node);
     if (child !== ROOT) return child;
@@ -598,8 +612,8 @@ export class DataTree {
   }
 }
 
-/** In a txn of an old log: one more than the parent has. */
+/** The parentCversion of old logs: increment the parent's current value. */
 const INCREMENT = -1;
 
-/** One for all znodes without bytes. */
+/** Shared by all znodes with empty data. */
 const NO_BYTES = new Uint8Array(0);

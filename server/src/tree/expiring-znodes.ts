@@ -3,24 +3,25 @@ import { ttlOf } from './owner.ts';
 import type { Znode } from './znode.ts';
 
 /**
- * Containers and TTL znodes that the server should delete (the original's `ContainerManager`). Only the leader looks, now and
- * then, and proposes a deleteContainer for each; that is refused when a child appeared meanwhile, so nothing here needs to be
- * exact.
+ * Containers and TTL znodes that the server should delete (the original's `ContainerManager`). The leader checks
+ * periodically and proposes a deleteContainer for each. That is refused if a child has appeared meanwhile, so this
+ * check need not be exact.
  */
 
-/** When a container or a TTL znode is due, and how many are named at once. */
+/** When a container or TTL znode is due, and how many paths one call returns. */
 export interface DueForRemovalOptions {
   /** Wall clock, ms since 1970, as in the znodes' mtime. */
   readonly now: number;
-  /** At the most so many paths; the others are found the next time. Default 10 000. */
+  /** The maximum number of paths. The next call finds the rest. Default 10 000. */
   readonly max?: number;
-  /** A container that never had a child is due so long after its last change; 0 for never. Default 300 000 ms. */
+  /** A container that never had a child is due this long after its last change; 0 for never. Default 300 000 ms. */
   readonly neverUsedMsMax?: number;
 }
 
 /**
- * Paths of the znodes that are due: containers whose last child has gone, or that had none for a long time, and TTL znodes
- * without children that were not changed for their time to live. Parents are due only once their children are gone.
+ * Paths of the znodes that are due: containers whose last child has gone, or that had none for a long time, and TTL
+ * znodes without children that were not changed for their time to live. Parents are due only once their children are
+ * gone.
  */
 export function dueForRemoval(
   tree: DataTree,
@@ -39,7 +40,7 @@ export function dueForRemoval(
     if (paths.length >= max) return paths;
     if (tree.numChildren(node) > 0) continue;
     const ttlMs = ttlOf(tree.owner(node));
-    // Past the time to live, not at it, as in the original.
+    // Past the time to live, not at it, as in Apache ZooKeeper.
     if (ttlMs !== undefined && isUnusedFor(node, ttlMs + 1)) paths.push(tree.pathOf(node));
   }
   return paths;

@@ -18,8 +18,8 @@ export function parseNetwork(text: string): Network | undefined {
 }
 
 /**
- * The 4 or 16 bytes of a numeric address. An IPv4 address that a socket for both families shows as IPv6 (`::ffff:10.0.0.1`) is
- * taken for the IPv4 address that it is, and a zone (`fe80::1%eth0`) is left off.
+ * The 4 or 16 bytes of a numeric address. An IPv4 address that is mapped to IPv6 (`::ffff:10.0.0.1`) is treated as
+ * IPv4, and a zone (`fe80::1%eth0`) is removed.
  */
 export function parseAddress(text: string): readonly number[] | undefined {
   if (!text.includes(':')) return parseIpv4(text);

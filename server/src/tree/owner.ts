@@ -1,11 +1,12 @@
 import { type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 
 /**
- * The stored field `ephemeralOwner` of a znode. It says more than its name: 0 for a persistent znode, a session id for an
- * ephemeral one, the least 64-bit number for a container, and the top byte 0xff with a time to live in the low 40 bits for
- * a TTL znode (the original's `EphemeralType`, extended types enabled). Clients see session ids only.
+ * The stored field `ephemeralOwner` also encodes the type of a znode (Apache ZooKeeper's `EphemeralType`, extended
+ * types enabled). It is 0 for a persistent znode, a session id for an ephemeral one, and the smallest 64-bit number for
+ * a container. A TTL znode has the top byte 0xff and its time to live in the low 40 bits. Clients see session ids only.
  *
- * The sessions of a server with the number 255 have that top byte, too. They differ in the 16 bits behind it, which hold the time.
+ * The sessions of a server with the number 255 have that top byte, too. They differ in the next 16 bits, which hold the
+ * time.
  */
 
 /** Owner of a persistent znode. */
@@ -32,10 +33,10 @@ export function ttlOf(owner: bigint): number | undefined {
   return isTtlOwner(owner) ? Number(BigInt.asUintN(Number(TTL_MS_BITS), owner)) : undefined;
 }
 
-/** The mark with any 40 bits behind it. */
+/** Whether the owner is the TTL mark followed by any 40 bits. */
 const isTtlOwner = (owner: bigint): boolean => owner >> TTL_MS_BITS === TTL_MARK >> TTL_MS_BITS;
 
-/** Whether the owner is a session, which takes the znode along when it ends. */
+/** Whether the owner is a session, whose end deletes the znode. */
 export const isEphemeralOwner = (owner: bigint): boolean =>
   owner !== NO_OWNER && owner !== CONTAINER_OWNER && !isTtlOwner(owner);
 

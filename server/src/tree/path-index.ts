@@ -1,11 +1,11 @@
 import type { Znode } from './znode.ts';
 
 /**
- * Path → znode: a map in shards. A map that holds a million paths has to move all of them when it grows, which takes a quarter
- * of a second; one shard moves its own, in about a millisecond. Nor is 2^24 the limit, as it is for one map.
+ * A sharded map from path to znode. A single map of a million paths takes a quarter of a second to grow, and one shard
+ * about a millisecond. Sharding also lifts a map's limit of 2^24 entries.
  *
- * The shard depends on the length and the end of a path, where siblings differ. Paths that all end alike stand in few shards:
- * as good as one map, and right all the same.
+ * The shard depends on the length and the end of a path, where siblings differ. Paths with equal endings fall into few
+ * shards, which is still correct and no worse than one map.
  */
 export class PathIndex {
   readonly #shards: readonly Map<string, Znode>[] = Array.from({ length: SHARDS }, () => new Map<string, Znode>());
@@ -19,7 +19,7 @@ export class PathIndex {
     return this.#shardOf(path).get(path);
   }
 
-  /** From now on the path leads to this znode. @returns whether it led nowhere before */
+  /** Maps the path to this znode. @returns whether the path is new */
   set(path: string, node: Znode): boolean {
     const shard = this.#shardOf(path);
     const before = shard.size;
@@ -43,7 +43,7 @@ export class PathIndex {
     for (let i = Math.max(0, path.length - HASHED_UNITS); i < path.length; i++) {
       hash = (Math.imul(hash, 31) + path.charCodeAt(i)) | 0;
     }
-    // There is one for each number up to the mask.
+    // Every masked value is a valid shard index.
     return this.#shards[(hash ^ (hash >>> 15)) & (SHARDS - 1)] as Map<string, Znode>;
   }
 }
@@ -51,5 +51,5 @@ export class PathIndex {
 /** A power of two. */
 const SHARDS = 64;
 
-/** So many UTF-16 units at the end of a path: a sequence number has ten. */
+/** How many UTF-16 units at the end of a path are hashed. A sequence number has ten. */
 const HASHED_UNITS = 8;

@@ -3,21 +3,25 @@ import { AclIndex, isWorld } from './acl-index.ts';
 import { parseNetwork } from './ip-network.ts';
 
 /**
- * Who may do what (the original's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper access control using ACLs").
- * A connection has identities: its address under the scheme `ip`, and one for each successful authentication. An ACL entry
- * gives permission bits to one identity, or to a range of addresses, or to the world.
+ * Checks permissions and validates ACLs (the original's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper
+ * access control using ACLs"). A connection has identities: its address under the scheme `ip`, and one for each
+ * successful authentication. An ACL entry gives permission bits to one identity, or to a range of addresses, or to the
+ * world.
  */
 
 /** The sender of a request, or the receiver of an event. */
 export interface Principal {
   /** Never changed in place: a connection that authenticates gets a new list. */
   readonly identities: readonly Id[];
-  /** It passes everywhere: it proved to be the superuser, or the server doesn't check ACLs at all (`skipACL`). */
+  /**
+   * Bypasses all ACLs. The client has authenticated as the superuser, or the server doesn't check ACLs at all
+   * (`skipACL`).
+   */
   readonly isSuperuser: boolean;
 }
 
 /**
- * Whether somebody holds one of the wanted permissions.
+ * Whether the principal holds one of the wanted permissions.
  * @param wanted `Permission` bits; one of several is enough, as for getACL
  */
 export function isAllowed(acl: readonly Acl[], wanted: number, { identities, isSuperuser }: Principal): boolean {
@@ -32,7 +36,7 @@ export function isAllowed(acl: readonly Acl[], wanted: number, { identities, isS
   return false;
 }
 
-/** Up to so many comparisons of names, an index isn't worth its memory. */
+/** Up to this many comparisons of names, an index isn't worth its memory. */
 const COMPARISONS_MAX = 32;
 
 const isInIndex = (acl: readonly Acl[], wanted: number, identities: readonly Id[]): boolean =>
@@ -47,7 +51,7 @@ export const withoutHashes = (acl: readonly Acl[]): readonly Acl[] =>
       : entry;
   });
 
-/** The user that whoAmI shows for an identity: of a digest the part in front of the hash, none of the superuser. */
+/** The user that whoAmI shows for an identity. For a digest, the part before the hash. Empty for the superuser. */
 export function userOf({ scheme, id }: Id): string {
   if (id === null || scheme === 'super') return '';
   const colon = scheme === 'digest' ? id.indexOf(':') : -1;
@@ -55,12 +59,12 @@ export function userOf({ scheme, id }: Id): string {
 }
 
 /**
- * A client's ACL without repeated entries, or undefined if it is refused as INVALID_ACL: empty, without a scheme or id, of an
- * unknown scheme, with an id that its scheme doesn't allow, or `auth` from a connection that didn't authenticate.
+ * A client's ACL without repeated entries, or undefined if it is refused as INVALID_ACL. That applies to an empty list,
+ * a missing scheme or id, an unknown scheme, a malformed id, and `auth` without authentication.
  */
 export function validAcl(acl: readonly Acl[] | null, identities: readonly Id[]): readonly Acl[] | undefined {
   if (acl === null || acl.length === 0) return undefined;
-  // Most are this one: then nothing of the request is kept for it.
+  // Most ACLs are the open one. Using the shared constant keeps no part of the request alive.
   if (isOpenToAll(acl)) return OPEN_ACL;
   const entries = withoutRepetitions(acl);
   if (!entries.every((entry) => isAuthEntry(entry) || isValid(entry.id))) return undefined;
@@ -73,8 +77,8 @@ export function validAcl(acl: readonly Acl[] | null, identities: readonly Id[]):
 }
 
 /**
- * The ACL to store for a {@link validAcl}: `auth` becomes one entry for each authenticated identity. The result can be hundreds of
- * times larger than the request, so call this after all checks that may refuse the write.
+ * The ACL to store for a {@link validAcl}: `auth` becomes one entry for each authenticated identity. The result can be
+ * hundreds of times larger than the request, so call this after all checks that may refuse the write.
  */
 export function expandAcl(acl: readonly Acl[], identities: readonly Id[]): readonly Acl[] {
   if (acl === OPEN_ACL || !acl.some(isAuthEntry)) return acl;
@@ -95,7 +99,7 @@ const isAuthEntry = ({ id }: Acl): boolean => id.scheme === 'auth' && id.id !== 
 /** What `auth` stands for on one connection. */
 interface Authenticated {
   readonly ids: readonly Id[];
-  /** Of all ids, in UTF-16 units. */
+  /** The total length of all ids, in UTF-16 units. */
   readonly length: number;
   /** The last expansion of a lone `auth` entry, such as `CREATOR_ALL_ACL`: the connection's creates share it. */
   lastAcl?: readonly Acl[];
@@ -113,9 +117,9 @@ function authenticatedOf(identities: readonly Id[]): Authenticated {
   return authenticated;
 }
 
-/** `auth` may stand for many: what a small request could become is bounded. A list without it fits any frame. */
+/** Limits how far `auth` entries can expand a small request. Without them, the frame size limits the list. */
 const ENTRIES_MAX = 65_536;
-/** Of all identities that `auth` adds to one ACL, in UTF-16 units. */
+/** The limit on the total length of the identities that `auth` adds to one ACL, in UTF-16 units. */
 const ADDED_LENGTH_MAX = 16 * 1024 * 1024;
 
 function withoutRepetitions(acl: readonly Acl[]): readonly Acl[] {
@@ -124,7 +128,7 @@ function withoutRepetitions(acl: readonly Acl[]): readonly Acl[] {
   return acl.filter((entry) => seen.size < seen.add(keyOf(entry)).size);
 }
 
-/** The length keeps apart what a separator in a scheme would blur. */
+/** The length prefix avoids ambiguity when a scheme contains the separator. */
 const keyOf = ({ perms, id: { scheme, id } }: Acl): string => `${perms} ${scheme?.length} ${scheme} ${id}`;
 
 const isOpenToAll = (acl: readonly Acl[]): boolean =>
@@ -133,14 +137,17 @@ const isOpenToAll = (acl: readonly Acl[]): boolean =>
 /** An address is where a connection comes from, not who it is. */
 const isAuthenticated = (id: Id): boolean => id.scheme !== 'ip' && id.scheme !== 'world' && id.scheme !== 'super';
 
-/** Whether a client may store such an id. Entries of other schemes come from foreign snapshots only; they match by equality. */
+/**
+ * Whether a client may store such an id. Entries of other schemes come from foreign snapshots only; they match by
+ * equality.
+ */
 function isValid({ scheme, id }: Id): boolean {
   if (id === null) return false;
   switch (scheme) {
     case 'world':
       return id === 'anyone';
     case 'digest':
-      // Two parts; colons at the end make none.
+      // Requires two parts. Trailing colons do not start another.
       return /^[^:]*:[^:]+:*$/.test(id);
     case 'ip':
       return parseNetwork(id) !== undefined;

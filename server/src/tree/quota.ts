@@ -4,13 +4,14 @@ import type { DataTree } from './data-tree.ts';
 import type { Znode } from './znode.ts';
 
 /**
- * Quotas: how many znodes, and how many bytes of data, there may be at and below a path (the original's `StatsTrack`, `Quotas`
- * and the quota parts of `DataTree` and `ZooKeeperServer.checkQuota`; administrator's guide, "Quotas").
+ * Quotas: how many znodes, and how many bytes of data, there may be at and below a path (Apache ZooKeeper's
+ * `StatsTrack`, `Quotas` and the quota parts of `DataTree` and `ZooKeeperServer.checkQuota`; administrator's guide,
+ * "Quotas").
  *
- * A client sets a quota by creating `/zookeeper/quota<path>/zookeeper_limits`, and beside it `zookeeper_stats`, in which
- * every server keeps the present usage: in place, without a transaction, a new version or an event. A soft limit gives a
- * line in the run log; a hard one refuses the write, if the server enforces quotas. Only the nearest quota at or above a
- * path counts.
+ * A client sets a quota by creating `/zookeeper/quota<path>/zookeeper_limits` and `zookeeper_stats` beside it. Every
+ * server updates the usage in the latter in place, without a transaction, a new version or an event. A soft limit gives
+ * a line in the run log; a hard one refuses the write, if the server enforces quotas. Only the nearest quota at or
+ * above a path counts.
  *
  * What must hold: `#limited` has exactly the paths with a `zookeeper_limits` znode.
  */
@@ -18,11 +19,11 @@ export class Quotas {
   readonly #tree: DataTree;
   readonly #limited = new Set<string>();
   readonly #filter = new AncestorFilter();
-  /** By path, the limit that the last write checked was over: the operator has been told. */
+  /** Path → the limit that its last checked write exceeded. That warning has already been issued. */
   readonly #over = new Map<string, string>();
   #warnings: string[] = [];
 
-  /** Takes the quotas that a tree has, and counts anew what they are about: a fuzzy snapshot has old counts. */
+  /** Loads the quotas of a tree and recounts their usage, because a fuzzy snapshot has outdated counts. */
   constructor(tree: DataTree) {
     this.#tree = tree;
     const paths = [ROOT_OF_QUOTAS];
@@ -37,15 +38,15 @@ export class Quotas {
     }
   }
 
-  /** There are none: nothing needs to be checked. */
+  /** Whether there are no quotas to check. */
   get isEmpty(): boolean {
     return this.#limited.size === 0;
   }
 
   /**
-   * Whether a write may be: `OK`, QUOTA_EXCEEDED, or MARSHALLING_ERROR where the limits can't be read. It is checked against
-   * the usage by what has been applied, so writes under way together, and the parts of a multi, can go past a limit
-   * together, as in the original.
+   * Checks a write. Returns `OK`, QUOTA_EXCEEDED, or MARSHALLING_ERROR if the limits are unreadable. Usage counts only
+   * applied transactions. Concurrent writes and the parts of a multi can therefore exceed a limit together, as in
+   * Apache ZooKeeper.
    * @param enforced whether hard limits refuse (`enforceQuota`)
    */
   check(path: string, { bytes, count }: Usage, { enforced }: { enforced: boolean }): ErrorCode {
@@ -66,7 +67,7 @@ export class Quotas {
     return isRefused ? ErrorCode.QUOTA_EXCEEDED : ErrorCode.OK;
   }
 
-  /** Lines for the operator, each given once. */
+  /** Returns and clears the pending warnings. */
   takeWarnings(): readonly string[] {
     if (this.#warnings.length === 0) return this.#warnings;
     const warnings = this.#warnings;
@@ -84,7 +85,7 @@ export class Quotas {
     this.#use(path, { bytes, count: 1 });
   }
 
-  /** A znode with so many bytes was deleted. */
+  /** A znode with this many bytes was deleted. */
   onDeleted(path: string, bytes: number): void {
     if (this.#limited.size === 0) return;
     const limited = limitedBy(path);
@@ -95,7 +96,7 @@ export class Quotas {
     this.#use(path, { bytes: -bytes, count: -1 });
   }
 
-  /** A znode's data became so many bytes longer, or shorter. */
+  /** The length of a znode's data changed by `bytes`, which may be negative. */
   onDataChanged(path: string, bytes: number): void {
     if (this.#limited.size > 0) this.#use(path, { bytes, count: 0 });
   }
@@ -160,15 +161,15 @@ const STATS = '/zookeeper_stats';
 const limitsPathOf = (limited: string): string => ROOT_OF_QUOTAS + limited + LIMITS;
 const statsPathOf = (limited: string): string => ROOT_OF_QUOTAS + limited + STATS;
 
-/** The path that a znode sets limits for, or undefined if it isn't such a one. */
+/** The path that a `zookeeper_limits` znode applies to. Undefined for other znodes. */
 const limitedBy = (path: string): string | undefined => quotaPath(path, LIMITS);
 
 /** The path that a znode counts the usage of. */
 export const countedIn = (path: string): string | undefined => quotaPath(path, STATS);
 
 /**
- * For a `zookeeper_limits` or `zookeeper_stats` znode: the znode whose ACL protects it in addition to its own. That is the limited
- * znode, or its nearest existing ancestor. Undefined for all other paths.
+ * For a `zookeeper_limits` or `zookeeper_stats` znode: the znode whose ACL protects it in addition to its own. That is
+ * the limited znode, or its nearest existing ancestor. Undefined for all other paths.
  */
 export function quotaGuardOf<T>(path: string, znodes: { find(path: string): T | undefined }): T | undefined {
   if (!path.startsWith(ROOT_OF_QUOTAS)) return undefined;
@@ -182,7 +183,7 @@ function quotaPath(path: string, name: string): string | undefined {
   return limited === '' ? undefined : limited;
 }
 
-/** What is beyond which limit, as it is told. */
+/** An exceeded limit, formatted for the warning. */
 interface Excess {
   readonly isHard: boolean;
   /** `count=3` */
@@ -191,7 +192,7 @@ interface Excess {
   readonly limit: string;
 }
 
-/** What a write would exceed. The hard limit goes before the soft one; without either there is no limit. */
+/** The limit that a write would exceed. The hard limit overrides the soft one; without either there is no limit. */
 function excessOf(
   what: 'count' | 'bytes',
   usage: ReadonlyMap<string, number>,
@@ -208,7 +209,7 @@ function excessOf(
   return { isHard, usage: `${what}=${next}`, limit: `${name}=${limit}` };
 }
 
-/** Stands for none. */
+/** Means that no number is set. */
 const NO_NUMBER = -1;
 
 const numberIn = (numbers: ReadonlyMap<string, number>, name: string): number => numbers.get(name) ?? NO_NUMBER;
@@ -224,7 +225,7 @@ export function readQuotaText(text: string): Map<string, number> | undefined {
   if (pairs.at(-1) === '') pairs.pop();
   for (const pair of pairs) {
     const [name = '', value, ...rest] = pair.split('=');
-    // Nothing but separators behind the name is no value at all; an empty one in front of another means none.
+    // A name followed only by `=` signs is malformed. An empty value followed by more text means -1.
     if (value === undefined || (value === '' && rest.every((part) => part === ''))) return undefined;
     if (value !== '' && !/^[+-]?\d+$/.test(value)) return undefined;
     numbers.set(name, value === '' ? NO_NUMBER : Number(value));
@@ -233,8 +234,8 @@ export function readQuotaText(text: string): Map<string, number> | undefined {
 }
 
 /**
- * Writes it: count first, then bytes, the others by name. The lone `=` in front of the others keeps parsers before 3.7 from
- * reading on.
+ * Formats a quota: count first, then bytes, the others by name. The lone `=` in front of the others keeps parsers
+ * before 3.7 from reading on.
  */
 export function quotaText(numbers: ReadonlyMap<string, number>): string {
   const others = [...numbers.keys()].filter((name) => name !== 'count' && name !== 'bytes').sort();

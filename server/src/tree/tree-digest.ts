@@ -1,24 +1,24 @@
 import { ROOT, type Znode, type ZnodeColumns } from './znode.ts';
 
-/** Of the digests in snapshots and transactions. The older ones are long gone. */
+/** The digest version in snapshots and transactions. Older versions are obsolete. */
 export const DIGEST_VERSION = 2;
 
 /**
- * The digest of a tree (AdHash, version 2; the original's `DigestCalculator` and `AdHash`): the sum, modulo 2^64, of a CRC-32
- * for each znode. Two servers with the same digest at the same zxid have the same tree.
+ * The digest of a tree (AdHash, version 2; Apache ZooKeeper's `DigestCalculator` and `AdHash`): the sum, modulo 2^64,
+ * of a CRC-32 for each znode. Two servers with the same digest at the same zxid have the same tree.
  *
- * It is kept up to date lazily: a changed znode is only noted, and counted anew when somebody asks for the sum or when many
- * have been noted. A burst of creates below one parent computes that parent once. The znodes below /zookeeper don't count.
+ * It is updated lazily. A changed znode is queued, and its CRC is recomputed when the sum is read or the queue is full.
+ * A burst of creates below one parent computes that parent once. The znodes below /zookeeper don't count.
  *
- * What must hold: the sum is that of the digests in the column, and a znode whose digest there is out of date is marked as
- * stale and noted.
+ * Invariants: the sum equals the sum of the digest column. A znode with an outdated digest is marked as stale and
+ * queued.
  */
 export class TreeDigest {
   readonly #columns: ZnodeColumns;
-  /** The first `#notedCount` are noted; some may have vanished since, or stand here twice. */
+  /** The queue is the first `#notedCount` entries. It may hold deleted znodes and duplicates. */
   readonly #noted = new Int32Array(NOTED_MAX);
   #notedCount = 0;
-  /** The sum in two halves: numbers are exact and cost no memory. */
+  /** The sum in two 32-bit halves, which are exact as numbers and need no allocation. */
   #high = 0;
   #low = 0;
 
@@ -73,8 +73,8 @@ export class TreeDigest {
   }
 }
 
-/** They differ between servers that are otherwise equal: quotas are counted by each server for itself. */
+/** These znodes may differ between otherwise equal servers, because each server counts quota usage itself. */
 const UNCOUNTED = '/zookeeper/';
 
-/** So many znodes are computed at a time at the most: well below a millisecond. */
+/** The size of the queue. Recomputing this many znodes takes well under a millisecond. */
 const NOTED_MAX = 1024;

@@ -2,18 +2,18 @@ import { JuteWriter } from 'zookeeper-protocol-ts';
 import { ROOT, StatField, type Znode, type ZnodeColumns } from './znode.ts';
 
 /**
- * The znodes of a tree as they were when the image was begun, written in the form of a snapshot, in slices, while the tree goes
- * on changing. A znode that is about to change before its turn has come is written just then, with those above it that are not
- * written yet: so each is written once, as it was, and behind its parent.
+ * A point-in-time image of a changing tree, serialized in slices in snapshot format. If an unwritten znode is about to
+ * change, it is written immediately, after its unwritten ancestors. Each znode is thus written once, in its old state,
+ * and after its parent.
  *
  * The form of a znode: `path string, data buffer, acl long, StatPersisted` (60 bytes); the path of the root is empty.
  *
- * What must hold: a slot is marked exactly if there was no znode in it at the beginning, or if that znode has been written; the
- * parent of a marked znode is marked.
+ * What must hold: a slot is marked exactly if there was no znode in it at the beginning, or if that znode has been
+ * written; the parent of a marked znode is marked.
  */
 export class TreeImage {
   readonly #columns: ZnodeColumns;
-  /** By slot. Slots behind its end were not in use. */
+  /** Indexed by slot. Slots beyond its end were unused when the image began. */
   readonly #marked: Uint8Array;
   readonly #writer = new JuteWriter(SLICE_CHUNK_BYTES);
   #next = 0;
@@ -24,14 +24,14 @@ export class TreeImage {
     for (const slot of columns.freeSlots()) this.#marked[slot] = 1;
   }
 
-  /** Called before anything that the image has of a znode changes, and before a znode vanishes. */
+  /** Called before a znode is deleted, or any of its serialized fields changes. */
   beforeChange(node: Znode): void {
-    // Undefined behind the end.
+    // A slot beyond the end reads as undefined, and is skipped.
     if (this.#marked[node] === 0) this.#writeBelowParents(node);
   }
 
   /**
-   * Writes on until about so many bytes wait to be taken.
+   * Writes znodes until about `bytes` bytes are buffered.
    * @returns whether all znodes are written
    */
   advance(bytes: number): boolean {

@@ -1,7 +1,7 @@
 import { type Acl, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { NO_OWNER } from './owner.ts';
 
-/** What a znode is made of when it comes into a tree: created by a transaction, or restored from a snapshot. */
+/** The contents of a znode that a transaction creates or a snapshot restores. */
 
 /** What `DataTree.create` needs to know. */
 export interface NewZnode {
@@ -25,7 +25,7 @@ export interface PersistedStat {
   readonly ctime: number;
   readonly mtime: number;
   readonly version: number;
-  /** The stored one, which counts creates only. */
+  /** The stored cversion, which counts creates only. */
   readonly cversion: number;
   readonly aversion: number;
   /** The raw field, see `owner.ts`. */
@@ -36,12 +36,12 @@ export interface PersistedStat {
 /** All of a znode but its path and its place in the tree. */
 export interface Contents {
   readonly data: Uint8Array | null;
-  /** A number of the ACL table, or -1. */
+  /** An id in the ACL table, or -1. */
   readonly aclId: number;
   readonly stat: PersistedStat;
 }
 
-/** Of the znodes that come with every tree. */
+/** The stat of the root and the reserved znodes. */
 export const NO_STAT: PersistedStat = {
   czxid: ZERO_ZXID,
   mzxid: ZERO_ZXID,

@@ -4,22 +4,23 @@ import { crc32, crc32OfText } from './crc32.ts';
 import { DataSlabs } from './data-slabs.ts';
 
 /**
- * Znodes in columns. A znode is a slot number; what it is made of stands at that index in a few arrays, so that a million
- * znodes are a handful of objects for the garbage collector instead of many millions. The arrays come in pages of
- * {@link PAGE_SLOTS} slots: a tree grows by a page, and nothing that it has already is copied, which with a million znodes would
- * hold everything up. Only the first page begins small, and doubles: most trees are.
+ * Columnar storage of znodes. A znode is a slot index into a few arrays, so a million znodes are only a handful of
+ * objects for the garbage collector. The arrays are split into pages of {@link PAGE_SLOTS} slots. A tree grows by
+ * adding a page, because copying a million znodes would stall the server. Only the first page starts small and doubles,
+ * because most trees are small.
  *
- * Stat fields stand in one byte slab, 68 bytes a slot, in the order and the byte order of a Stat on the wire. Two fields
- * differ from what clients see: `cversion` is the stored one, which counts creates only, and `ephemeralOwner` is the raw
- * owner (`owner.ts`).
+ * Stat fields are stored in one byte slab, 68 bytes per slot, in the order and the byte order of a Stat on the wire.
+ * Two fields differ from what clients see: `cversion` is the stored one, which counts creates only, and
+ * `ephemeralOwner` is the raw owner (`owner.ts`).
  *
  * Data is kept in slabs (`data-slabs.ts`), and its place in a column.
  *
- * The children of a znode are a doubly linked list through four int columns, oldest first. Slot 0 is the root, which is nobody's
- * child and nobody's sibling, so 0 ends a list. In front of the first child stands the last one: that is where the next one goes.
+ * The children of a znode are a doubly linked list through four int columns, oldest first. Slot 0 is the root, which is
+ * never a child or a sibling, so 0 ends a list. The first child's previous link points to the last child, for
+ * appending.
  */
 
-/** Slot number of a living znode. Given out again after the znode was deleted: not to be kept across transactions. */
+/** The slot number of a live znode. Slots are reused after a delete, so do not keep one across transactions. */
 export type Znode = Brand<number, 'Znode'>;
 
 export const ROOT = 0 as Znode;
@@ -42,16 +43,16 @@ export const StatField = {
 export type StatField = (typeof StatField)[keyof typeof StatField];
 
 /**
- * A power of two, for a slot's number is its page's and its place in it. Memory is only taken up where it is written to, so a page
- * may be large; with pages of 2^12 random changes of 200,000 znodes took a third longer.
+ * The page size is a power of two, so that a slot number splits into page and index. Only written memory is committed,
+ * so pages may be large. With pages of 2^12 slots, random changes of 200,000 znodes took a third longer.
  */
 const PAGE_BITS = 16;
 const PAGE_SLOTS = 1 << PAGE_BITS;
 const PLACE_MASK = PAGE_SLOTS - 1;
-/** Of the first page, at first. */
+/** The initial size of the first page. */
 const FIRST_SLOTS = 256;
 
-/** The columns of so many slots. */
+/** The columns of a range of slots. */
 class Page {
   readonly slots: number;
   /** Undefined in a free slot. */
@@ -62,9 +63,9 @@ class Page {
   readonly stats: DataView;
   /** Where the data is; {@link NO_DATA} for null. Its length is in the Stat. */
   readonly dataPlaces: Int32Array;
-  /** What each znode has in the sum of `TreeDigest`, which keeps this column; 0 in a free slot. */
+  /** Each znode's contribution to `TreeDigest`, which maintains this column. 0 in a free slot. */
   readonly digests: Uint32Array;
-  /** 1 where that is out of date; 0 in a free slot. */
+  /** 1 if the digest is out of date; 0 in a free slot. */
   readonly stale: Uint8Array;
   readonly aclIds: Int32Array;
   readonly parents: Int32Array;
@@ -75,7 +76,7 @@ class Page {
   readonly descendants: Int32Array;
   readonly descendantBytes: Float64Array;
 
-  /** @param smaller takes over what that has: it is not to be used any more */
+  /** @param smaller a page whose contents move into this one; it must not be used afterwards */
   constructor(slots: number, smaller?: Page) {
     this.slots = slots;
     this.paths = smaller?.paths ?? [];
@@ -106,13 +107,13 @@ class Page {
   }
 }
 
-/** The place of data that is null: no value is there. */
+/** The place that represents null data. */
 const NO_DATA = -0x8000_0000;
 
 /** The parent of the root, and of a znode that is in no list of children. */
 const NO_PARENT = -1;
 
-/** From so many bytes on, a znode's data is not checksummed again when only its stat changes. */
+/** From this size on, a znode's data is not checksummed again when only its stat changes. */
 const LARGE_DATA_BYTES = 4096;
 
 /** The columns, and which slots are free. Knows nothing of paths' meaning; `DataTree` does. */
@@ -124,7 +125,7 @@ export class ZnodeColumns {
   /** The CRC-32 of path and data, for znodes with large data. */
   readonly #contentCrcs = new Map<Znode, number>();
 
-  /** Takes a slot, without children and in nobody's list. The other fields are anything until they are set. */
+  /** Allocates an unlinked slot without children. Its other fields hold arbitrary values until they are set. */
   allocate(path: string): Znode {
     const slot = this.#free.pop() ?? this.#newSlot();
     this.#page(slot).paths[slot & PLACE_MASK] = path;
@@ -133,7 +134,7 @@ export class ZnodeColumns {
     return slot;
   }
 
-  /** Gives a slot back. It must have been unlinked and have no children. */
+  /** Frees a slot. It must have been unlinked and have no children. */
   release(node: Znode): void {
     assert(this.#page(node).firstChildren[node & PLACE_MASK] === 0, 'TREE-1: a znode with children is released');
     this.#page(node).paths[node & PLACE_MASK] = undefined;
@@ -156,7 +157,7 @@ export class ZnodeColumns {
     return path;
   }
 
-  /** A view: good until the znode's data is set again, or the znode deleted. */
+  /** A view that is valid until the znode's data is set again, or the znode deleted. */
   dataOf(node: Znode): Uint8Array | null {
     const place = this.#page(node).dataPlaces[node & PLACE_MASK] ?? NO_DATA;
     return place === NO_DATA ? null : this.#data.view(place, this.int(node, StatField.dataLength));
@@ -203,7 +204,7 @@ export class ZnodeColumns {
     this.#page(node).stale[node & PLACE_MASK] = stale ? 1 : 0;
   }
 
-  /** The CRC-32, unsigned, of path, data and the 60 bytes of the stat that last, in the order of `DigestCalculator`. */
+  /** The CRC-32, unsigned, of path, data and the 60 persisted bytes of the stat, in the order of `DigestCalculator`. */
   crcOf(node: Znode, path: string): number {
     let crc = this.#contentCrcOf(node, path);
     const { statBytes } = this.#page(node);
@@ -252,7 +253,9 @@ export class ZnodeColumns {
     stats.setUint32(at + 4, ms >>> 0);
   }
 
-  /** Writes the stat's bytes from one offset up to another, by ints: whole fields, without making a view or a bigint. */
+  /**
+   * Writes the stat's bytes from one offset up to another, by ints: whole fields, without making a view or a bigint.
+   */
   writeStatInts(node: Znode, writer: JuteWriter, from: number, to: number): void {
     const { stats } = this.#page(node);
     const end = statAt(node) + to;
@@ -290,17 +293,17 @@ export class ZnodeColumns {
     return this.#page(node).firstChildren[node & PLACE_MASK] as Znode;
   }
 
-  /** 0 behind the last one. */
+  /** 0 for the last child. */
   nextSiblingOf(node: Znode): Znode {
     return this.#page(node).nextSiblings[node & PLACE_MASK] as Znode;
   }
 
-  /** The child before this one; of the first one, the last. */
+  /** The previous sibling. For the first child, the last one. */
   previousSiblingOf(node: Znode): Znode {
     return this.#page(node).previousSiblings[node & PLACE_MASK] as Znode;
   }
 
-  /** Puts a znode behind its parent's other children. */
+  /** Appends a znode to its parent's children. */
   link(node: Znode, parent: Znode): void {
     const first = this.firstChildOf(parent);
     this.#page(node).parents[node & PLACE_MASK] = parent;
