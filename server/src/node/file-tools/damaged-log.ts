@@ -12,18 +12,18 @@ import {
 } from '../../storage/txn-log-reader.ts';
 
 /**
- * Reads a transaction log past damage. With such a log the server doesn't start, and whoever has to decide what becomes of it must see
- * what stands behind the damage.
+ * Reads a transaction log past damage. The server refuses to start from such a log, and the operator needs to see what
+ * follows the damage.
  */
 
-/** Bytes of a log that are no valid transaction, although valid ones follow. */
+/** Bytes of a log that are not a valid transaction, although valid ones follow. */
 export interface Damage {
   readonly kind: 'damage';
   /** What is wrong, and where. */
   readonly problem: string;
   readonly offset: number;
   readonly endOffset: number;
-  /** The transaction, where only its bytes have changed and not its length. */
+  /** The damaged record, if its length is still intact. */
   readonly record: Uint8Array | undefined;
 }
 
@@ -57,7 +57,7 @@ function damageAt(bytes: FileWindow, offset: number, last: Zxid | undefined): Om
   const length = head.length < ENTRY_HEAD_BYTES ? 0 : new DataView(head.buffer, head.byteOffset).getInt32(8);
   const endOffset = offset + ENTRY_HEAD_BYTES + length + 1;
   const hasLength = length >= RECORD_BYTES_MIN && endOffset <= bytes.size && bytes.byteAt(endOffset - 1) === ENTRY_END;
-  // A length that is wrong itself may lead to such a byte by chance, but hardly to a valid transaction behind it.
+  // A wrong length may hit an end marker by chance, but is unlikely to be followed by a valid transaction.
   if (hasLength && findAt(bytes, endOffset).kind !== 'broken') {
     return { kind: 'damage', offset, endOffset, record: bytes.at(offset + ENTRY_HEAD_BYTES, length) };
   }

@@ -8,20 +8,20 @@ import { ToolError, ToolExit, type ToolOutput } from './tool-output.ts';
 import { txnLine } from './txn-line.ts';
 
 /**
- * Copies of a transaction log, as the original's `TxnLogToolkit` makes them: `--recover` with new checksums, `--chop` up to a transaction.
- * The log itself stays as it is. A copy that can't be finished is removed.
+ * Copies of a transaction log, as Apache ZooKeeper's `TxnLogToolkit` makes them: `--recover` with new checksums,
+ * `--chop` up to a transaction. The log itself stays as it is. A copy that can't be finished is removed.
  */
 
 export const LOG_TITLE = 'ZooKeeper Transactional Log File with dbid 0 txnlog format version 2';
 
 export interface RecoveryOptions {
-  /** All checksums are mended without a question. */
+  /** Repairs all checksums without asking. */
   readonly isForced: boolean;
   /** All transactions are printed. */
   readonly isVerbose: boolean;
 }
 
-/** Writes `FILE.fixed`. Damage that has left no transaction at all can't be mended. */
+/** Writes `FILE.fixed`. Damage that leaves no recognizable record cannot be repaired. */
 export async function recoverLog(
   path: string,
   { isForced, isVerbose }: RecoveryOptions,
@@ -61,7 +61,7 @@ async function isWanted({ ask }: ToolOutput): Promise<boolean> {
   }
 }
 
-/** Writes `FILE.choppedZXID`, with the transactions up to that one. */
+/** Writes `FILE.choppedZXID`, with the transactions up to `upTo`. */
 export async function chopLog(path: string, upTo: bigint, output: ToolOutput): Promise<number> {
   const { print } = output;
   using input = await openInput(path);
@@ -102,7 +102,7 @@ function entryOf(record: Uint8Array): Uint8Array {
 
 const lineOf = (record: Uint8Array): string => txnLine(txn.read(new JuteReader(record)));
 
-/** The original preallocates so much at once, with zeros. */
+/** Apache ZooKeeper preallocates this many zero bytes at a time. */
 const PREALLOCATE_BYTES = 64 * 1024 * 1024;
 
 class LogCopy implements Disposable {
@@ -110,7 +110,7 @@ class LogCopy implements Disposable {
   readonly #descriptor: number;
   readonly #isPadded: boolean;
   #bytes = 0;
-  /** With the room that the original makes before it writes a transaction. */
+  /** The file size, including the space that Apache ZooKeeper would preallocate. */
   #paddedBytes = LOG_HEADER_BYTES;
   #isFinished = false;
 

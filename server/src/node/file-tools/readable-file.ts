@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { ReadableFile } from '../../storage/txn-log-reader.ts';
 
-/** A file that is only read, for the tools: it is neither created nor changed, and may belong to a server that runs. */
+/** Opens a file read-only for the tools. It may belong to a running server. */
 export class OpenedFile implements ReadableFile, Disposable {
   readonly #descriptor: number;
 

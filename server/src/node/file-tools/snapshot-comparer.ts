@@ -4,22 +4,22 @@ import { type SnapshotTree, type Totals, totalsOf } from './snapshot-tree.ts';
 import { printAll, type ToolOutput } from './tool-output.ts';
 
 /**
- * Compares the sizes of two trees, in the lines of the original's `SnapshotComparer`: level by level, or what somebody asks for. It shows
- * where much has been added or removed. What exactly has changed is the matter of `--compare`.
+ * Compares the sizes of two trees, level by level or interactively, in the format of Apache ZooKeeper's
+ * `SnapshotComparer`. It shows where much was added or removed. `--compare` lists the exact changes.
  */
 
 export interface Comparison {
-  /** A znode is shown if what is below it differs by more bytes, or by more znodes, than this. */
+  /** A znode is shown if its subtree differs by more than `bytes` bytes or `nodes` znodes. */
   readonly bytes: number;
   readonly nodes: number;
-  /** Also those that are not. */
+  /** Also shows the znodes below these thresholds. */
   readonly isDebug: boolean;
   readonly isInteractive: boolean;
 }
 
 /** One of the two trees. */
 export class MeasuredTree {
-  /** By path; that of the root is empty, as in the original's lines. */
+  /** The totals by path. The root's path is empty, as in Apache ZooKeeper's output. */
   readonly totals: ReadonlyMap<string, Totals>;
   /** The paths of each level. */
   readonly levels: readonly (readonly string[])[];

@@ -2,7 +2,7 @@ import { type SnapshotTree, totalsOf } from './snapshot-tree.ts';
 import { ToolError } from './tool-output.ts';
 
 /**
- * How much there is below each znode that has children, in the lines of the original's `SnapshotRecursiveSummary`.
+ * Prints the subtree size of each znode with children, in the format of Apache ZooKeeper's `SnapshotRecursiveSummary`.
  * @param depthMax how many levels below the root are shown; 0 for all
  * @throws ToolError if there is no such znode
  */

@@ -14,9 +14,9 @@ import { filesIn, openInput } from './tool-input.ts';
 import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './tool-output.ts';
 
 /**
- * The command `zksnapshot`: shows what is in a snapshot, of this server or of the original, or compares two of them. It takes the flags
- * and prints the lines of the original's `SnapshotFormatter`, `SnapshotComparer` and `SnapshotRecursiveSummary`. It reads only, and checks
- * every checksum.
+ * The command `zksnapshot`: shows what is in a snapshot, of this server or of Apache ZooKeeper, or compares two of
+ * them. It takes the flags and prints the lines of Apache ZooKeeper's `SnapshotFormatter`, `SnapshotComparer` and
+ * `SnapshotRecursiveSummary`. It reads only, and checks every checksum.
  */
 
 const USAGE = `usage: zksnapshot [--data | --json] FILE...
@@ -69,7 +69,7 @@ export async function snapshotTool(words: readonly string[], output: ToolOutput)
 
 type Work = (output: ToolOutput) => Promise<number>;
 
-/** What is asked for; undefined if that makes no sense. @throws ToolError naming what doesn't */
+/** Selects the action for the arguments, or undefined if they fit none. @throws ToolError naming the invalid flag */
 function toWork({ values: flags, positionals: paths }: Parsed): Work | undefined {
   if (flags.help || flags.version) return printLines([flags.help ? USAGE : `zksnapshot ${VERSION}`]);
   const [first, second, third, ...rest] = paths;
@@ -86,7 +86,7 @@ function toWork({ values: flags, positionals: paths }: Parsed): Work | undefined
       ? undefined
       : async (output) => compare(await load(first), await load(second), output);
   }
-  // A file of that name is not expected: the original's summary has its arguments in this order.
+  // Treat FILE ZNODE DEPTH as Apache ZooKeeper's summary tool does. A snapshot named by a bare number is unlikely.
   if (second?.startsWith('/') && third !== undefined && /^\d+$/.test(third) && rest.length === 0) {
     return async (output) => {
       await printAll(summaryLines((await load(first)).tree, second, Number(third)), output);
@@ -118,7 +118,7 @@ const printLines =
     return ToolExit.OK;
   };
 
-/** The original's `SnapshotComparer`, where all four are required, and `-d` means debug. */
+/** Emulates Apache ZooKeeper's `SnapshotComparer`, which requires all four flags and uses `-d` for debug. */
 function toComparison({ left, right, bytes, nodes, ...flags }: Parsed['values']): Work {
   const limits = [bytes, nodes].map((limit) => (/^\d+$/.test(limit ?? '') ? Number(limit) : undefined));
   const [bytesMax, nodesMax] = limits;
@@ -145,7 +145,7 @@ function toComparison({ left, right, bytes, nodes, ...flags }: Parsed['values'])
   };
 }
 
-/** A snapshot under any name: backups have their own. Of a folder, the newest. */
+/** Loads a snapshot under any file name, because backups rename them. For a folder, loads the newest. */
 async function load(path: string): Promise<Snapshot> {
   const found = filesIn(path);
   const [newest] = snapshotsIn(found?.names ?? []);
@@ -159,7 +159,7 @@ async function load(path: string): Promise<Snapshot> {
 
 function* detailLines({ tree, sessions, zxid }: Snapshot, { withData }: { withData: boolean }): Generator<string> {
   yield `ZNode Details (count=${tree.nodeCount}):`;
-  // A fuzzy snapshot holds traces of transactions behind the one in its name: the latest of them counts, as in the original.
+  // A fuzzy snapshot reflects transactions after the zxid in its name. Report the latest one, as Apache ZooKeeper does.
   let lastZxid = zxid;
   for (const [node, path] of walk(tree)) {
     for (const seen of [tree.mzxid(node), tree.pzxid(node)]) if (seen > lastZxid) lastZxid = seen;
@@ -257,7 +257,7 @@ function changesOf(path: string, before: Fields, after: Fields): string[] {
   return changes;
 }
 
-/** `%#016x` of the original: with its prefix, 16 characters at the least. */
+/** Apache ZooKeeper's `%#016x`: at least 16 characters, including the prefix. */
 const padded = (id: bigint): string => `0x${BigInt.asUintN(64, id).toString(16).padStart(14, '0')}`;
 
 const machine = new SystemMachine();

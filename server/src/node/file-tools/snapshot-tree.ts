@@ -2,7 +2,7 @@ import { joinPath, parentOf } from 'zookeeper-protocol-ts';
 import type { Snapshot } from '../../storage/snapshot-reader.ts';
 import type { Znode } from '../../tree/znode.ts';
 
-/** The tree of a snapshot, as the file tools go through it. */
+/** Walks and measures the tree of a snapshot for the file tools. */
 export type SnapshotTree = Snapshot['tree'];
 
 /** Depth first, names in order. */
@@ -17,7 +17,7 @@ export function* walk(tree: SnapshotTree, root = '/'): Generator<readonly [node:
   }
 }
 
-/** What is at a znode and below it. */
+/** The size of a subtree. */
 export interface Totals {
   /** How many znodes are below. */
   descendants: number;
@@ -31,7 +31,7 @@ export function totalsOf(tree: SnapshotTree, root = '/'): Map<string, Totals> {
   for (const [node, path] of walk(tree, root)) {
     totals.set(path, { descendants: 0, bytes: tree.stat(node).dataLength });
   }
-  // From the leaves up: each has all of its own when it is added to its parent's.
+  // Go from the leaves up, so that each total is complete before it is added to the parent's.
   for (const [path, own] of [...totals].reverse()) {
     const above = path === root ? undefined : totals.get(parentOf(path));
     if (above === undefined) continue;

@@ -2,8 +2,8 @@ import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { ToolError } from './tool-output.ts';
 
 /**
- * Arguments of the file tools. The original's tools take long names behind one dash as well (`-json`, `-left FILE`), and any beginning of
- * a name that belongs to one alone.
+ * Parses the arguments of the file tools. Like Apache ZooKeeper's tools, they accept long names after one dash
+ * (`-json`, `-left FILE`) and unambiguous prefixes.
  */
 
 type Flags = NonNullable<ParseArgsConfig['options']>;

@@ -11,19 +11,19 @@ import { OpenedFile } from './readable-file.ts';
 import { ToolError } from './tool-output.ts';
 
 /**
- * Files as people hand them to the file tools: in a folder, out of a backup, through a pipe (`<(zcat log.1.gz)`), or as `-` for standard
- * input; compressed with gzip or snappy, whatever their name is.
+ * Opens the input of a file tool: a file, a folder, a pipe (`<(zcat log.1.gz)`), or `-` for standard input. Detects
+ * gzip and snappy from the contents, not the name.
  */
 
 export interface ToolInput extends Disposable {
   /** For messages. */
   readonly name: string;
   readonly file: ReadableFile;
-  /** Why there may be less of it than there was, if so: what could be decompressed is there. */
+  /** Set if decompression stopped early. The file then holds the part that could be decompressed. */
   readonly problem: string | undefined;
 }
 
-/** @throws Error with a system code; ToolError for one that is empty, as a backup that has failed */
+/** @throws Error with a system code; ToolError for an empty file, such as a failed backup */
 export async function openInput(path: string): Promise<ToolInput> {
   if (path === '-') return fromBytes('standard input', await buffer(process.stdin));
   // A pipe has no size, and can be read once only.
@@ -36,7 +36,7 @@ export async function openInput(path: string): Promise<ToolInput> {
   return fromBytes(path, compressed.readAt(0, compressed.size));
 }
 
-/** The files in a folder, whose `version-2` will do as well; undefined if it isn't a folder. */
+/** Lists a folder, or its `version-2` subfolder if it has one. Undefined if the path is not a folder. */
 export function filesIn(path: string): { readonly folder: string; readonly names: readonly string[] } | undefined {
   if (path === '-' || !statSync(path).isDirectory()) return undefined;
   const names = readdirSync(path);

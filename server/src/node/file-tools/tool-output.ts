@@ -3,8 +3,8 @@ import { isError, MarshallingError } from 'zookeeper-protocol-ts';
 import { StorageError } from '../../storage/storage-error.ts';
 
 /**
- * What the file tools `zktxnlog` and `zksnapshot` have in common: where they write, how they fail, and their exit codes. They may print
- * millions of lines, into a pipe whose reader has soon had enough (`| head`), or onto a disk that is full.
+ * Output, errors and exit codes of `zktxnlog` and `zksnapshot`. They may print millions of lines to a pipe that closes
+ * early (`| head`), or to a full disk.
  */
 
 /** 0: done, and nothing is wrong; 1: damaged, unreadable or different; 2: bad invocation. */
@@ -15,9 +15,9 @@ export interface ToolOutput {
   readonly complain: (line: string) => void;
   /** Resolves when more may be printed; undefined if that is now. Rejects when nothing can be printed any more. */
   readonly drain?: () => Promise<void> | undefined;
-  /** Asks whoever sits there. Undefined if there is no answer. */
+  /** Asks the user. Undefined if there is no answer. */
   readonly ask?: (question: string) => Promise<string | undefined>;
-  /** Ends what would go on for ever. */
+  /** Stops endless commands such as `--follow`. */
   readonly signal?: AbortSignal;
 }
 
@@ -38,7 +38,7 @@ export async function printAll(lines: Iterable<string>, { print, drain }: ToolOu
   }
 }
 
-/** The message of an error that is about a file. Others are thrown on: they are faults of the tool. */
+/** The message of an error about a file. Rethrows other errors, which are bugs in the tool. */
 export function toComplaint(error: unknown): string {
   const isAboutFile =
     error instanceof ToolError ||
@@ -58,7 +58,7 @@ export async function runTool(tool: Tool): Promise<number> {
     return exitCode;
   } catch (error) {
     if (!(error instanceof OutputError)) throw error;
-    // Whoever reads has had enough, which is no failure.
+    // A reader that closes the pipe early is not a failure.
     if (error.code === 'EPIPE') return ToolExit.OK;
     output.complain(`the output can't be written: ${error.message}`);
     return ToolExit.FAILED;
@@ -80,7 +80,7 @@ class OutputError extends Error {
 
 const BATCH_CHARACTERS = 64 * 1024;
 
-/** Lines leave together: when there are many, and when the tool waits for something else. */
+/** Buffers lines, and writes them when the buffer is full or the tool waits for something else. */
 class ProcessOutput implements ToolOutput {
   #lines: string[] = [];
   #characters = 0;
@@ -89,7 +89,7 @@ class ProcessOutput implements ToolOutput {
   #answers: AsyncIterator<string> | undefined;
 
   constructor() {
-    // The callbacks of the writes report it.
+    // The write callbacks report these errors.
     process.stdout.on('error', () => undefined);
     process.stderr.on('error', () => undefined);
   }
@@ -101,7 +101,7 @@ class ProcessOutput implements ToolOutput {
     this.#isFlushAsked = true;
     setImmediate(() => {
       this.#isFlushAsked = false;
-      // A failure is kept for the next one who asks.
+      // The failure is stored, and the next flush throws it.
       this.flush().catch(() => undefined);
     });
   };
@@ -119,12 +119,12 @@ class ProcessOutput implements ToolOutput {
     return done === true ? undefined : value.trim();
   };
 
-  /** Lets go of standard input. */
+  /** Releases standard input. */
   close(): void {
     void this.#answers?.return?.();
   }
 
-  /** Resolves when all that was printed has left. @throws OutputError */
+  /** Resolves when all printed lines are written. @throws OutputError */
   async flush(): Promise<void> {
     const text = this.#lines.join('');
     this.#lines = [];

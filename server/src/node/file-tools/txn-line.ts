@@ -10,11 +10,12 @@ import {
 } from 'zookeeper-protocol-ts';
 
 /**
- * A transaction as one line, character for character as the original's `TxnLogToolkit` writes it in an English locale:
+ * A transaction as one line, character for character as Apache ZooKeeper's `TxnLogToolkit` writes it in an English
+ * locale:
  *
  *     11/22/26, 4:53:26 PM UTC session 0x100000dc6d10000 cxid 0x2 zxid 0x6 setData /a,yy,1
  *
- * The list of an ACL has a line break behind each entry, there as here.
+ * Both tools print a line break after each ACL entry.
  */
 export function txnLine({ header, body }: Txn): string {
   const { sessionId, cxid, zxid, time, type } = header;

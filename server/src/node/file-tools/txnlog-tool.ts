@@ -15,8 +15,8 @@ import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './t
 import { txnLine } from './txn-line.ts';
 
 /**
- * The command `zktxnlog`: shows what is in transaction logs, of this server or of the original, in the lines of the original's
- * `TxnLogToolkit`, and takes its flags. It changes no log: what it cuts or mends is a copy.
+ * The `zktxnlog` command prints transaction logs of this server or of Apache ZooKeeper. It has the flags and output
+ * format of `TxnLogToolkit`. It never changes a log: it truncates and repairs copies.
  */
 
 const USAGE = `usage: zktxnlog [--verify | --follow] FILE...
@@ -44,7 +44,7 @@ const FLAGS = {
   version: { type: 'boolean' },
 } as const;
 
-/** How often a file is looked at that is followed. */
+/** The polling interval of `--follow`. */
 const FOLLOW_EVERY_MS = 200;
 
 /** Runs the command. @returns the exit code */
@@ -92,7 +92,7 @@ async function attempt(output: ToolOutput, work: () => Promise<number>): Promise
 
 type Reading = (input: ToolInput, output: ToolOutput) => Promise<number>;
 
-/** One file after the other: what is wrong with one is no reason to hide the next. */
+/** Reads the files in order, and continues after a file fails. */
 async function readAll(paths: readonly string[], reading: Reading, output: ToolOutput): Promise<number> {
   let exitCode: number = ToolExit.OK;
   for (const path of paths) {
@@ -113,7 +113,10 @@ async function readAll(paths: readonly string[], reading: Reading, output: ToolO
   return exitCode;
 }
 
-/** The logs of a folder, oldest first, or the file itself. A server may just be beginning the last one. */
+/**
+ * The logs of a folder, oldest first, or the file itself. Skips an empty last log, which a server may have just
+ * created.
+ */
 function logsAt(path: string): string[] {
   const found = filesIn(path);
   if (found === undefined) return [path];
@@ -134,7 +137,7 @@ async function dump({ file, name }: ToolInput, output: ToolOutput): Promise<numb
 
 interface Printed {
   readonly end: TxnLogEnd;
-  /** Of transactions, damaged ones included. */
+  /** The number of transactions, damaged ones included. */
   readonly count: number;
   readonly isSound: boolean;
 }
@@ -159,7 +162,7 @@ interface Lines {
   readonly problem?: string;
 }
 
-/** As the original prints a transaction with a wrong checksum: marked, and once more. */
+/** A transaction with a wrong checksum is printed twice, first with a mark, as Apache ZooKeeper does. */
 function toLines(part: LogPart): Lines {
   if (part.kind === undefined) return decoded(part.bytes, part.zxid);
   const { record, offset, endOffset, problem } = part;
@@ -169,7 +172,7 @@ function toLines(part: LogPart): Lines {
   return { lines: lines.flatMap((line) => [`CRC ERROR - ${line}`, line]), problem };
 }
 
-/** A transaction that can't be decoded is shown as such: others follow. */
+/** Reports a transaction that cannot be decoded, so that reading can continue. */
 function decoded(record: Uint8Array, zxid: Zxid): Lines {
   try {
     return { lines: [txnLine(txn.read(new JuteReader(record)))] };
@@ -213,13 +216,13 @@ async function verify({ file, name }: ToolInput, { print, complain }: ToolOutput
   return problems.length === 0 ? ToolExit.OK : ToolExit.FAILED;
 }
 
-/** The end of a file that is being written may look torn: it is looked at again, from there. */
+/** Follows a growing log. Its end may look torn during a write, so the next poll resumes there. */
 async function follow(path: string, output: ToolOutput): Promise<number> {
   let file = logsAt(path).at(-1) ?? path;
   let from = 0;
   while (output.signal?.aborted !== true) {
     const next = nextLog(file);
-    // The next file was there already, so this one is complete.
+    // If the next file existed before this read, this file is complete.
     from = await followTo(file, from, output);
     if (next === undefined) {
       await sleep(FOLLOW_EVERY_MS);
