@@ -3,11 +3,11 @@
  * Nothing is built or measured for a channel that nobody subscribes to. Subscribers run synchronously, in the middle of
  * state changes, and must not call the client.
  *
- *     tracing:zookeeper:request:{start,end,asyncStart,asyncEnd,error}    each request of a call, as `tracingChannel` has it
+ *     tracing:zookeeper:request:{start,end,asyncStart,asyncEnd,error}    each request, as a `tracingChannel`
  *     zookeeper:session             each change of a session (ZooKeeper's KeeperState)
  *     zookeeper:connection-state    each change of a client's connection state
  *     zookeeper:client              a client was started or closed, or its connection state changed
- *     zookeeper:retry               each failed attempt of the framework's
+ *     zookeeper:retry               each failed attempt in the retry loop
  */
 // A named import would fail on an old Node before the entry point could check the version.
 import diagnostics from 'node:diagnostics_channel';
