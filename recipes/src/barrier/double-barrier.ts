@@ -278,8 +278,8 @@ export class DistributedDoubleBarrier {
 
   async #members(signal: AbortSignal): Promise<string[]> {
     const children = await sharedChildrenOf(this.#client, this.path, signal);
-    const strangers = children.filter((name) => name !== READY && !MEMBER.test(name));
-    reportUnknownChildren(this.#report, UnknownContenderError, this.path, strangers);
+    const unknownChildren = children.filter((name) => name !== READY && !MEMBER.test(name));
+    reportUnknownChildren(this.#report, UnknownContenderError, this.path, unknownChildren);
     return children.filter((name) => MEMBER.test(name));
   }
 
@@ -307,8 +307,8 @@ export class DistributedDoubleBarrier {
     return { client: this.#client, path: this.path, report: this.#report };
   }
 
-  #misuse(wish: string): RecipeStateError {
-    return new RecipeStateError(`this member can't ${wish}, it is ${this.#place.kind}: ${this.path}`, {
+  #misuse(request: string): RecipeStateError {
+    return new RecipeStateError(`this member can't ${request}, it is ${this.#place.kind}: ${this.path}`, {
       path: this.path,
     });
   }

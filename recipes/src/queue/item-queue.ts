@@ -221,7 +221,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       msBeforeRefresh: kind.msBeforeRefresh ?? Number.POSITIVE_INFINITY,
       read: (path, data) => deserialize(this.#items, path, data),
       requeue: (label, data) => this.#putBack(label, data),
-      reportStrangers: (names) => reportUnknownChildren(this.#report, UnknownItemError, path, names),
+      reportUnknownChildren: (names) => reportUnknownChildren(this.#report, UnknownItemError, path, names),
     };
   }
 

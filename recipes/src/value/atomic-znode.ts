@@ -170,28 +170,31 @@ export class AtomicZnode<T, Missing> {
   }
 
   /** Returns undefined if the wait for the lock times out. */
-  async #tryLocked({ path, timeoutMs, retry = new RetryNTimes(0, 0) }: PromotedToLock, wish: Wish<T, Missing>) {
+  async #tryLocked(
+    { path, timeoutMs, retry = new RetryNTimes(0, 0) }: PromotedToLock,
+    request: ChangeRequest<T, Missing>,
+  ) {
     const mutex = new InterProcessMutex(this.#client, path);
     let held: Ownership;
     try {
-      held = await mutex.acquire({ timeoutMs, signal: wish.signal });
+      held = await mutex.acquire({ timeoutMs, signal: request.signal });
     } catch (error) {
       if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT')) return undefined;
       throw error;
     }
     try {
       // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
-      return await this.#tryUnder(retry, wish);
+      return await this.#tryUnder(retry, request);
     } finally {
       await held.release().catch((error: unknown) => this.#client.reportError(error));
     }
   }
 
-  #tryUnder(retry: RetryPolicy, wish: Wish<T, Missing>) {
-    return this.#inTurn(wish.signal, () => this.#tryAgainAndAgain(retry, wish));
+  #tryUnder(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
+    return this.#inTurn(request.signal, () => this.#tryWithRetries(retry, request));
   }
 
-  async #tryAgainAndAgain(retry: RetryPolicy, { change, signal }: Wish<T, Missing>) {
+  async #tryWithRetries(retry: RetryPolicy, { change, signal }: ChangeRequest<T, Missing>) {
     const { clock, random } = this.#client;
     const startedAt = clock.now();
     for (let tries = 1; ; tries++) {
@@ -287,7 +290,7 @@ export async function takeTurn<Result>(
   });
 }
 
-interface Wish<T, Missing> extends AtomicCallOptions {
+interface ChangeRequest<T, Missing> extends AtomicCallOptions {
   readonly change: Change<T, Missing>;
 }
 

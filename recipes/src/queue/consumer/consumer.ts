@@ -26,7 +26,7 @@ import type { Ownership } from '../../ownership/ownership.ts';
 import { WakeUp } from '../../wake-up.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';
-import { type QueueMessage, ZnodeInHand } from '../item/message.ts';
+import { type QueueMessage, TakenZnode } from '../item/message.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
@@ -42,7 +42,7 @@ export interface ConsumedQueue<T>
   readonly itemsBeforeRefresh: number;
   /** The consumer also lists a changed queue this long after the last list, in ms. */
   readonly msBeforeRefresh: number;
-  readonly reportStrangers: (names: readonly string[]) => void;
+  readonly reportUnknownChildren: (names: readonly string[]) => void;
 }
 
 export interface ConsumerOptions {
@@ -115,7 +115,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   /** True from when half of `prefetch` is delivered until `prefetch` is reached again. */
   #isFilling = true;
   /** Items that are requested or taken but not delivered, in delivery order. */
-  readonly #line: Slot<T>[] = [];
+  readonly #pending: Slot<T>[] = [];
   readonly #waiters: Waiter<T>[] = [];
 
   constructor(queue: ConsumedQueue<T>, options: ConsumerOptions) {
@@ -173,7 +173,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#end = end;
     for (const stop of this.#stopListening) stop();
     this.#ending.abort(new ClientClosedError(`nothing is consumed any more: ${this.#queue.path}`));
-    for (const slot of this.#line.splice(0)) this.#giveBack(slot);
+    for (const slot of this.#pending.splice(0)) this.#giveBack(slot);
     this.#wakeUp.call();
     this.#handOut();
     this.#tellIfOver();
@@ -189,7 +189,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       onChange: () => {
         if (this.#hasRoom) this.#wakeUp.call();
       },
-      onStrangers: this.#queue.reportStrangers,
+      onUnknownChildren: this.#queue.reportUnknownChildren,
     };
     const lockPath = this.#options.delivery === 'at-least-once' ? this.#queue.lockPath : undefined;
     const view = QueueView.enter(client, { path, order, lockPath }, user);
@@ -255,7 +255,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#wakeUp.clear();
     // A request would wait for the connection, and might be sent after the consumer has ended.
     if (!client.connected) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-    this.#isFilling ||= this.#line.length <= prefetch / 2;
+    this.#isFilling ||= this.#pending.length <= prefetch / 2;
     while (this.#hasRoom) {
       const [item] = this.#nextItems(session, 1);
       if (this.#isRefreshDue(view, item)) {
@@ -266,7 +266,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       }
       const waitMs = view.waitMsFor(item);
       // After a collision one attempt goes first: a whole batch would probably collide again.
-      const isProbing = view.hasJustCollided && this.#line.some(({ messages }) => messages === undefined);
+      const isProbing = view.hasJustCollided && this.#pending.some(({ messages }) => messages === undefined);
       if (item === undefined || isProbing) return this.#wakeUp.sleep();
       if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
       this.#take(session, taker, item);
@@ -282,7 +282,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   get #hasRoom(): boolean {
     const { delivery, prefetch } = this.#options;
     if (this.#end !== undefined || this.#slots.size >= prefetch) return false;
-    const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#line.length < this.#waiters.length;
+    const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#pending.length < this.#waiters.length;
     return isWanted && this.#queue.client.state !== 'READ_ONLY';
   }
 
@@ -320,14 +320,14 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     };
     session.view.items.claim(item, session);
     session.slots.set(item.name, slot);
-    this.#line.push(slot);
+    this.#pending.push(slot);
     this.#takenSinceList++;
     const startedAt = this.#queue.client.clock.now();
     const taking = async () => {
       try {
         this.#onTaken(slot, await taker.take(item), startedAt);
       } catch (error) {
-        this.#leaveLine(slot);
+        this.#removePending(slot);
         this.#onFailed(item, error);
         this.#vacate(slot);
       }
@@ -340,7 +340,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #onTaken(slot: Slot<T>, taken: Taken<T>, startedAt: number): void {
     const { item, session } = slot;
     const { view } = session;
-    if (taken.kind !== 'taken') this.#leaveLine(slot);
+    if (taken.kind !== 'taken') this.#removePending(slot);
     switch (taken.kind) {
       case 'taken':
         view.onSuccess(startedAt);
@@ -368,13 +368,13 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     slot.held = of.held;
     // The messages of a deleted znode can be settled independently.
     const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
-    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, items, hasErrorPath }).messages);
+    slot.messages = znodes.flatMap((items) => new TakenZnode({ ...of, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
     if (items.length > 0) return;
     // The znode holds no messages, so no caller would settle it.
-    this.#leaveLine(slot);
+    this.#removePending(slot);
     const settling = of.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
     this.#track(settling.then(() => this.#vacate(slot)));
   }
@@ -411,38 +411,38 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#tellIfOver();
   }
 
-  #leaveLine(slot: Slot<T>): void {
-    const index = this.#line.indexOf(slot);
-    if (index >= 0) this.#line.splice(index, 1);
+  #removePending(slot: Slot<T>): void {
+    const index = this.#pending.indexOf(slot);
+    if (index >= 0) this.#pending.splice(index, 1);
   }
 
   #handOut(): void {
     while (this.#waiters.length > 0) {
-      const [slot] = this.#line;
+      const [slot] = this.#pending;
       if (slot === undefined || slot.messages === undefined) break;
       if (slot.held?.signal.aborted) {
         // The lock became uncertain or was lost before delivery.
-        this.#shiftLine();
+        this.#shiftPending();
         this.#giveBack(slot);
         continue;
       }
       const value = slot.messages.shift();
       if (slot.messages.length === 0) {
-        this.#shiftLine();
+        this.#shiftPending();
         if (slot.held === undefined) this.#vacate(slot);
       }
       if (value !== undefined) this.#waiters.shift()?.resolve({ done: false, value });
     }
-    if (this.#end !== undefined) this.#tellEnd(this.#end);
+    if (this.#end !== undefined) this.#settleWaiters(this.#end);
   }
 
   /** Removes the first pending item, which may make room for others. */
-  #shiftLine(): void {
-    this.#line.shift();
+  #shiftPending(): void {
+    this.#pending.shift();
     this.#wakeUp.call();
   }
 
-  #tellEnd(end: End): void {
+  #settleWaiters(end: End): void {
     if (end.kind === 'failed' && this.#waiters.length > 0) {
       this.#end = { kind: 'closed' };
       this.#waiters.shift()?.reject(end.error);

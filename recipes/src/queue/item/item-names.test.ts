@@ -41,9 +41,9 @@ describe('names of items', () => {
   });
 
   it('are not those of other children', () => {
-    const { items, strangers } = readListing(['queue-0000000001', 'qn-0000000002', 'queue-', 'lock'], byName);
+    const { items, unknownChildren } = readListing(['queue-0000000001', 'qn-0000000002', 'queue-', 'lock'], byName);
     expect(items).toHaveLength(1);
-    expect(strangers).toEqual(['qn-0000000002', 'queue-', 'lock']);
+    expect(unknownChildren).toEqual(['qn-0000000002', 'queue-', 'lock']);
   });
 
   it('come in the order of their numbers, also around the wrap', () => {

@@ -70,21 +70,21 @@ export interface QueueListing {
   /** In delivery order. */
   readonly items: readonly ItemName[];
   /** Names of children that are not items. */
-  readonly strangers: readonly string[];
+  readonly unknownChildren: readonly string[];
 }
 
 /** Sequence numbers are compared by their distance, so the order survives their wrap after 2147483647. */
 export function readListing(children: readonly string[], order: QueueOrder): QueueListing {
   const items: ItemName[] = [];
-  const strangers: string[] = [];
+  const unknownChildren: string[] = [];
   for (const name of children) {
     const item = readItemName(name, order);
     if (item === undefined) {
-      if (!name.startsWith(MARK_PREFIX)) strangers.push(name);
+      if (!name.startsWith(MARK_PREFIX)) unknownChildren.push(name);
     } else items.push(item);
   }
   items.sort(compareItems);
-  return { items, strangers };
+  return { items, unknownChildren };
 }
 
 /** Compares items by delivery order. */

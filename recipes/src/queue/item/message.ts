@@ -62,7 +62,7 @@ export interface ReadItem<T> {
   readonly trace?: TraceHeaders | undefined;
 }
 
-export interface ZnodeInHandOptions<T> {
+export interface TakenZnodeOptions<T> {
   readonly path: string;
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
@@ -72,14 +72,14 @@ export interface ZnodeInHandOptions<T> {
 }
 
 /** A taken znode and the verdicts on its messages. */
-export class ZnodeInHand<T> {
+export class TakenZnode<T> {
   readonly messages: readonly QueueMessage<T>[];
-  readonly #options: ZnodeInHandOptions<T>;
+  readonly #options: TakenZnodeOptions<T>;
   /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
   #settling: Promise<void> | undefined;
 
-  constructor(options: ZnodeInHandOptions<T>) {
+  constructor(options: TakenZnodeOptions<T>) {
     const { items, path, held } = options;
     this.#options = options;
     this.messages = items.map(({ value, trace }, index) => ({

@@ -39,7 +39,7 @@ export interface ViewUser {
   readonly needsEveryChange: boolean;
   readonly onChange?: () => void;
   /** Receives the names of children that are not items. */
-  readonly onStrangers?: (names: readonly string[]) => void;
+  readonly onUnknownChildren?: (names: readonly string[]) => void;
 }
 
 /** A shorter list costs about as much as a few events. */
@@ -240,10 +240,10 @@ export class QueueView {
       isLive ? namesIn(this.#client, path) : this.#listAndWatch(),
       isLive && lockPath !== undefined ? this.#listLocks(lockPath) : [],
     ]);
-    const { items, strangers } = readListing(children, order);
+    const { items, unknownChildren } = readListing(children, order);
     this.items.replace(items, locks);
     for (const event of overtaking) this.#apply(event);
-    if (strangers.length > 0) this.#reportStrangers(strangers);
+    if (unknownChildren.length > 0) this.#reportUnknownChildren(unknownChildren);
     this.#notify();
   }
 
@@ -299,11 +299,11 @@ export class QueueView {
     if (!isCreated) return this.items.remove(name);
     const item = readItemName(name, this.#queue.order);
     if (item !== undefined) this.items.add(item);
-    else if (!name.startsWith(MARK_PREFIX)) this.#reportStrangers([name]);
+    else if (!name.startsWith(MARK_PREFIX)) this.#reportUnknownChildren([name]);
   }
 
-  #reportStrangers(names: readonly string[]): void {
-    for (const { onStrangers } of this.#users) onStrangers?.(names);
+  #reportUnknownChildren(names: readonly string[]): void {
+    for (const { onUnknownChildren } of this.#users) onUnknownChildren?.(names);
   }
 
   #notify(): void {

@@ -247,12 +247,12 @@ export class QueueProducer {
       return this.#onFailed(batch, conditions, error);
     }
     this.#ids?.onStored();
-    if (results.length === 0 && batch.some(({ findsPath }) => findsPath)) await this.#tellFound(batch);
+    if (results.length === 0 && batch.some(({ findsPath }) => findsPath)) await this.#resolveWithPaths(batch);
     else for (const [index, { resolve }] of batch.entries()) resolve(createdPath(results[index]));
   }
 
   /** Finds the paths of a stored batch and settles its puts. The batch is not resent, even if the search fails. */
-  async #tellFound(batch: readonly Put[]): Promise<void> {
+  async #resolveWithPaths(batch: readonly Put[]): Promise<void> {
     try {
       const zxid = await this.#once.lastZxid();
       const paths = await findStored(this.#client, this.#path, { zxid, stored: batch });
