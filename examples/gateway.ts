@@ -1,7 +1,8 @@
 /**
- * A shop's gateway: each request is an order. Start it in as many processes as you like, beside some of price-service.ts. Together they
+ * A shop's gateway: each request is an order. Start it in as many processes as you like, beside some of
+ * price-service.ts. Together they
  *
- * - find the services, and leave alone those that don't answer
+ * - find the services, and avoid those that don't answer
  * - apply new settings and feature flags at once
  * - make no more calls at the same time than the services can take
  * - give each order a number of its own
@@ -11,8 +12,8 @@
  *     curl localhost:8080                                                → {"number":"0","price":100,"currency":"EUR"}
  *     npx zkcli -server localhost:2181 create /shop/flags/discount       and it is 90
  *
- * CONNECT is a ZooKeeper connect string; HOST and PORT are where it listens (127.0.0.1, any free port); PERIOD_MS is the time between two
- * reports (a day).
+ * CONNECT is a ZooKeeper connect string; HOST and PORT are where it listens (127.0.0.1, any free port); PERIOD_MS is
+ * the time between two reports (a day).
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -36,7 +37,7 @@ const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
 });
 
-/** For how long an order waits for what it needs. Then its client hears that it should try again. */
+/** How long an order may wait. After that, the gateway asks its client to retry. */
 const timeoutMs = 5_000;
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
   sessionTimeoutMs: 4_000,
@@ -44,18 +45,18 @@ await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
 });
 client.on('state', (state) => console.log(state));
 
-// What others say. In an outage the last that was known holds.
+// Local copies of services, flags and settings. They keep their last values during an outage.
 await using discovery = new ServiceDiscovery(client, '/shop/services').start();
 await using prices = await discovery.serviceProvider('prices').start();
 await using flags = await new PathChildrenCache(client, '/shop/flags').start();
 const seed = { currency: 'EUR' };
 await using settings = await new SharedValue(client, '/shop/settings', seed, { serializer: json() }).start();
 
-// What all gateways share.
+// State that all gateways share.
 await using callsMax = await new SharedCount(client, '/shop/calls-max', 4).start();
 const calls = new InterProcessSemaphoreV2(client, '/shop/calls', callsMax);
 const numbers = new DistributedAtomicLong(client, '/shop/numbers');
-// A hundred at a time, which costs one write. Those that a process hasn't used when it ends are nobody's.
+// One write reserves a hundred numbers. Numbers that are unused when the process ends stay unused.
 const ownNumbers = new CachedAtomicLong(numbers, 100);
 
 async function askPrice({ signal }: Ownership): Promise<number> {
@@ -67,10 +68,10 @@ async function askPrice({ signal }: Ownership): Promise<number> {
       });
       if (response.ok) return Number(await response.text());
     } catch {
-      // Whoever loses its lease stops its call before somebody else makes one instead.
+      // If the lease is lost, stop before another gateway starts a call in its place.
       signal.throwIfAborted();
     }
-    // After two errors it is left alone for a while.
+    // After two errors the provider avoids the instance for a while.
     prices.noteError(service);
   }
 }
@@ -93,7 +94,7 @@ const stopReports = oncePerPeriod(client, '/shop/reporters', periodMs, async (le
   try {
     await leadership.transaction([report]);
   } catch (error) {
-    // It was written by a process that crashed before it could say so.
+    // Another process wrote the report, and crashed before it recorded the period as done.
     if (!hasCode(error, 'NODE_EXISTS')) throw error;
   }
 });
@@ -109,6 +110,6 @@ await once(http, 'listening');
 console.log(`listens on port ${(http.address() as AddressInfo).port}`);
 
 await stopped;
-// Orders that have come are answered, and a report that is under way is finished, before the connection to the servers ends.
+// Answer open requests and finish a running report before the client closes.
 http.close();
 await Promise.all([once(http, 'close'), stopReports()]);

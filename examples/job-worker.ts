@@ -1,11 +1,12 @@
 /**
- * A worker that does the jobs of a queue. Start as many as there is work for. When one is told to stop, it finishes what it has begun, or gives
- * it back where that takes too long, and the others get the rest. When one crashes or freezes, they get what it had in hand after its session timeout: no job is lost, but one that was
- * done just before may be done again.
+ * A worker that processes the jobs of a queue. Start as many as you need. On SIGTERM a worker finishes its jobs, or
+ * returns them to the queue if they take too long. If it crashes or freezes, other workers get its jobs after the
+ * session timeout. No job is lost, but a job that had just finished may run again.
  *
  *     CONNECT=localhost:2181 node examples/dist/job-worker.js
  *
- * CONNECT is a ZooKeeper connect string. Jobs are put by `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
+ * CONNECT is a ZooKeeper connect string. Jobs are put by
+ * `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'zookeeper-client-ts';
@@ -16,7 +17,10 @@ interface Job {
   readonly workMs: number;
 }
 
-/** The signal fires before anybody else can get the job. Work that stops then has not failed: the job is delivered again. */
+/**
+ * The signal fires before anybody else can get the job. Work that stops then has not failed: the job is delivered
+ * again.
+ */
 async function work({ id, workMs }: Job, signal: AbortSignal | undefined): Promise<void> {
   console.log(`begins ${id}`);
   await sleep(workMs, undefined, { signal });
@@ -33,7 +37,7 @@ const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
 });
 
-/** Service managers kill a process some time after they have told it to stop: systemd after 90 s, Kubernetes after 30. */
+/** Service managers kill a process some time after SIGTERM: systemd after 90 s, Kubernetes after 30. */
 const FINISH_WITHIN_MS = 20_000;
 
 await using jobs = new DistributedQueue<Job>(client, '/jobs', { serializer: json<Job>(), errorPath: '/jobs-failed' });
@@ -41,5 +45,5 @@ jobs.on('error', (error) => console.error(String(error)));
 jobs.onMessage((job, { held }) => work(job, held?.signal), { concurrency: 4, errorMode: 'reject' });
 console.log('waits for jobs');
 await stopped;
-// Before the client is closed, and what it holds is given up with its session.
+// Close the queue before the client, whose session holds the locks of running jobs.
 await jobs.close({ timeoutMs: FINISH_WITHIN_MS });

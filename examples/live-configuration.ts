@@ -1,6 +1,7 @@
 /**
- * A service whose configuration can be changed while it runs. It follows a znode, and applies each new version at once. What can't be read is
- * reported, and changes nothing; neither does an outage, nor that somebody deletes the znode.
+ * A service whose configuration can be changed while it runs. It follows a znode, and applies each new version at once.
+ * It reports unreadable data. It keeps the last good configuration then, during an outage, and when the znode is
+ * deleted.
  *
  *     CONNECT=localhost:2181 node examples/dist/live-configuration.js
  *     npx zkcli -server localhost:2181 create /greeter
@@ -19,7 +20,7 @@ interface Configuration {
   readonly greeting: string;
 }
 
-/** Throws what is wrong with it: then the last good one stays. */
+/** Throws if the configuration is invalid. The last good one then stays. */
 function readConfiguration(node: Znode): Configuration {
   const value = node.json();
   if (typeof value === 'object' && value !== null && 'greeting' in value && typeof value.greeting === 'string')

@@ -1,6 +1,6 @@
 /**
- * Locks: three workers and one report. A lock lets one of them at it at a time, its token keeps out one who has lost the lock
- * and doesn't know yet, and a semaphore and a multi lock say who may do what together.
+ * Locks: three workers share one report. A mutex admits one at a time, and its fencing token stops a worker that has
+ * lost the lock without noticing. The example ends with a semaphore and a multi lock.
  *
  *     node examples/dist/locks.js                               with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/locks.js        with yours
@@ -41,7 +41,7 @@ await Promise.all(
     for (let line = 1; line <= 3; line++) {
       await mutex.using(async (held) => {
         report.append(`worker ${worker}, line ${line}`, held);
-        // What runs in here owns the lock already, and may enter it again.
+        // Code in here owns the lock already, and may enter it again.
         await mutex.using(() => undefined);
       });
     }
@@ -49,7 +49,7 @@ await Promise.all(
 );
 console.log(`the report has ${report.lines.length} lines`);
 
-// Nobody has to wait for ever, or at all. Who gives up leaves nothing behind.
+// A caller can limit its wait, or not wait at all. Giving up leaves no znode behind.
 const mutex = new InterProcessMutex(alice, '/example/report');
 {
   await using _held = await mutex.acquire();
@@ -63,7 +63,8 @@ const mutex = new InterProcessMutex(alice, '/example/report');
   }
 }
 
-// A worker whose session is over has lost the lock. Its signal says so; if it doesn't listen, the report does.
+// A worker whose session is over has lost the lock. Its signal fires. If the worker ignores that, the report refuses
+// its token.
 const carol = await connect(connectString);
 const lost = await new InterProcessMutex(carol, '/example/report').acquire();
 await carol.close();
@@ -86,6 +87,6 @@ const presses = new InterProcessSemaphoreV2(bob, '/example/presses', 2);
   console.log(`${both.parts.length} presses run, a third one ${third === undefined ? 'has to wait' : 'runs'}`);
 }
 
-// Both or none: who can't have the second lock doesn't keep the first.
+// Both or none: if the second lock fails, the first is released.
 const move = new InterProcessMultiLock(bob, ['/example/from', '/example/to']);
 await move.using((held) => console.log(`both locks held: ${held.isHeld()}`), { timeoutMs: 5_000 });

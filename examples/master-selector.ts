@@ -1,11 +1,11 @@
 /**
- * Elect a master: the classic first program with ZooKeeper and Curator. Start it several times, on one machine or on many:
- * one instance leads, the others wait, and when the leader dies or gives up, the next one takes over.
+ * Elect a master: the classic first program with ZooKeeper and Curator. Start it several times, on one machine or on
+ * many: one instance leads, the others wait, and when the leader dies or gives up, the next one takes over.
  *
  *     CONNECT=localhost:2181 node examples/dist/master-selector.js
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOLD_MS is for how long it leads before it
- * gives up by itself (5000).
+ * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOLD_MS is for how long it leads
+ * before it gives up by itself (5000).
  */
 import { CreateMode, CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import { LeaderSelector } from 'zookeeper-recipes-ts';

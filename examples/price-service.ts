@@ -1,10 +1,11 @@
 /**
- * A service that others find by its name: gateway.ts does. Start as many as there is work for, in any order, and stop them as you like.
+ * A service that others find by its name: gateway.ts does. Start as many as there is work for, in any order, and stop
+ * them as you like.
  *
  *     CONNECT=localhost:2181 node examples/dist/price-service.js
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOST and PORT are where others reach it (127.0.0.1, any free
- * port).
+ * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOST and PORT are where others reach
+ * it (127.0.0.1, any free port).
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -34,7 +35,7 @@ await discovery.registerService(instance);
 console.log(`is found at ${address}:${instance.port}`);
 
 await stopped;
-// First nobody finds it any more, then it answers what has come.
+// Unregister first, then finish the open requests.
 await discovery.unregisterService(instance);
 http.close();
 await once(http, 'close');

@@ -1,6 +1,7 @@
 /**
- * A queue: two processes put jobs, three do them, and one of those is killed with jobs in hand. Its session expires, and the others get what it
- * had: no job is lost. What it had done and not acknowledged is done twice; that is what "at least once" means.
+ * A queue with two producers and three workers. One worker is killed while it holds jobs. Its session expires and the
+ * others get those jobs, so none is lost. Jobs that it finished but did not acknowledge run twice: delivery is "at
+ * least once".
  *
  *     node examples/dist/queue.js                               with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/queue.js        with yours
@@ -19,7 +20,7 @@ interface Job {
   readonly id: string;
 }
 
-/** Who crashes is missed after this time. */
+/** The server notices a crashed worker after this time. */
 const SESSION_TIMEOUT_MS = 4_000;
 const openClient = (connectString: string) =>
   connect(connectString, { sessionTimeoutMs: SESSION_TIMEOUT_MS, connectionTimeoutMs: SESSION_TIMEOUT_MS });
@@ -27,7 +28,7 @@ const openClient = (connectString: string) =>
 async function produce(name: string, connectString: string): Promise<void> {
   await using client = await openClient(connectString);
   await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), maxItems: 50 });
-  // Whoever doesn't wait for each put waits for all of them: they are sent together.
+  // Puts that are not awaited one by one are sent together. `flushPuts` waits for all of them.
   for (let count = 1; count <= JOBS_EACH; count++) {
     jobs.put({ id: `${name}-${count}` }).catch(() => undefined);
   }
@@ -63,7 +64,7 @@ async function play(connectString: string): Promise<void> {
   const [alpha] = workers;
   const done = new Promise<void>((resolve, reject) => {
     for (const process of [...workers, ...producers]) {
-      // Those that are killed have none.
+      // A killed process has no exit code.
       process.once('exit', (code) => code && reject(new Error(`a process ended with code ${code}`)));
     }
     for (const worker of workers) {

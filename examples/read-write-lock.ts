@@ -1,6 +1,6 @@
 /**
- * A read-write lock: readers of a catalog work together, a writer works alone, and one that has written goes on as a reader
- * without letting another writer in between.
+ * A read-write lock: readers of a catalog work together, a writer works alone, and one that has written goes on as a
+ * reader without letting another writer in between.
  *
  *     node examples/dist/read-write-lock.js                          with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with yours
@@ -26,7 +26,7 @@ await Promise.all(
   catalogs.map(({ readLock }) =>
     readLock.using(async () => {
       most = Math.max(most, ++readers);
-      // Here they wait for each other: who must be alone would never get out.
+      // The readers wait for each other here. With an exclusive lock this would deadlock.
       while (most < catalogs.length) await sleep(10);
       readers--;
     }),
@@ -34,13 +34,13 @@ await Promise.all(
 );
 console.log(`readers at the same time: ${most}`);
 
-// Fair: bob reads when alice has written, for she asked first.
+// The lock is fair: alice asked first, so bob reads after she has written.
 const catalog: string[] = [];
 const writing = await ofAlice.writeLock.acquire();
 const bobReads = ofBob.readLock.using(() => console.log(`bob reads: ${catalog.join(', ')}`));
 catalog.push('apples', 'pears');
 
-// From writing to reading, with nobody in between.
+// Downgrade from writing to reading, with no other writer in between.
 const reading = await ofAlice.readLock.acquire({ owner: writing });
 await writing.release();
 await bobReads;
@@ -48,7 +48,7 @@ console.log(
   `alice still reads: ${reading.isHeld()}; bob could write: ${(await ofBob.writeLock.tryAcquire()) !== undefined}`,
 );
 
-// The other way would wait for itself, so it is refused.
+// An upgrade would deadlock, so it is refused.
 try {
   await ofAlice.writeLock.acquire({ owner: reading });
 } catch (error) {

@@ -1,10 +1,11 @@
 /**
- * A scheduler with one master. Start it on several machines: one of them runs the jobs, and the next one takes over when that one stops, crashes
- * or freezes. No run is left out, and none happens twice.
+ * A scheduler with one master. Start it on several machines: one of them runs the jobs, and the next one takes over
+ * when that one stops, crashes or freezes. No run is left out, and none happens twice.
  *
  *     CONNECT=localhost:2181 node examples/dist/scheduler.js
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; PERIOD_MS is the time between two runs (60000).
+ * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; PERIOD_MS is the time between two
+ * runs (60000).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'zookeeper-client-ts';
@@ -14,12 +15,12 @@ const connectString = process.env.CONNECT ?? 'localhost:2181';
 const name = process.env.NAME ?? `process ${process.pid}`;
 const periodMs = Number(process.env.PERIOD_MS ?? 60_000);
 
-/** Its data say when the next run is due; its children are what the runs have left. */
+/** This znode stores the time of the next run. Its children store the results. */
 const RUNS = '/scheduler/runs';
 
 /**
- * The job, for the time at which it was due. What it returns is stored once. If it writes to another system as well, send `token` along: a
- * system that refuses lower tokens than the highest it has seen is safe from a former master.
+ * The job, for the time at which it was due. What it returns is stored once. If it writes to another system as well,
+ * send `token` along: a system that refuses lower tokens than the highest it has seen is safe from a former master.
  */
 async function runJob(due: number, token: bigint): Promise<string> {
   return JSON.stringify({ due, by: name, token: String(token) });
@@ -39,14 +40,14 @@ async function runJobs(leadership: Ownership): Promise<void> {
     const due = Number(data);
     await sleep(Math.max(0, due - Date.now()), undefined, { signal: AbortSignal.any([signal, stopping.signal]) });
     const result = await runJob(due, token);
-    // Both or neither, and only while this process leads. The version is there for a lost answer: what was applied isn't applied again.
+    // Both or neither, and only while this process leads. The version prevents a second write after a lost reply.
     const next = op.setData(RUNS, String(due + periodMs), { version: stat.version });
     const run = op.create(`${RUNS}/run-`, { data: result, mode: 'PERSISTENT_SEQUENTIAL' });
     await leadership.transaction([next, run], { signal });
   }
 }
 
-// Closed before the client, when the run that is under way has ended: the next one leads at once.
+// The latch closes after the current run and before the client, so the next leader takes over at once.
 await using latch = new LeaderLatch(client, '/scheduler/master', { id: name }).start();
 while (!stopping.signal.aborted) {
   let leadership: Ownership | undefined;
@@ -55,7 +56,7 @@ while (!stopping.signal.aborted) {
     console.log(`leads, with fencing token ${leadership.token}`);
     await runJobs(leadership);
   } catch (error) {
-    // Whoever is told to stop, or leads no more, was interrupted.
+    // An error after a stop request or a lost leadership is only an interruption.
     if (!stopping.signal.aborted && leadership?.isHeld() !== false) throw error;
   }
   if (leadership !== undefined) console.log('leads no more');

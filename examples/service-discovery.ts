@@ -1,6 +1,6 @@
 /**
- * Service discovery: two processes offer a service, a third one uses it. It turns from one to the other, leaves one alone that fails, and
- * follows when they come, go, or say something else of themselves.
+ * Service discovery: two processes offer a service, a third one uses it. The caller alternates between them, avoids one
+ * that fails, and notices when they register, change or leave.
  *
  *     node examples/dist/service-discovery.js                               with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/service-discovery.js        with yours
@@ -22,7 +22,7 @@ await using server =
   given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
 const connectString = given ?? server?.connectString ?? '';
 
-/** One process that offers the service: it listens, then says where. */
+/** One process that offers the service: it listens, then registers its address. */
 async function offer(id: string) {
   const http = createServer((_request, response) => response.end(`hello from ${id}`)).listen(0, '127.0.0.1');
   await once(http, 'listening');
@@ -61,13 +61,13 @@ async function greet(): Promise<string> {
     try {
       return await (await fetch(buildUri(instance, { path: 'hello' }))).text();
     } catch {
-      // Nobody listens there any more: after two errors it is left alone for a while.
+      // The instance does not answer. After two errors the provider avoids it for a while.
       greeters.noteError(instance);
     }
   }
 }
 
-/** Resolves when what the cache shows is so. */
+/** Resolves when the cache meets the condition. */
 function untilCache(isSo: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const look = () => {
@@ -88,7 +88,7 @@ one.stop();
 console.log(`${await greet()}, ${await greet()}, ${await greet()}, ${await greet()}`);
 console.log(`announced: ${cache.getInstances().length}, given: ${greeters.getAllInstances().length}`);
 
-// The other says something else of itself.
+// The other instance updates its payload.
 await two.discovery.updateService({ ...two.instance, payload: { version: '1.1' } });
 await untilCache(() => cache.getInstances().some(({ payload }) => payload?.version === '1.1'));
 console.log(
@@ -98,7 +98,7 @@ console.log(
     .join(', ')}`,
 );
 
-// One ends without a word, its session with it; the other takes its leave.
+// One instance disappears with its session; the other unregisters.
 await one.client.close();
 await two.discovery.unregisterService(two.instance);
 await untilCache(() => cache.getInstances().length === 0);

@@ -1,8 +1,8 @@
 /**
- * The main job (`npm start`): a server of its own in its own process, three contenders for the role of master in theirs, and
- * one timeline of what happens. The leading process is killed: its session expires, and the next one takes over. That one
- * gives up by itself: the one behind it takes over at once. With CONNECT it all happens on an existing ZooKeeper ensemble; with
- * `--ensemble` on three servers of ours, whose leader is killed at the end: another one leads, and somebody is master again.
+ * The demo of `npm start`. It runs a server and three candidates for master in separate processes, and prints one
+ * timeline. It kills the master, whose session expires, and the next candidate takes over. That one resigns, and the
+ * third takes over at once. With CONNECT the demo uses an existing ZooKeeper ensemble. With `--ensemble` it starts
+ * three servers, kills their leader at the end, and waits for a master again.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ import { fileURLToPath } from 'node:url';
 const TICK_MS = 500;
 const SESSION_TIMEOUT_MS = 4000;
 const HOLD_MS = 5000;
-/** By then something hangs. */
+/** The time limit of the whole demo. */
 const GIVE_UP_MS = 60_000;
 const startedAt = performance.now();
 
@@ -106,10 +106,10 @@ async function startServer(folder: string): Promise<string> {
 }
 
 const ENSEMBLE = [1, 2, 3];
-/** By then an ensemble has a leader, or something is wrong. */
+/** The time limit for the ensemble's election. */
 const LEADER_WITHIN_MS = 15_000;
 
-/** A port that nobody has; somebody may take it before it is used, but hardly. */
+/** Finds a free port. Another process could take it before we do, but that is unlikely. */
 async function freePort(): Promise<number> {
   const listener = createServer().listen(0, '127.0.0.1');
   await once(listener, 'listening');
@@ -119,7 +119,7 @@ async function freePort(): Promise<number> {
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** Three servers, each in a process of its own; the first lines of each tell its role. */
+/** Three servers, each in a process of its own; the first lines of each show its role. */
 class Ensemble {
   readonly #files: readonly string[];
   readonly #servers: Player[] = [];
@@ -156,7 +156,7 @@ class Ensemble {
     return ensemble;
   }
 
-  /** The first that says it leads, of those that run. */
+  /** Returns the first running server that reports itself as leader. */
   async leader(): Promise<Player> {
     const running = this.#servers.filter((server) => !server.ended);
     const timer = new AbortController();

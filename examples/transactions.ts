@@ -1,6 +1,6 @@
 /**
- * Several writes that happen together or not at all: money moves from one znode to another. Two tellers work on the same accounts at
- * the same time; the versions see to it that neither overwrites what the other has done.
+ * Several writes that happen together or not at all: money moves from one znode to another. Two tellers work on the
+ * same accounts at the same time; the versions ensure that neither overwrites what the other has done.
  */
 import { BadVersionError, type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
@@ -27,7 +27,7 @@ await using server = await ZooKeeperServer.start({ dataDir: './data', clientPort
 await using alice = await connect(server.connectString);
 await using bob = await connect(server.connectString);
 
-// Curator's words for the same thing.
+// The same in Curator's builder style.
 await alice
   .transaction()
   .create()

@@ -14,7 +14,7 @@ await using server = await TestingServer.start();
 await using client = await connect(server.connectString, { sessionTimeoutMs: 10_000 });
 await using other = await connect(server.connectString);
 
-/** The present configuration, then each other one: undefined while there is none. */
+/** The present configuration, then each change: undefined while there is none. */
 const limit$ = watch(client, '/config').data$.pipe(
   map(({ node }) => node?.json()),
   map((config) => (typeof config === 'object' && config !== null && 'limit' in config ? config.limit : undefined)),
@@ -40,7 +40,7 @@ await other.setData('/config', JSON.stringify({ limit: 20 }));
 await firstValueFrom(limit$.pipe(filter((limit) => limit === 20)));
 await other.create('/workers/bravo', { mode: 'EPHEMERAL' });
 
-// The same as a loop: one change for each znode, and `synced` when all that there is has been told.
+// The same as a loop: one change for each znode, and `synced` after the last existing one.
 for await (const change of client.watch('/workers', { recursive: true })) {
   console.log(`tree: ${change.kind} ${change.path}`);
   if (change.kind === 'synced') break;

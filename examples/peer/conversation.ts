@@ -1,23 +1,23 @@
 /**
- * How a peer and whoever drives it speak: lines in, lines out. Each that goes out is `WORD EPOCH_MS details`.
+ * The line protocol between a peer and the program that drives it. Each output line is `WORD EPOCH_MS details`.
  *
- * What must always hold: the question `held` is answered at once, with what is true at that moment, whatever the peer waits for.
+ * What must always hold: the peer answers the command `held` at once with the current state, even while it waits.
  */
 import { createInterface } from 'node:readline';
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import type { Held, Ownership } from 'zookeeper-recipes-ts';
 
-/** Says something at this moment. */
+/** Prints a line with the current time. */
 export function say(word: string, ...details: readonly unknown[]): void {
   console.log([word, Date.now(), ...details].join(' '));
 }
 
-/** What the driver says, line by line. */
+/** Reads the driver's commands, line by line. */
 export class Input {
   readonly #lines: string[] = [];
   #isOver = false;
   #wake: () => void = () => undefined;
-  /** What is asked for by `held`. */
+  /** The ownership that the command `held` reports. */
   #held: Held | undefined;
 
   constructor() {
@@ -40,13 +40,13 @@ export class Input {
     for (let line = await this.next(); line !== undefined && line !== 'close'; line = await this.next()) yield line;
   }
 
-  /** Lets so much time go by; a negative number: until a line comes. */
+  /** Waits for `ms`, or for the next input line if `ms` is negative. */
   async hold(ms: number): Promise<void> {
     if (ms < 0) await this.next();
     else await pause(ms);
   }
 
-  /** Tells the token of what was granted, and when it is lost; `held` asks for it from now on. */
+  /** Prints the tokens of a grant, and later its loss. The command `held` reports this grant from now on. */
   watch(held: Held, parts: readonly Ownership[]): void {
     this.#held = held;
     say('TOKEN', ...parts.map(({ token }) => token));
@@ -66,31 +66,31 @@ export class Input {
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** What a command makes of its arguments. Resolves to the code that the program exits with. */
+/** Runs a command, and resolves to the program's exit code. */
 export type Command = (setting: Setting) => Promise<number>;
 
 export interface Setting {
   readonly client: CuratorFramework;
   readonly input: Input;
-  /** Behind the name of the command. */
+  /** The arguments after the command's name. */
   readonly args: readonly string[];
 }
 
 export const ExitCode = { done: 0, error: 1, usage: 2, noConnection: 3, timeout: 4 } as const;
 
-/** The command was called with arguments that it can't make anything of. */
+/** The command's arguments are invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** An argument that has to be there. */
+/** Returns a required argument. */
 export function required(args: readonly string[], index: number): string {
   const value = args[index];
   if (value === undefined) throw new UsageError(`argument ${index + 1} is missing`);
   return value;
 }
 
-/** A number; the other one if it isn't there. */
+/** Returns a numeric argument, or `absent` if it is missing. */
 export function numberAt(args: readonly string[], index: number, absent: number): number {
   const text = args[index];
   const value = text === undefined ? absent : Number(text);

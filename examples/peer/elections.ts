@@ -1,4 +1,4 @@
-/** Elections, groups and barriers of a peer: what several processes do together. */
+/** The peer's commands for elections, groups and barriers. */
 import {
   AcquireTimeoutError,
   DistributedBarrier,
@@ -10,10 +10,10 @@ import {
 } from 'zookeeper-recipes-ts';
 import { type Command, ExitCode, numberAt, pause, required, say, UsageError } from './conversation.ts';
 
-/** A leader that has had its last turn stays for so long, that the driver may see it leave. */
+/** The pause after a leader's last turn, so that the driver can see it leave. */
 const LAST_TURN_MS = 50;
 
-/** `TIMEOUT` and its code, if it was that. */
+/** Prints `TIMEOUT` and returns its exit code. Rethrows any other error. */
 function onTimeout(error: unknown): number {
   if (!(error instanceof AcquireTimeoutError)) throw error;
   say('TIMEOUT');

@@ -1,4 +1,4 @@
-/** Locks and semaphores of a peer: taken, held for a while, given back, so many times. */
+/** The peer's commands for locks and semaphores: acquire, hold, release, repeat. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   AcquireTimeoutError,
@@ -16,7 +16,7 @@ import { type Command, ExitCode, numberAt, required, type Setting, say, UsageErr
 /** A lock of whatever kind. */
 interface Taking {
   readonly acquire: (timeoutMs: number) => Promise<{ readonly held: Held; readonly parts: readonly Ownership[] }>;
-  /** What is told of what was granted. */
+  /** The details to print about a grant. */
   readonly details?: (parts: readonly Ownership[]) => readonly string[];
   readonly participants?: () => Promise<readonly string[]>;
 }
@@ -60,7 +60,7 @@ const sideOf = (client: CuratorFramework, side: string, path: string): LineLock 
 
 const without = (setting: Setting, count: number): Setting => ({ ...setting, args: setting.args.slice(count) });
 
-/** A lock whose handle has other handles in it, for all that can be seen from here. */
+/** The parts of a multi lock are typed as `Held`. Only an `Ownership` has a token. */
 const isOwnership = (held: Held): held is Ownership => 'token' in held;
 
 export const locks: Readonly<Record<string, Command>> = {

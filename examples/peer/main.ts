@@ -1,10 +1,10 @@
 /**
- * A program that runs one recipe and says what it does, line by line, so that another program, of whatever make, can be put beside it:
+ * Runs one recipe and prints each step as a line, so that you can test it together with any other ZooKeeper client:
  *
  *     ZK_HOSTS=127.0.0.1:2181 npm run -s peer -- lock /locks/report -1
  *
- * SESSION_MS is the session timeout. The first lines are STATE and SESSION, the last is BYE. Exits with 0 when it is done, with 1 after
- * ERROR, with 2 for arguments that it can't use, with 3 without a connection, with 4 after TIMEOUT.
+ * SESSION_MS is the session timeout. The first lines are STATE and SESSION, the last is BYE. Exits with 0 when it is
+ * done, with 1 after ERROR, with 2 for arguments that it can't use, with 3 without a connection, with 4 after TIMEOUT.
  */
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import { type Command, ExitCode, Input, say, UsageError } from './conversation.ts';
@@ -53,5 +53,5 @@ async function perform(command: Command, setting: Parameters<Command>[0]): Promi
   }
 }
 
-// What it waits for on its input must not keep it.
+// Exit explicitly: the open input would keep the process alive.
 process.exit(await run(process.argv.slice(2)));

@@ -1,4 +1,4 @@
-/** Queues of a peer: put, or consumed until there were so many. */
+/** The peer's commands for queues: put items, or consume a given number of them. */
 import {
   DistributedDelayQueue,
   DistributedIdQueue,
@@ -14,7 +14,7 @@ interface Consumed {
   consume(options: { delivery: 'at-least-once' | 'at-most-once' }): AsyncIterable<QueueMessage<string>>;
 }
 
-/** As Curator's queues: with a path for locks an item is deleted when it has been dealt with, without one before. */
+/** As in Curator, an item is deleted after processing if there is a lock path, and before processing otherwise. */
 async function consume(queue: Consumed, { count, isLocking }: { count: number; isLocking: boolean }): Promise<number> {
   if (count === 0) return ExitCode.done;
   let left = count;

@@ -1,4 +1,4 @@
-/** Counters, znodes that stay, caches, watchers and services of a peer: what is kept and looked at. */
+/** The peer's commands for counters, persistent nodes, caches, watchers and service discovery. */
 import { EventType, RetryNTimes } from 'zookeeper-client-ts';
 import {
   buildUri,
@@ -15,7 +15,7 @@ import {
 } from 'zookeeper-recipes-ts';
 import { type Command, ExitCode, type Input, numberAt, required, say, UsageError } from './conversation.ts';
 
-/** Until it is told to close. */
+/** Waits for the command `close` or the end of the input. */
 async function untilClosed(input: Input): Promise<number> {
   for await (const _ of input.commands());
   return ExitCode.done;
@@ -63,7 +63,7 @@ export const values: Readonly<Record<string, Command>> = {
 
   /** `PATH DATA [MODE]` */
   node: async ({ client, input, args }) => {
-    // Whatever is no mode is refused, and named.
+    // PersistentNode rejects an invalid mode.
     const mode = (args[2] ?? 'EPHEMERAL') as 'EPHEMERAL';
     await using node = new PersistentNode(client, required(args, 0), { mode, data: args[1] ?? '', serializer: string });
     node.on('nodeCreated', (path) => say('CREATED', path));
