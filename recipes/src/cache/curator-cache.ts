@@ -1,16 +1,16 @@
 /**
- * A znode and all below it, kept here as it is on the servers (Curator's `CuratorCache`). What is there and what changes comes from
- * the client's tree stream, which re-reads after outages and also knows servers without persistent watches (Curator's
- * `CuratorCacheBridge`); the cache applies it to what it has, step by step, and tells each step.
+ * A local copy of a znode and its descendants (Curator's `CuratorCache`). The cache applies each change from the
+ * client's tree stream and emits an event for it. The stream re-reads after outages, and supports servers without
+ * persistent watches (Curator's `CuratorCacheBridge`).
  *
  * What must always hold:
- * - Applied in their order, the events turn the cache as it was into the cache as it is. Each is told when the cache shows it, and none
- *   is impossible: a znode is created below one that is there, and deleted when nothing is left below it.
- * - Znodes are compared by czxid and mzxid. One that was deleted and created again is deleted, then created, with all that was
- *   below it: its version, which starts over, would hide that.
+ * - Replaying the events in order reproduces the cache. Each event is emitted after the cache shows its change. Parents
+ *   are created before their children and deleted after them.
+ * - Znodes are compared by czxid and mzxid, because versions restart. A recreated znode is reported as deleted, with
+ *   its descendants, and then as created.
  * - `synced` comes when everything has been read: in the beginning, and again after every outage (CURATOR-296).
- * - Data that can't be read is an `error` event and ends nothing; empty data not even that (CURATOR-574, 609). It replaces no value that
- *   could be read: whoever works with that goes on with it. After `close()` no event comes, and no watch is left (CURATOR-332, 491).
+ * - Unreadable data causes an `error` event, unless it is empty, and never stops the cache (CURATOR-574, 609). The last
+ *   readable value stays. After `close()` there are no events and no watches (CURATOR-332, 491).
  */
 import {
   type CuratorFramework,
@@ -38,37 +38,44 @@ import { Waiters } from '../waiters.ts';
 import { WakeUp } from '../wake-up.ts';
 import type { CacheCallOptions } from './cache-view.ts';
 
-/** A znode as a cache has it (Curator's class of that name). Never changed: the next state is another object. */
+/** A cached znode (Curator's `ChildData`). It is immutable: each change creates a new object. */
 export interface ChildData<T = Uint8Array> {
   readonly path: string;
   readonly stat: Stat;
-  /** Decompressed, if it is compressed and can be. Empty if the znode has none, or the cache doesn't keep data. */
+  /**
+   * The znode's data, decompressed where that applies and succeeds. Empty if the znode has none, or the cache doesn't
+   * keep data.
+   */
   readonly data: Buffer;
   /**
-   * What the serializer makes of the data. Where it can't, what it made of this znode's data last; undefined if there was none, and where
-   * the cache doesn't keep data.
+   * The deserialized data. If the data is unreadable, the znode's last readable value. Undefined if there was none, or
+   * if the cache keeps no data.
    */
   readonly value: T | undefined;
 }
 
 /** How to cache. */
 export interface CuratorCacheOptions<T = Uint8Array> {
-  /** What the data say. By default they are bytes. */
+  /** Converts the data to values. By default the values are bytes. */
   readonly serializer?: Serializer<T> | undefined;
-  /** The znode alone, without those below it. False by default. */
+  /** Caches only the znode, without its descendants. False by default. */
   readonly singleNode?: boolean | undefined;
-  /** The data are compressed. By default as it is for the whole client. */
+  /** Whether the data is compressed. Default: the client's setting. */
   readonly compressedData?: boolean | undefined;
   /**
-   * Whether the cache keeps data and values. True by default; otherwise it has only paths and stats, the new of an event has data, and
-   * the old of an event has none.
+   * Whether the cache keeps data and values. True by default. Otherwise it keeps only paths and stats; in events, only
+   * the new node has data.
    */
   readonly cacheData?: boolean | undefined;
-  /** What was cached can still be read when the cache is closed. False by default. */
+  /** Keeps the cache readable after `close()`. False by default. */
   readonly keepOnClose?: boolean | undefined;
-  /** Which znodes below the path belong to it: what is left out is neither read nor told, and nothing below it is. All by default. */
+  /**
+   * Chooses the descendants to cache. An excluded znode and its subtree are neither read nor reported. Default: all.
+   */
   readonly selector?: TreeSelector | undefined;
-  /** Make the path when it starts, and what is missing above it, as containers. False by default: it is waited for. */
+  /**
+   * Creates the path and its missing parents as containers on start. False by default: the cache watches for the path.
+   */
   readonly createPath?: boolean | undefined;
 }
 
@@ -96,7 +103,7 @@ interface CachedZnode<T> {
   readonly children: Set<string>;
 }
 
-/** Between two streams, when the servers refuse what the cache needs, ms. */
+/** The pause before a new stream after a server error, in ms. */
 const REFUSED_PAUSE_MS = 5_000;
 
 const NO_DATA = Buffer.alloc(0);
@@ -114,13 +121,13 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   readonly #serializer: Serializer<T>;
   readonly #options: CuratorCacheOptions<T>;
   readonly #events: EventSource<CuratorCacheEvents<T>>;
-  /** By path. Of each but the root the parent is there. */
+  /** By path. Every znode except the cache's root has its parent here. */
   readonly #znodes = new Map<string, CachedZnode<T>>();
-  /** Told before their parents were told to be others than those that are known. Empty whenever it is synced. */
+  /** Znodes that the stream reported before their recreated parents. Empty whenever the cache is synced. */
   readonly #orphans = new Map<string, ChildData<T>>();
   readonly #wakeUp: WakeUp;
   #state: RecipeState = 'LATENT';
-  /** Those who wait for the first `synced`. */
+  /** Settles `start`, which waits for the first `synced`. */
   #starting: { readonly resolve: () => void; readonly reject: (reason: unknown) => void } | undefined;
   #stream: AsyncIterator<TreeChange> | undefined;
   /** How many streams have begun. Each begins by reading everything. */
@@ -139,7 +146,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     this.#client = client;
     this.path = path;
     this.#options = options;
-    // Without a serializer T is what it is by default.
+    // Without a serializer, T is its default, Uint8Array.
     this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
     this.#wakeUp = new WakeUp(client.clock);
   }
@@ -169,22 +176,23 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     }
   }
 
-  /** All znodes, each before those below it. */
+  /** Yields all znodes, parents before children. */
   [Symbol.iterator](): Generator<ChildData<T>, undefined> {
     warnUnlessStarted(this, 'cache');
     return this.#from(this.path);
   }
 
   /**
-   * - `created`, `changed` (its data was written), `deleted`: each with the old and the new. Whoever subscribes before `start` is told of
-   *   what there is in the beginning as `created`; whoever does so when `start` has resolved is told of what is new since.
-   * - `synced`: the cache shows the tree as it was when it was last read as a whole: in the beginning, and after an outage. Also told when a
-   *   znode has come and gone unseen.
-   * - `error`: what a znode's data say can't be made out, which is a `DeserializationError` or a `DataInconsistencyError` with its path; or
-   *   the servers refuse what the cache needs: it then tries again every 5 seconds. (That a znode below the path may not be read is an
-   *   `error` event of the client: it is left out.)
+   * - `created`, `changed` (its data was written), `deleted`: each with the old and the new node. A listener added
+   *   before `start` receives the initial znodes as `created`. A listener added after `start` resolves receives only
+   *   later changes.
+   * - `synced`: the cache has read the whole tree, at the start or after an outage. Also emitted when a znode was
+   *   created and deleted before the cache could read it.
+   * - `error`: a znode's data is unreadable (`DeserializationError` or `DataInconsistencyError`, with the path). Or the
+   *   server refuses a request, which the cache retries every 5 seconds. A descendant without read permission is
+   *   skipped and reported as an `error` event of the client.
    *
-   * Returns what removes the listener.
+   * Returns a function that removes the listener.
    */
   on<Name extends keyof CuratorCacheEvents<T>>(
     name: Name,
@@ -194,19 +202,20 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   }
 
   /**
-   * Begins to read, as soon as the client is started and connected. Resolves to the cache when it is synced, also if there is no such
-   * znode. Rejects, and closes the cache, with what the servers refuse (`NoAuthError`), with `signal.reason`, and when the client is
-   * closed; with {@link RecipeStateError} when it was started or closed before, or is closed meanwhile. Whoever doesn't wait for it hears of a
-   * refusal as an `error` event.
+   * Starts reading as soon as the client is connected. Resolves to the cache when it is synced, even if the znode is
+   * missing. A server error (`NoAuthError`), an abort or a closed client rejects the call and closes the cache. Rejects
+   * with {@link RecipeStateError} if the cache was already started, or is closed. A server error is also an `error`
+   * event, so you need not await the call.
    */
   start(options: CacheCallOptions = {}): Promise<this> {
     return mayBeIgnored(this.#start(options?.signal));
   }
 
   /**
-   * Reads everything again. Resolves when the cache shows every write, of any client, that was finished before the call. The differences
-   * are events, followed by `synced`. The cache stays readable meanwhile, and simultaneous calls share their reads.
-   * @throws RecipeStateError if the cache is not started, or closed; what the servers refuse; `signal.reason`
+   * Reads everything again. Resolves when the cache shows every write, of any client, that was finished before the
+   * call. The differences are events, followed by `synced`. The cache stays readable meanwhile, and simultaneous calls
+   * share their reads.
+   * @throws RecipeStateError if the cache is not started, or closed; server errors; `signal.reason`
    */
   async rebuild(options: CacheCallOptions = {}): Promise<void> {
     const signal = checkSignalOption('rebuild(options)', options);
@@ -220,7 +229,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     await rebuilt;
   }
 
-  /** Ends it, and takes the watches away. Resolves when they are gone; without a connection at once. May be called again. */
+  /** Stops the cache and removes its watches. Waits for that only while connected. May be called again. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -296,26 +305,26 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     for (const unsubscribe of unsubscribes) unsubscribe();
   }
 
-  /** Nothing ends a stream but its closing, and what waiting alone doesn't cure. */
+  /** A stream fails only when it is closed or meets a permanent error. */
   async #onFailure(error: unknown): Promise<void> {
     if (hasCode(error, 'CLIENT_CLOSED') || this.#isClosed) return this.#end(error);
     this.#report(error);
     this.#rebuilds.reject(error);
     this.#wakeUp.clear();
-    // Once it has shown the tree, the cache belongs to its user, who closes it.
+    // After a successful start, an error no longer closes the cache.
     if (this.#starting !== undefined) this.#end(error);
     else if (!this.#isClosed) await this.#wakeUp.sleep({ timeoutMs: REFUSED_PAUSE_MS });
   }
 
-  /** Applies what one stream tells, until that ends. */
+  /** Applies the changes of one stream until it ends. */
   async #follow(): Promise<void> {
     const { singleNode = false, selector } = this.#options;
-    // What it keeps, it keeps itself.
+    // The cache stores the data, so the stream need not.
     const options = { recursive: !singleNode, selector, keepData: false, decompressed: false };
     const stream = this.#client.watch(this.path, options)[Symbol.asyncIterator]();
     this.#stream = stream;
     this.#streams++;
-    // What an earlier stream has left here: it is there again in the first round of this one, or it is gone.
+    // Znodes from an earlier stream. Those that this stream does not report before its first `synced` are gone.
     const left = new Set(this.#znodes.keys());
     this.#orphans.clear();
     try {
@@ -338,7 +347,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     }
   }
 
-  /** A stream of a tree tells when it has read everything again; that of a single znode only in its beginning, so another one begins. */
+  /** A tree stream reports `synced` after each outage. A single-znode stream reports it only once, so restart it. */
   readonly #onState = (): void => {
     const { singleNode = false } = this.#options;
     if (singleNode && this.#client.connected && this.#starting === undefined) this.#endStream();
@@ -412,8 +421,9 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   }
 
   /**
-   * It was deleted and created again. Of those below, the stream may have told some as they are now, and may tell the others only
-   * after this one. Where the servers have lost their data, an old one may pass for a new one; the stream then tells that it is deleted.
+   * Replaces a znode that was deleted and recreated. The stream may already have reported some of its new descendants,
+   * and those stay. If the servers lost their data, an old descendant may look new; the stream then reports its
+   * deletion.
    */
   #replace(node: ChildData<T>): void {
     const [, ...below] = [...this.#from(node.path)];
@@ -433,7 +443,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     this.#events.emit('deleted', known.node, undefined);
   }
 
-  /** A znode and all below it, as far as there are any. */
+  /** Yields a cached znode and its descendants. */
   *#from(path: string): Generator<ChildData<T>, undefined> {
     const known = this.#znodes.get(path);
     if (known === undefined) return;

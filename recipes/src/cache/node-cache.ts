@@ -1,6 +1,6 @@
 /**
- * One znode, kept here as it is on the servers, or known to be missing (Curator's `NodeCache`): the {@link CuratorCache} of a single
- * node, whose events are one. It makes no parents: a watch needs none. What it has can still be read when it, or the client, is closed.
+ * A local copy of one znode (Curator's `NodeCache`): a single-node {@link CuratorCache} with one change event. It
+ * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
 import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
@@ -8,7 +8,7 @@ import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
-/** As those of {@link CuratorCacheOptions}. */
+/** See {@link CuratorCacheOptions}. */
 export type NodeCacheOptions<T = Uint8Array> = Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData'>;
 
 const OPTIONS = optionNames<keyof NodeCacheOptions>({ serializer: true, compressedData: 'flag' });
@@ -49,8 +49,8 @@ export class NodeCache<T = Uint8Array> extends CacheView {
   }
 
   /**
-   * `nodeChanged`: the znode was created, written or deleted, then undefined; one that was deleted and created again is told as both.
-   * `error`: as of `CuratorCache.on`. Returns what removes the listener.
+   * `nodeChanged`: the znode was created, written or deleted (the argument is then undefined). A recreated znode causes
+   * two events. `error`: see `CuratorCache.on`. Returns a function that removes the listener.
    */
   on<Name extends keyof NodeCacheEvents<T>>(
     name: Name,

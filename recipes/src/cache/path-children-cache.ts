@@ -1,9 +1,9 @@
 /**
- * The children of a znode with their data, kept here as they are on the servers (Curator's `PathChildrenCache`): a {@link CuratorCache}
- * of what is directly below its path, seen without the path's own znode. It can still be read when it, or the client, is closed.
+ * A local copy of a znode's children and their data (Curator's `PathChildrenCache`). It is a {@link CuratorCache} of
+ * depth one, without the parent. It stays readable after it or the client is closed.
  *
- * What must always hold: `initialized` comes when every child that there was has been told, or is gone; one that vanishes meanwhile
- * doesn't hold it up (CURATOR-476).
+ * What must always hold: `initialized` follows the events of all existing children. A child that disappears meanwhile
+ * does not block it (CURATOR-476).
  */
 import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
@@ -12,7 +12,7 @@ import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
-/** As those of {@link CuratorCacheOptions}. */
+/** See {@link CuratorCacheOptions}. */
 export type PathChildrenCacheOptions<T = Uint8Array> = Pick<
   CuratorCacheOptions<T>,
   'serializer' | 'compressedData' | 'cacheData' | 'createPath'
@@ -85,11 +85,12 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
 
   /**
    * - `childAdded`, `childUpdated`, `childRemoved`: one that was deleted and created again is removed, then added.
-   * - `initialized`: the children are known as they are now: in the beginning, and again after each outage.
-   * - `error`: as of `CuratorCache.on`.
+   * - `initialized`: the cache has read all children, at the start and after each outage.
+   * - `error`: see `CuratorCache.on`.
    *
-   * Returns what removes the listener. Whoever subscribes before `start` is told of what there is in the beginning (Curator's
-   * `POST_INITIALIZED_EVENT`), whoever does so when it has resolved, of what is new since (`BUILD_INITIAL_CACHE`).
+   * Returns a function that removes the listener. A listener added before `start` receives the initial children
+   * (Curator's `POST_INITIALIZED_EVENT`). One added after `start` resolves receives only later changes
+   * (`BUILD_INITIAL_CACHE`).
    */
   on<Name extends keyof PathChildrenCacheEvents<T>>(
     name: Name,
@@ -98,7 +99,7 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
     return this.#events.on(name, listener);
   }
 
-  /** Where a child is, or would be. */
+  /** Returns the index of a child, or the index at which to insert it. */
   #placeOf({ path }: ChildData<T>): number {
     let [low, high] = [0, this.#children.length];
     while (low < high) {

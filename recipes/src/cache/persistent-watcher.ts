@@ -1,11 +1,12 @@
 /**
- * A watch that stays over lost connections and sessions (Curator's `PersistentWatcher`): the bare events, for those who read for
- * themselves. Who wants to know what changed takes `client.watch`, or a cache.
+ * A watch that survives lost connections and sessions (Curator's `PersistentWatcher`). It delivers events without data.
+ * To receive the data too, use `client.watch` or a cache.
  *
  * What must always hold:
- * - The server says nothing of what happened while there was no connection. So there is a `reset` whenever the watch has been set, the first
- *   time and after every outage: from then on events come, and what was before has to be read.
- * - No event comes after `close()`; no listener and no watch is left (CURATOR-729, 1292). Paths are the client's (CURATOR-1259).
+ * - The server does not replay events from an outage. So the watcher emits `reset` each time it sets the watch,
+ *   including the first. The listener must then read the current state.
+ * - No event comes after `close()`; no listener and no watch is left (CURATOR-729, 1292). Paths are the client's
+ *   (CURATOR-1259).
  */
 import {
   type CuratorFramework,
@@ -28,8 +29,8 @@ import { WakeUp } from '../wake-up.ts';
 /** How to watch. */
 export interface PersistentWatcherOptions {
   /**
-   * The znode and all below it: created, deleted and written. By default the znode alone, and then also its list of children
-   * (`NodeChildrenChanged`).
+   * Watches the znode and its descendants for creation, deletion and writes. By default it watches only the znode and
+   * its list of children (`NodeChildrenChanged`).
    */
   readonly recursive?: boolean | undefined;
 }
@@ -45,7 +46,7 @@ export interface PersistentWatcherEvents extends ErrorEvents {
 /** How long to wait before the next attempt when it has failed, ms. */
 const PAUSE_MS = 1_000;
 
-/** Those that tell of znodes: of the connection, the client tells; the others say that watches were removed. */
+/** The event types that describe znode changes. The others concern the connection or removed watches. */
 const changeTypes: ReadonlySet<EventType> = new Set([
   EventType.NodeCreated,
   EventType.NodeDeleted,
@@ -69,7 +70,7 @@ export class PersistentWatcher implements AsyncDisposable {
   readonly #wakeUp: WakeUp;
   readonly #start: ExpectedStart;
   #state: RecipeState = 'LATENT';
-  /** Set, with no outage since. */
+  /** The watch is set, and there has been no outage since. */
   #isSet = false;
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
@@ -91,9 +92,9 @@ export class PersistentWatcher implements AsyncDisposable {
   }
 
   /**
-   * `event`: of the znode, or with `recursive` of one below it. `reset`: the watch is set; what happened before may not have been told.
-   * `error`: the servers refuse it, and it is tried again when the connection has changed; servers that don't know such watches (before
-   * ZooKeeper 3.6) end this. Returns what removes the listener.
+   * `event`: the znode changed, or with `recursive` a descendant. `reset`: the watch is set, and earlier changes may
+   * have been missed. `error`: the server refused the watch; the watcher retries when the connection changes. A server
+   * without persistent watches (before ZooKeeper 3.6) closes the watcher. Returns a function that removes the listener.
    */
   on<Name extends keyof PersistentWatcherEvents>(
     name: Name,
@@ -104,7 +105,7 @@ export class PersistentWatcher implements AsyncDisposable {
   }
 
   /**
-   * Begins. Returns at once; if the client is not started or not connected, the watch is set when it is.
+   * Returns at once, and sets the watch as soon as the client is connected.
    * @throws RecipeStateError if it was started or closed before
    */
   start(): this {
@@ -115,7 +116,7 @@ export class PersistentWatcher implements AsyncDisposable {
     return this;
   }
 
-  /** Ends it, and takes the watch away. Resolves when that is done; without a connection at once. May be called again. */
+  /** Stops the watcher and removes its watch. Waits for that only while connected. May be called again. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -145,7 +146,7 @@ export class PersistentWatcher implements AsyncDisposable {
       await this.#remove();
     } catch (error) {
       this.#state = 'CLOSED';
-      // With the client, the watch has gone.
+      // Closing the client has removed the watch.
       if (!hasCode(error, 'CLIENT_CLOSED')) tellError(this.#events, this.#client, error);
     } finally {
       for (const unsubscribe of unsubscribes) unsubscribe();
@@ -153,15 +154,15 @@ export class PersistentWatcher implements AsyncDisposable {
   }
 
   async #set(): Promise<void> {
-    // Before the request: an outage from here on means that it has to be done again.
+    // Set the flag before the request, so that an outage during the request clears it.
     this.#isSet = true;
     try {
-      // Not given up on close: it might leave a watch.
+      // Closing does not abort this request, because that could leave a watch behind.
       await this.#client.addWatch(this.path, this.#onEvent, { recursive: this.recursive });
       if (this.#isSet) this.#emit('reset');
     } catch (error) {
       this.#isSet = false;
-      // A server that doesn't know it ends the connection as well, and would do so every time.
+      // A server without addWatch also closes the connection, and would do so at each retry.
       if (hasCode(error, 'CLIENT_CLOSED', 'UNIMPLEMENTED')) throw error;
       if (isRetryable(error)) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       tellError(this.#events, this.#client, error);

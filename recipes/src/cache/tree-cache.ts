@@ -1,6 +1,6 @@
 /**
- * A znode and what is below it, as deep as is wanted (Curator's `TreeCache`): a {@link CuratorCache} with a depth and a selector, under
- * the names of its events. It can still be read when it, or the client, is closed.
+ * A local copy of a subtree (Curator's `TreeCache`): a {@link CuratorCache} with a depth limit, a selector and
+ * TreeCache's event names. It stays readable after it or the client is closed.
  */
 import {
   type CuratorFramework,
@@ -19,15 +19,15 @@ import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
-/** Which part of the tree is wanted. */
+/** Chooses the part of the tree to cache. */
 export type TreeCacheSelector = TreeSelector;
 
 /** How to cache a tree. */
 export interface TreeCacheOptions<T = Uint8Array>
   extends Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData' | 'cacheData' | 'createPath'> {
-  /** How many levels below the path belong to it: with 0 the znode at the path alone. No limit by default. */
+  /** How many levels below the path to cache. 0 caches only the znode itself. No limit by default. */
   readonly maxDepth?: number | undefined;
-  /** By default everything belongs to it. */
+  /** Chooses the znodes to cache. Default: all. */
   readonly selector?: TreeCacheSelector | undefined;
 }
 
@@ -105,17 +105,17 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
     return new Map(children.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** All znodes, each before those below it. */
+  /** Yields all znodes, parents before children. */
   [Symbol.iterator](): Generator<ChildData<T>, undefined> {
     return this.#cache[Symbol.iterator]();
   }
 
   /**
    * - `nodeAdded`, `nodeUpdated`, `nodeRemoved`: parents are added before their children, and removed after them.
-   * - `initialized`: the tree is known as it is now: in the beginning, and again after each outage.
-   * - `error`: as of `CuratorCache.on`.
+   * - `initialized`: the cache has read the whole tree, at the start and after each outage.
+   * - `error`: see `CuratorCache.on`.
    *
-   * Returns what removes the listener.
+   * Returns a function that removes the listener.
    */
   on<Name extends keyof TreeCacheEvents<T>>(
     name: Name,
