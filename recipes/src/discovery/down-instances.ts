@@ -1,10 +1,9 @@
 /**
- * Instances that are left alone for a while, because their callers have met errors (Curator's `DownInstanceManager` and
+ * Instances that a provider avoids for a while, because calls to them failed (Curator's `DownInstanceManager` and
  * `DownInstancePolicy`).
  *
- * What must always hold: an instance is down only if many of the calls that it was given have failed: one error in hundreds of calls happens
- * anywhere, and must not take out who is healthy. It comes back by itself, when its time has passed since its first error; one that has
- * registered anew is another one.
+ * What must always hold: an instance is down only if a large share of its calls failed. One error in hundreds must not
+ * remove a healthy instance. It returns `timeoutMs` after its first error. A new registration counts as a new instance.
  */
 import { type Clock, InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkTimeout } from '../acquire-timeout.ts';
@@ -12,28 +11,31 @@ import { registrationKeyOf, type ServiceInstance } from './service-instance.ts';
 
 /** When an instance is down. */
 export interface DownInstancePolicy {
-  /** For how long, from its first error, ms. 30 000 by default. */
+  /** How long an instance stays down, counted from its first error. 30,000 ms by default. */
   readonly timeoutMs?: number | undefined;
-  /** From how many errors on in that time, if they are half of its latest calls (about 20) or more. 2 by default. */
+  /**
+   * The number of errors within that time that marks an instance as down. At least half of its recent calls (about 20)
+   * must also have failed. 2 by default.
+   */
   readonly errorThreshold?: number | undefined;
 }
 
-/** Of one instance. */
+/** The call statistics of one instance. */
 interface Calls {
-  /** Those that count: when there are many, each half as much as those that come after. */
+  /** Recent calls. The count is halved at `LATEST_CALLS`, so older calls weigh less. */
   given: number;
-  /** Of them. */
+  /** How many of them failed. */
   failed: number;
-  /** Of the errors that count together, and how many they are. */
+  /** The start of the current series of errors. `errors` is its length. */
   firstErrorAt: number;
   errors: number;
-  /** A call or an error. */
+  /** The time of the latest call or error. */
   latestAt: number;
 }
 
 const LATEST_CALLS = 20;
 const FAILED_SHARE = 0.5;
-/** Nobody uses it any more, ms. */
+/** Statistics that are unused for this long may be dropped, in ms. */
 const FORGOTTEN_MS = 60_000;
 
 export class DownInstances {
@@ -42,9 +44,9 @@ export class DownInstances {
   readonly #errorThreshold: number;
   /** By the instance's registration. */
   readonly #calls = new Map<string, Calls>();
-  /** By the registration of those that are down: when they come back. */
+  /** When each down instance returns, by registration. */
   readonly #downUntil = new Map<string, number>();
-  /** When the first of them does. */
+  /** The earliest of those times. */
   #nextBackAt = Number.POSITIVE_INFINITY;
   #revision = 0;
   #purgedAt = Number.NEGATIVE_INFINITY;
@@ -60,7 +62,7 @@ export class DownInstances {
     this.#errorThreshold = errorThreshold;
   }
 
-  /** The instance was given for a call. */
+  /** Records that the provider chose the instance for a call. */
   noteCall(instance: ServiceInstance): void {
     const calls = this.#callsOf(instance);
     if (calls.given >= LATEST_CALLS) {
@@ -85,7 +87,7 @@ export class DownInstances {
     this.#revision++;
   }
 
-  /** Another number after each change of what {@link isDown} says. */
+  /** Increases whenever a result of {@link isDown} changes. */
   get revision(): number {
     const now = this.#clock.now();
     if (now >= this.#nextBackAt) {

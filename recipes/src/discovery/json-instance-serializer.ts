@@ -1,6 +1,6 @@
 /**
- * Instances as JSON, to the byte as Curator's `JsonInstanceSerializer` writes them (members in this order, null where there is nothing; only
- * that the escapes of control characters have small digits, `\u001b`):
+ * Writes instances as the same JSON as Curator's `JsonInstanceSerializer`, with members in this order and null for
+ * missing values. The only difference is lower-case hex in escapes of control characters (`\u001b`):
  *
  *     {"name":…,"id":…,"address":…,"port":…,"sslPort":…,"payload":…,"registrationTimeUTC":…,"serviceType":…,
  *      "uriSpec":{"parts":[{"value":…,"variable":…},…]},"enabled":…}
@@ -9,10 +9,10 @@
  *             / {"@class": class, members}         ; an object; the class may be missing
  *             / [class, value]                     ; anything else
  *
- * `enabled` is written only if the serializer is not `compatible`: readers from before there was one may refuse it. Missing means true.
+ * `enabled` is written only if the serializer is not `compatible`: older readers may refuse it. Missing means true.
  *
- * What must always hold: what others have written and this version doesn't know is written again as it was read (whole numbers beyond
- * 2^53 lose digits, as everywhere in JSON here).
+ * What must always hold: unknown members are written back as they were read. Integers beyond 2^53 lose digits, as with
+ * any `JSON.parse`.
  */
 import { checkOptions, InvalidArgumentError, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { json, type Serializer } from '../serializer.ts';
@@ -21,7 +21,7 @@ import { UriSpec, type UriSpecPart } from './uri-spec.ts';
 
 /** How to write and read. */
 export interface JsonInstanceSerializerOptions<T> {
-  /** Makes the payload from what the JSON says of it, and throws if it isn't one. Without it everything is believed. */
+  /** Validates and converts the parsed payload, and throws if it is invalid. By default nothing is validated. */
   readonly parsePayload?: ((value: unknown) => T) | undefined;
   /** Leave `enabled` out. True by default, as in Curator; an instance that is not enabled is then refused. */
   readonly compatible?: boolean | undefined;
@@ -29,7 +29,7 @@ export interface JsonInstanceSerializerOptions<T> {
 
 const OPTIONS = optionNames<keyof JsonInstanceSerializerOptions<unknown>>({ parsePayload: true, compatible: 'flag' });
 
-/** See the top of the file. Reading throws TypeError for what is no instance. */
+/** Converts instances to and from Curator's JSON. `deserialize` throws TypeError for data that is not an instance. */
 export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceInstance<T>> {
   readonly #options: JsonInstanceSerializerOptions<T>;
   readonly #json = json<unknown>();
@@ -44,7 +44,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
     const { compatible = true } = this.#options;
     const { name, id, address, port, sslPort, registrationTimeUTC, serviceType, uriSpec, enabled } = instance;
     if (compatible && !enabled) {
-      // Left out it would mean the opposite.
+      // A missing `enabled` would mean true.
       throw new InvalidArgumentError('enabled', `false can't be said in the compatible form: ${name}/${id}`);
     }
     return this.#json.serialize({
@@ -84,7 +84,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
 
   #toPayload(stored: unknown): Pick<ServiceInstance<T>, 'payload' | 'payloadClass'> {
     const { payloadClass, value } = splitPayload(stored);
-    // Without `parsePayload` the caller says what others write.
+    // Without `parsePayload`, trust the caller's type.
     const { parsePayload = (each: unknown) => each as T } = this.#options;
     const payload = orNothing(value, parsePayload);
     return payloadClass === undefined ? { payload } : { payload, payloadClass };

@@ -1,9 +1,9 @@
-/** The address by which others can reach this machine: an adapter of the machine, which decides as Curator's `getAllLocalIPs` does. */
+/** Finds the address at which other hosts can reach this machine, like Curator's `getAllLocalIPs`. */
 import { networkInterfaces } from 'node:os';
 
 /**
- * The first one that is neither a loopback nor a link-local address; undefined if there is none. (Curator takes such an address of a
- * point-to-point link too; Node doesn't say which links are.)
+ * The first one that is neither a loopback nor a link-local address; undefined if there is none. (Curator takes such an
+ * address of a point-to-point link too; Node doesn't say which links are.)
  */
 export function localAddress(): string | undefined {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);

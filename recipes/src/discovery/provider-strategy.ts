@@ -1,4 +1,7 @@
-/** Which of the instances that may be used to use next (Curator's `ProviderStrategy`). A strategy belongs to one provider. */
+/**
+ * Chooses the next instance among the available ones (Curator's `ProviderStrategy`). A strategy belongs to one
+ * provider.
+ */
 import { shareClasses } from 'zookeeper-client-ts';
 import { registrationKeyOf, type ServiceInstance } from './service-instance.ts';
 
@@ -11,9 +14,9 @@ export interface ProviderStrategy<T = unknown> {
   getInstance(instances: readonly ServiceInstance<T>[], random: () => number): ServiceInstance<T> | undefined;
 }
 
-/** One after the other. */
+/** Chooses the instances in turn. */
 export class RoundRobinStrategy<T = unknown> implements ProviderStrategy<T> {
-  /** Never negative: it starts over long before it could be (Curator's counter can't be used once it has overflowed). */
+  /** Wraps to 0, so it is never negative. (Curator's counter fails after an overflow.) */
   #turn = 0;
 
   getInstance(instances: readonly ServiceInstance<T>[]): ServiceInstance<T> | undefined {
@@ -23,18 +26,18 @@ export class RoundRobinStrategy<T = unknown> implements ProviderStrategy<T> {
   }
 }
 
-/** Any, each with the same odds. */
+/** Chooses an instance at random, each with the same probability. */
 export class RandomStrategy<T = unknown> implements ProviderStrategy<T> {
   getInstance(instances: readonly ServiceInstance<T>[], random: () => number): ServiceInstance<T> | undefined {
     return instances[Math.floor(random() * instances.length)];
   }
 }
 
-/** The same, as long as it may be used; then the one that another strategy says. */
+/** Keeps one instance as long as it is available, then lets another strategy choose the next. */
 export class StickyStrategy<T = unknown> implements ProviderStrategy<T> {
   readonly #strategy: ProviderStrategy<T>;
   #key: string | undefined;
-  /** Where it was. */
+  /** The instance's last position in the list. */
   #index = 0;
   #instanceNumber = 0;
 
@@ -42,7 +45,7 @@ export class StickyStrategy<T = unknown> implements ProviderStrategy<T> {
     this.#strategy = strategy;
   }
 
-  /** How often another instance was chosen: whoever keeps something that belongs to the instance sees by it that it is out of date. */
+  /** Increases each time another instance is chosen. Use it to invalidate state that belongs to the previous one. */
   get instanceNumber(): number {
     return this.#instanceNumber;
   }

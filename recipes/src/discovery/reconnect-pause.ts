@@ -1,15 +1,15 @@
 /**
- * How long to wait, after the connection has come back, before looking whether what was registered is still there. A connection that
- * comes and goes must not make every client ask again each time (CURATOR-320).
+ * The pause between a reconnect and the check of a registration. A flapping connection must not make every client
+ * repeat its requests each time (CURATOR-320).
  *
- * What must always hold: after an outage or two there is no wait; only one outage soon after the other makes it grow, at random, so
- * that many clients don't come at once.
+ * What must always hold: the first two outages cause no pause. Further outages in quick succession increase it. It is
+ * random, so that clients do not return together.
  */
 import type { Clock } from 'zookeeper-client-ts';
 
 /** A connection that has lasted this long starts the count anew, ms. */
 const STEADY_MS = 60_000;
-/** So many reconnects in quick succession cost nothing. */
+/** This many reconnects in quick succession cause no pause. */
 const FREE = 2;
 const FIRST_PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 30_000;
@@ -26,7 +26,7 @@ export class ReconnectPause {
     this.#random = random;
   }
 
-  /** To be asked at each reconnect, at once; ms. */
+  /** Returns the pause in ms. Call it immediately at each reconnect. */
   next(): number {
     const now = this.#clock.now();
     this.#count = now - this.#latest < STEADY_MS ? this.#count + 1 : 1;

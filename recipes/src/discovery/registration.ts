@@ -1,23 +1,24 @@
 /**
- * One registered instance, and the znode that announces it. It is told what is wanted, and sees to it, one request after the other.
+ * Keeps the znode of one registered instance. Callers set the desired state, and a loop applies it, one request at a
+ * time.
  *
- *     <path for the instances of the service>/<id>           what the serializer makes of the instance
+ *     <path for the instances of the service>/<id>           the serialized instance
  *     <path for the instances of the service>/<id><number>   for DYNAMIC_SEQUENTIAL
  *
  * What must always hold:
- * - One thing at a time: what is wanted is looked up before each step, so an instance that was unregistered is not made again by a
- *   reconnect, and an earlier create can't come behind the delete (CURATOR-164).
- * - It is looked for on every CONNECTED and RECONNECTED (CURATOR-175), and written only if it isn't there as it should be: one that
- *   belongs to another session, or outlives sessions and shouldn't, is deleted and made again.
- * - Deleting goes on until it is done, over outages. If it is refused, it can be asked for again (CURATOR-617).
- * - Of several who register under one id the last one wins. The znode is watched, so the others learn of it: they say so, and announce
- *   nothing any more, also in later sessions. Otherwise they would replace each other for ever.
+ * - The loop reads the desired state before each step. So a reconnect never recreates an unregistered instance, and a
+ *   create never follows its delete (CURATOR-164).
+ * - The loop checks the znode on every CONNECTED and RECONNECTED (CURATOR-175), and writes only if it differs. It
+ *   replaces a znode that belongs to another session, or is persistent when it should be ephemeral.
+ * - A deletion is retried across outages. After a refusal, the caller can request it again (CURATOR-617).
+ * - If several processes register one id, the last one wins. The others notice through their watch, report an error,
+ *   and stop registering, in later sessions too. Otherwise they would replace each other forever.
  * - A persistent znode is deleted only if our write was the last one: otherwise a successor has taken it over.
  * - A znode that somebody else deletes is created again. Java Curator deletes its successor's znode when it closes.
- * - A request of an earlier session may come late, after what was done since, as long as the servers keep that session. So in sessions
- *   behind the first, what such a request has changed is changed back.
- * - The number of a sequential znode is settled by the first create, and comes back with every later one. A lost answer leaves no
- *   second znode.
+ * - A request of an earlier session may arrive late, while the servers still keep that session. In later sessions the
+ *   loop reverts such changes.
+ * - The first create fixes the number of a sequential znode, and later creates reuse it. A lost reply leaves no second
+ *   znode.
  */
 import {
   ClientClosedError,
@@ -52,29 +53,29 @@ import type { ServiceInstance, ServiceType } from './service-instance.ts';
 /** What a registration is made of. */
 export interface RegistrationOptions<T> {
   readonly client: CuratorFramework;
-  /** Without the number. */
+  /** The znode's path without a sequence number. */
   readonly path: string;
   readonly serializer: Serializer<ServiceInstance<T>>;
-  /** What others write to the znode becomes what is wanted. */
+  /** Whether data that other clients write to the znode becomes the desired state. */
   readonly isWatched: boolean;
-  /** All that the client has had: a create of an earlier one may come late, and is nobody else's. */
+  /** All sessions of this client. A late create from one of them must not look like another process. */
   readonly ownSessions: ReadonlySet<SessionId>;
-  /** Told what nobody waits for. */
+  /** Receives errors that no caller waits for. */
   readonly onError: (error: unknown) => void;
-  /** The znode was deleted, or left, as was wanted. */
+  /** Called when the znode has been deleted or left in place, as requested. */
   readonly onEnd: () => void;
 }
 
-/** What there is to be in the end. */
+/** The desired state. */
 type Wanted<T> =
   | { readonly kind: 'registered'; readonly instance: ServiceInstance<T>; readonly data: Uint8Array }
   | { readonly kind: 'unregistered' }
-  /** Whatever is there stays there. */
+  /** Leave the znode as it is. */
   | { readonly kind: 'left' };
 
 type Registered<T> = Extract<Wanted<T>, { kind: 'registered' }>;
 
-/** How long to wait before the next attempt when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;
 
 /** A successor deletes our znode before it creates its own. It gets this much time for that. */
@@ -89,7 +90,7 @@ export class Registration<T> {
   readonly #waiters = new Waiters<Wanted<T>['kind']>();
   #wanted: Wanted<T> = { kind: 'left' };
   #mode: CreateMode = CreateMode.EPHEMERAL;
-  /** As it was last seen, with its number. */
+  /** The znode as last seen. The path includes its sequence number. */
   #znode: { readonly path: string; readonly czxid: Zxid } | undefined;
   /** What was last written to it. */
   #written: Uint8Array | undefined;
@@ -103,15 +104,15 @@ export class Registration<T> {
   #firstSession: SessionId | undefined;
   readonly #sent = new OwnWrites();
   #hasDeleted = false;
-  /** Nobody has looked since the connection has come, or since an attempt failed. */
+  /** The znode has not been checked since the last reconnect or failed attempt. */
   #isDue = true;
-  /** On the client's clock: when to look. */
+  /** The time of the next check, on the client's clock. */
   #dueAt = Number.NEGATIVE_INFINITY;
   /** The session that has our watch; undefined when that was used up. */
   #watchedIn: SessionId | undefined;
   /** Sessions in which a create was sent, as long as one of their znodes may be there. */
   readonly #sessions = new Set<SessionId>();
-  /** Somebody has asked to announce it, and it wasn't since: it replaces whatever there is. */
+  /** A caller's registration is not stored yet. It replaces any existing znode. */
   #isNews = false;
   #isRunning = false;
 
@@ -123,16 +124,16 @@ export class Registration<T> {
     this.#pause = new ReconnectPause(options.client);
   }
 
-  /** What is announced, or will be; undefined when it is no longer to be. */
+  /** The instance to keep registered; undefined after the registration has ended. */
   get instance(): ServiceInstance<T> | undefined {
     return this.#wanted.kind === 'registered' ? this.#wanted.instance : undefined;
   }
 
   /**
-   * Announces it, or something else of it. Resolves when that is stored, or what was announced later; without a connection that takes until
-   * there is one. Rejects with what the servers refuse, which is tried again when the connection comes anew, with `signal.reason`, and when
-   * it is unregistered, or the client closed, meanwhile.
-   * @throws what the serializer throws
+   * Registers or updates the instance. Resolves when this or a later value is stored, and waits through outages.
+   * Rejects with a server error (retried on the next connection), with `signal.reason`, or when the instance is
+   * unregistered or the client closes.
+   * @throws serializer errors
    */
   announce(instance: ServiceInstance<T>, signal?: AbortSignal): Promise<void> {
     const wanted = this.#toRegistered(instance);
@@ -141,12 +142,12 @@ export class Registration<T> {
     return announced;
   }
 
-  /** The same when nobody waits for it: `onError` is told what the servers refuse. @throws what the serializer throws */
+  /** Like {@link announce}, but reports server errors to `onError`. @throws serializer errors */
   begin(instance: ServiceInstance<T>): void {
     this.#want(this.#toRegistered(instance));
   }
 
-  /** Takes it away. Resolves when it is gone; without a connection at once, and it is done later. Rejects with what the servers refuse. */
+  /** Deletes the znode. While disconnected, resolves at once and deletes it later. Rejects with server errors. */
   async remove(): Promise<void> {
     let refusal: { readonly error: unknown } | undefined;
     const removed = this.#waiters.wait('unregistered').catch((error: unknown) => {
@@ -157,7 +158,7 @@ export class Registration<T> {
     if (refusal !== undefined) throw refusal.error;
   }
 
-  /** Does no more for it. Resolves when what is under way has ended; without a connection at once. */
+  /** Stops maintaining the znode. While connected, waits for requests in progress. */
   async leave(): Promise<void> {
     const left = this.#waiters.wait('left');
     this.#want({ kind: 'left' });
@@ -168,7 +169,7 @@ export class Registration<T> {
     return { kind: 'registered', instance, data: this.#options.serializer.serialize(instance) };
   }
 
-  /** Whoever waits for it must do so already: it may be settled at once. */
+  /** Sets the desired state. Add waiters first, because this may settle them at once. */
   #want(wanted: Wanted<T>): void {
     this.#wanted = wanted;
     this.#isNews = wanted.kind === 'registered';
@@ -182,7 +183,7 @@ export class Registration<T> {
     this.#waiters.reject(error, (goal) => goal === kind);
   }
 
-  // One story: make it, watch it, write what it lacks, sleep until something has changed.
+  // The loop: create the znode, watch it, update its data, sleep until something changes.
 
   /** Never rejects. */
   async #run(): Promise<void> {
@@ -195,7 +196,7 @@ export class Registration<T> {
       if (lifecycle === 'STOPPED') break;
       if (this.#wanted.kind === 'left' || (this.#wanted.kind === 'unregistered' && this.#sessions.size === 0)) break;
       if (!connected || state === 'READ_ONLY') await this.#wakeUp.sleep();
-      // Nobody waits for what was refused: it has been told.
+      // The refusal has been reported, and no caller is waiting.
       else if ((await this.#attempt()) === 'refused' && this.instance === undefined && this.#waiters.size === 0) break;
     }
     for (const unsubscribe of unsubscribes) unsubscribe();
@@ -228,7 +229,7 @@ export class Registration<T> {
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
         return 'done';
       }
-      // By now the client is closed, or something else is wanted.
+      // The client has closed, or the desired state has changed.
       if (hasCode(error, 'CLIENT_CLOSED') || this.#wanted.kind !== kind) return 'done';
       if (this.#waiters.size === 0) this.#options.onError(error);
       this.#reject(kind, error);
@@ -237,17 +238,17 @@ export class Registration<T> {
     }
   }
 
-  /** The next of what there is to do. */
+  /** Takes the next step towards the desired state. */
   async #keep(wanted: Registered<T>): Promise<void> {
     const restMs = this.#dueAt - this.#client.clock.now();
     if (!this.#isDue && this.#written === wanted.data) {
       if (this.#watchedIn !== this.#client.sessionId) return this.#watch(wanted);
       if (this.#recreateAt !== undefined) return this.#awaitSuccessor(this.#recreateAt);
-      // Also those who wanted it away before somebody wanted it again.
+      // This includes removals that a later registration has superseded.
       this.#waiters.resolve();
       await this.#wakeUp.sleep();
     } else if (restMs > 0 && this.#waiters.size === 0) {
-      // Only a reconnect has asked for it, and not what somebody waits for.
+      // The pause applies only to checks after a reconnect, when no caller is waiting.
       await this.#wakeUp.sleep({ timeoutMs: restMs });
     } else {
       await this.#register(wanted);
@@ -273,7 +274,7 @@ export class Registration<T> {
         await this.#make(data);
       } else if (this.#isAsWanted(stat)) {
         this.#sessions.add(stat.ephemeralOwner);
-        // Another one than the one that our data was written to.
+        // The znode was recreated after our last write.
         if (stat.czxid !== this.#znode?.czxid) this.#written = undefined;
         this.#znode = { path, czxid: stat.czxid };
         if (this.#written !== data) await this.#write(path, data);
@@ -286,7 +287,7 @@ export class Registration<T> {
       this.#written = data;
       this.#isNews = false;
     } catch (error) {
-      // Somebody else was quicker between our look and our request: look again.
+      // Another client changed the znode after our read: read it again.
       if (!hasCode(error, 'NODE_EXISTS', 'BAD_VERSION')) throw error;
       this.#isDue = true;
     }
@@ -307,7 +308,7 @@ export class Registration<T> {
     await this.#client.delete(path, { version, quietly: true });
   }
 
-  /** It belongs to this session, or to none if it is to outlive sessions. */
+  /** An ephemeral znode must belong to this session, and a persistent one to none. */
   #isAsWanted({ ephemeralOwner }: Stat): boolean {
     return ephemeralOwner === (isEphemeral(this.#mode) ? this.#client.sessionId : NO_SESSION);
   }
@@ -321,7 +322,7 @@ export class Registration<T> {
     const { path, stat } = await create.forPath(this.#znode?.path ?? this.path, data);
     this.#writtenZxid = stat.mzxid;
     this.#znode = { path, czxid: stat.czxid };
-    // What was left of earlier sessions has made room for it, or goes with them.
+    // Znodes of earlier sessions are deleted, or will expire with those sessions.
     this.#sessions.clear();
     this.#sessions.add(stat.ephemeralOwner);
     this.#watchedIn = undefined;
@@ -329,7 +330,7 @@ export class Registration<T> {
     for (const twin of await this.#numbered()) if (twin !== path) await this.#client.delete(twin, { quietly: true });
   }
 
-  /** Paths of our sequential znodes; more than one if an answer was lost. */
+  /** Paths of our sequential znodes; more than one if an reply was lost. */
   async #numbered(): Promise<string[]> {
     const folder = parentOf(this.path);
     const paths: string[] = [];
@@ -351,7 +352,7 @@ export class Registration<T> {
     }
   }
 
-  /** Deletes what was made here, or taken over; nothing that others have put in its place. */
+  /** Deletes the znodes that we created or took over, but not another client's replacement. */
   async #remove(): Promise<void> {
     const { path = this.path } = this.#znode ?? {};
     const paths = isSequential(this.#mode) ? await this.#numbered() : [path];
@@ -378,14 +379,14 @@ export class Registration<T> {
     return mayBeOurs && this.#sent.has((await this.#client.getData(path)).data);
   }
 
-  // What others write, and what comes late.
+  // Writes of other clients, and our own late writes.
 
   /** A persistent znode has no owner: only the time of registration tells a successor from an edit. */
   #isOfSuccessor(data: Uint8Array, { instance }: Registered<T>): boolean {
     try {
       return this.#options.serializer.deserialize(data).registrationTimeUTC > instance.registrationTimeUTC;
     } catch {
-      // Unreadable data are no registration. Readers report them.
+      // Unreadable data is not a registration. Readers report them.
       return false;
     }
   }
@@ -403,7 +404,7 @@ export class Registration<T> {
   async #watch(wanted: Registered<T>): Promise<void> {
     const { path = this.path } = this.#znode ?? {};
     const mayBeLate = this.#options.isWatched || this.#firstSession !== this.#client.sessionId;
-    // Before the request, so that an event that overtakes our waking up is not forgotten.
+    // Record the watch before the request: its event may arrive before this function resumes.
     this.#watchedIn = this.#client.sessionId;
     this.#recreateAt = undefined;
     try {
@@ -420,7 +421,7 @@ export class Registration<T> {
         throw error;
       }
       if (mayBeLate && this.#hasDeleted) return this.#registerAgain();
-      // Whoever replaces it deletes it first.
+      // The deletion may be the first step of a successor.
       if ((await this.#client.checkExists(path, { watcher: this.#onEvent })) !== undefined) {
         this.#watchedIn = undefined;
         return;
@@ -440,7 +441,7 @@ export class Registration<T> {
   #adopt(path: string, data: Uint8Array): void {
     try {
       const instance = deserialize(this.#options.serializer, path, data);
-      // As it was written, with whatever this version doesn't know.
+      // Keep the exact bytes, including unknown members.
       this.#wanted = { kind: 'registered', instance, data };
       this.#written = data;
     } catch (error) {

@@ -1,9 +1,9 @@
 /**
- * The instances of one service, kept here as they are on the servers (Curator's `ServiceCache`): a {@link PathChildrenCache} seen without
- * what can't be read.
+ * A local copy of one service's instances (Curator's `ServiceCache`): a {@link PathChildrenCache} without unreadable
+ * children.
  *
- * What must always hold: `cacheChanged` comes only when the cache was started completely (CURATOR-452); data that are empty, or no
- * instance, are left out and end nothing (CURATOR-574).
+ * What must always hold: `cacheChanged` is emitted only after the start has finished (CURATOR-452). Empty or invalid
+ * data is skipped and does not stop the cache (CURATOR-574).
  */
 import { type CuratorFramework, type EventSource, nameOf, parentOf, shareClasses } from 'zookeeper-client-ts';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
@@ -21,9 +21,9 @@ export interface ServiceCacheEvents<T> extends ErrorEvents {
 /** What a cache is made of: see `ServiceDiscovery.serviceCache`. */
 export interface ServiceCacheParts<T> {
   readonly client: CuratorFramework;
-  /** Of the znode above the instances. */
+  /** The parent of the instances' znodes. */
   readonly path: string;
-  /** Of the znode above those that say which instances are in maintenance. By default where it is for `path`. */
+  /** The parent of the maintenance marks. By default it is derived from `path`. */
   readonly maintenancePath?: string | undefined;
   readonly serializer: Serializer<ServiceInstance<T>>;
   readonly onClose: () => void;
@@ -43,7 +43,7 @@ export class ServiceCache<T = unknown> extends CacheView {
   readonly #events: EventSource<ServiceCacheEvents<T>>;
   readonly #onClose: () => void;
   #isStarted = false;
-  /** Made when somebody asks; undefined after a change. */
+  /** Computed on demand; undefined after a change. */
   #instances: readonly ServiceInstance<T>[] | undefined;
 
   constructor({ client, path, serializer, onClose, ...parts }: ServiceCacheParts<T>) {
@@ -65,12 +65,15 @@ export class ServiceCache<T = unknown> extends CacheView {
     }
   }
 
-  /** As they are known here, sorted by the names of their znodes; also those that are not enabled, or in maintenance: `enabled` is false. */
+  /**
+   * Returns the cached instances, sorted by znode name. Disabled instances and those in maintenance have
+   * `enabled: false`.
+   */
   getInstances(): readonly ServiceInstance<T>[] {
     return [...this.latest];
   }
 
-  /** The same, for providers: one array until something changes, and not to be written to. */
+  /** Like {@link getInstances}, but returns the same array until something changes. Do not modify it. */
   get latest(): readonly ServiceInstance<T>[] {
     const isInstance = (value?: ServiceInstance<T>) => value !== undefined;
     this.#instances ??= withMaintenance(
@@ -85,8 +88,8 @@ export class ServiceCache<T = unknown> extends CacheView {
   }
 
   /**
-   * `cacheChanged`: an instance came, went, says something else, or its maintenance began or ended, since `start` has resolved. `error`: as of `CuratorCache.on`.
-   * Returns what removes the listener.
+   * `cacheChanged`: an instance was added, removed or updated, or its maintenance began or ended, since `start` has
+   * resolved. `error`: see `CuratorCache.on`. Returns a function that removes the listener.
    */
   on<Name extends keyof ServiceCacheEvents<T>>(
     name: Name,
@@ -95,7 +98,9 @@ export class ServiceCache<T = unknown> extends CacheView {
     return this.#events.on(name, listener);
   }
 
-  /** Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`. */
+  /**
+   * Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`.
+   */
   override start(options: CacheCallOptions = {}): Promise<this> {
     return mayBeIgnored(this.#start(options));
   }
@@ -111,7 +116,7 @@ export class ServiceCache<T = unknown> extends CacheView {
   }
 
   async #start(options: CacheCallOptions): Promise<this> {
-    // A refusal is an `error` event. It keeps nobody from finding the service.
+    // A server error here is only an `error` event. It must not prevent discovery.
     const maintenanceKnown = this.#maintenance.start(options).catch(() => undefined);
     try {
       await this.#cache.start(options);

@@ -1,10 +1,11 @@
 /**
- * Who offers which service, and where (Curator's `ServiceDiscovery`, of its `curator-x-discovery`). Each instance is a znode:
+ * Registers and finds instances of services (Curator's `ServiceDiscovery`, from `curator-x-discovery`). Each instance
+ * is a znode:
  *
  *     <basePath>/<name of the service>/<id of the instance>
  *
- * What must always hold: an instance that was registered here is announced in every session, with what was said of it last, until it is
- * unregistered ({@link Registration}). What others have put there and can't be read ends nothing.
+ * What must always hold: an instance stays registered with its latest data, across sessions, until it is unregistered
+ * ({@link Registration}). Unreadable znodes of other clients stop nothing.
  */
 import {
   type CuratorFramework,
@@ -29,7 +30,7 @@ import { ServiceCache } from './service-cache.ts';
 import { checkNames, type ServiceInstance } from './service-instance.ts';
 import { ServiceProvider, type ServiceProviderOptions } from './service-provider.ts';
 
-/** Where the znodes are, if not where they are by default. */
+/** A custom layout for the znodes. */
 export interface DiscoveryPathConstructor {
   /** Its children are the names of the services. */
   readonly basePath: string;
@@ -37,15 +38,15 @@ export interface DiscoveryPathConstructor {
   getPathForInstances(name: string): string;
 }
 
-/** How to announce. */
+/** Options of a {@link ServiceDiscovery}. */
 export interface ServiceDiscoveryOptions<T = unknown> {
-  /** An instance to register on `start`. What the servers refuse of it is an `error` event. */
+  /** An instance to register on `start`. A server error is an `error` event. */
   readonly thisInstance?: ServiceInstance<T> | undefined;
-  /** How instances are written. By default as {@link JsonInstanceSerializer} does. */
+  /** Converts instances to and from bytes. Default: {@link JsonInstanceSerializer}. */
   readonly serializer?: Serializer<ServiceInstance<T>> | undefined;
   /**
-   * What others write to the znode of an instance that was registered here is what is announced from then on. False by default: it is
-   * written over in the next session.
+   * Adopts changes that other clients write to the znodes of our instances. False by default: the next session
+   * overwrites them.
    */
   readonly watchInstances?: boolean | undefined;
 }
@@ -71,16 +72,16 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   readonly #events: EventSource<ErrorEvents>;
   /** By path, until their znodes are gone. */
   readonly #registrations = new Map<string, Registration<T>>();
-  /** Those that are not closed. */
+  /** The open caches. */
   readonly #caches = new Set<ServiceCache<T>>();
-  /** All that the client has had since the start. */
+  /** All sessions of the client since `start`. */
   readonly #sessions = new Set<SessionId>();
   readonly #start: ExpectedStart;
   #state: RecipeState = 'LATENT';
   #stopNoting: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
-  /** @throws InvalidArgumentError if `thisInstance` has a name or an id that can't be that of a znode */
+  /** @throws InvalidArgumentError if `thisInstance` has a name or an id that is not a valid znode name */
   constructor(
     client: CuratorFramework,
     basePath: string | DiscoveryPathConstructor,
@@ -94,7 +95,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     this.#paths = typeof basePath === 'string' ? inFolder(basePath) : basePath;
     this.#serializer = options.serializer ?? new JsonInstanceSerializer();
     this.#options = options;
-    // It is cancelled as soon as it is in another state.
+    // A constant state is enough: starting or closing cancels the warning.
     const latent = { path: this.#paths.basePath, state: 'LATENT' } as const;
     this.#start = new ExpectedStart(client.clock, latent, 'ServiceDiscovery');
     if (options.thisInstance !== undefined) this.#start.expect();
@@ -105,17 +106,17 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   }
 
   /**
-   * `error`: an instance could not be announced again, and it will be tried again at the next connection; somebody else has registered under
-   * its id, and it is announced no more (`NodeExistsError`): ids are to be unique; somebody has deleted, or written
-   * nonsense to, one that is watched; one that was asked for can't be read. Returns what removes the listener.
+   * `error` has four causes. Registering again failed, and is retried on the next connection. Another process
+   * registered the same id, so ours stopped (`NodeExistsError`). A watched instance was deleted or corrupted. A queried
+   * instance is unreadable. Returns a function that removes the listener.
    */
   on(name: 'error', listener: (error: unknown) => void): () => void {
     return this.#events.on(name, listener);
   }
 
   /**
-   * Begins. Returns at once; if the client is not started or not connected, `thisInstance` is registered when it is.
-   * @throws RecipeStateError if it was started or closed before; what the serializer throws for `thisInstance`
+   * Returns at once, and registers `thisInstance` as soon as the client is connected.
+   * @throws RecipeStateError if it was started or closed before; serializer errors for `thisInstance`
    */
   start(): this {
     if (this.#state !== 'LATENT') {
@@ -123,7 +124,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     }
     this.#state = 'STARTED';
     this.#start.cancel();
-    // Before those of the registrations, which ask for them.
+    // Add this listener first: the listeners of the registrations read the set of sessions.
     this.#stopNoting = this.#client.on('state', this.#noteSession);
     this.#noteSession();
     const { thisInstance } = this.#options;
@@ -131,14 +132,15 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     return this;
   }
 
-  // Offering.
+  // Registration.
 
   /**
-   * Announces an instance until it is unregistered, or this is closed. Resolves when it is announced; without a connection that takes until
-   * there is one. Rejects with what the servers refuse, with `signal.reason`, and when it is unregistered or this, or the client, closed
-   * meanwhile: then it isn't announced, and won't be. One that is registered already is announced as is said now.
-   * @throws InvalidArgumentError if its name or id can't be that of a znode; RecipeStateError if this isn't started, or closed; what the
-   *   serializer throws
+   * Keeps an instance registered until it is unregistered or this object closes. Updates an instance that is already
+   * registered. Resolves when the znode is stored, and waits through outages. Rejects with a server error, with
+   * `signal.reason`, or when the instance is unregistered or this object or the client closes. A new instance is then
+   * not registered.
+   * @throws InvalidArgumentError if its name or id is not a valid znode name; RecipeStateError if this isn't started,
+   *   or closed; serializer errors
    */
   async registerService(
     instance: ServiceInstance<T>,
@@ -161,9 +163,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Announces something else of an instance that was registered here. Members of the znode that this version doesn't know stay, unless the
-   * instance has its own. Settles as {@link registerService}; if it rejects, the instance stays registered, and what is announced of it is
-   * uncertain until it is updated again.
+   * Updates an instance that this object registered. Unknown JSON members stay, unless the instance has its own
+   * `otherMembers`. Settles like {@link registerService}. After a rejection the instance stays registered, but its data
+   * is uncertain until the next update.
    * @throws RecipeStateError if it is not registered here
    */
   async updateService(
@@ -184,18 +186,18 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Ends what {@link registerService} began. Resolves when the znode is gone; without a connection at once, and it is deleted later.
-   * Rejects with what the servers refuse: then it may be called again. An instance that is not registered here is none of ours.
+   * Deletes the instance's znode. While disconnected, resolves at once and deletes it later. After a server error you
+   * may call it again. Does nothing for an instance that this object did not register.
    */
   async unregisterService(instance: Pick<ServiceInstance<T>, 'name' | 'id'>): Promise<void> {
     await this.#registrations.get(this.#pathOf(instance))?.remove();
   }
 
   /**
-   * Keeps callers away from an instance, which may go on running: providers don't give it, and it is found with `enabled: false`. Any
-   * process may begin and end this, of instances that were registered anywhere, or will be. It lasts until {@link endMaintenance}, over
-   * outages, and over new sessions and processes of the instance. Java Curator doesn't know of it.
-   * @throws InvalidArgumentError if the name or id can't be that of a znode
+   * Takes an instance out of service: providers skip it, and queries show `enabled: false`. Any process may do this for
+   * any instance, even before it registers. Maintenance lasts until {@link endMaintenance}, across outages and restarts
+   * of the instance. Java Curator ignores it.
+   * @throws InvalidArgumentError if the name or id is not a valid znode name
    */
   async startMaintenance(
     instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
@@ -209,7 +211,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     }
   }
 
-  /** Ends what {@link startMaintenance} began. It is no error if nobody did. */
+  /** Ends an instance's maintenance. Does nothing if it is not in maintenance. */
   async endMaintenance(
     instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -218,7 +220,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     await this.#client.delete(this.#maintenancePathOf(instance), { quietly: true, signal });
   }
 
-  // Asking.
+  // Queries.
 
   /** The names of all services that have, or had, an instance; sorted. */
   async queryForNames(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
@@ -226,7 +228,10 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     return this.#childrenOf(this.#paths.basePath, signal);
   }
 
-  /** All instances of a service, by the names of their znodes. What can't be read is an `error` event, unless it is empty. */
+  /**
+   * Reads all instances of a service, sorted by znode name. Unreadable data causes an `error` event, unless it is
+   * empty.
+   */
   async queryForInstances(
     name: string,
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -258,7 +263,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     return stat === undefined ? instance : { ...instance, enabled: false };
   }
 
-  /** A cache of the instances of a service, to be started. It is closed with this, at the latest. */
+  /** Creates a cache of a service's instances, which you must start. Closing the discovery closes it too. */
   serviceCache(name: string): ServiceCache<T> {
     if (this.#state === 'CLOSED') {
       throw new RecipeStateError(`the service discovery of ${this.#paths.basePath} is closed`);
@@ -274,14 +279,14 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     return cache;
   }
 
-  /** A provider of instances of a service, to be started. It is closed with this, at the latest. */
+  /** Creates a provider of a service's instances, which you must start. Closing the discovery closes it too. */
   serviceProvider(name: string, options: ServiceProviderOptions<T> = {}): ServiceProvider<T> {
     return new ServiceProvider(this.#client, this.serviceCache(name), options);
   }
 
   /**
-   * Unregisters all but PERMANENT instances, and closes caches and providers. Resolves when that is done; without a connection at once, and
-   * the znodes are deleted later. What the servers refuse is an `error` event. May be called again.
+   * Unregisters all but PERMANENT instances, and closes caches and providers. While disconnected, resolves at once and
+   * deletes the znodes later. A server error is an `error` event. May be called again.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();

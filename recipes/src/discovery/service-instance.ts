@@ -1,6 +1,6 @@
 /**
- * One instance of a service, as it is announced to others (Curator's `ServiceInstance`): a plain object, never changed. To say something
- * else of it, make another: `{ ...instance, enabled: false }`, which also carries on what this version doesn't know of it.
+ * One instance of a service (Curator's `ServiceInstance`), as an immutable plain object. To change it, copy it:
+ * `{ ...instance, enabled: false }`. The copy keeps unknown JSON members.
  */
 import { checkOptions, InvalidArgumentError, optionNames, warnOfMistake } from 'zookeeper-client-ts';
 import { checkWhole } from '../recipe-arguments.ts';
@@ -8,7 +8,7 @@ import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';
 
 /**
- * How long an instance is announced:
+ * How long an instance stays registered:
  * - `DYNAMIC`: as long as the process lives that registered it (an ephemeral znode).
  * - `DYNAMIC_SEQUENTIAL`: likewise; the servers append a number to its id, in the name of the znode alone.
  * - `STATIC`: until it is unregistered, or its `ServiceDiscovery` is closed; it survives the process.
@@ -17,18 +17,18 @@ import type { UriSpec, UriVariables } from './uri-spec.ts';
 export type ServiceType = 'DYNAMIC' | 'DYNAMIC_SEQUENTIAL' | 'STATIC' | 'PERMANENT';
 
 export interface ServiceInstance<T = unknown> {
-  /** Of the service. */
+  /** The service's name. */
   readonly name: string;
-  /** Of the instance; different from that of all others of the service. */
+  /** The instance's id, unique within the service. */
   readonly id: string;
   readonly address?: string | undefined;
   readonly port?: number | undefined;
   readonly sslPort?: number | undefined;
-  /** Whatever else its callers should know. */
+  /** Application data for the instance's callers. */
   readonly payload?: T | undefined;
   /**
-   * For Java: the class of the payload. An object needs it where the other side expects a class of its own; a scalar where it isn't
-   * String, Boolean, Integer or Double. An array is a `java.util.ArrayList` without it.
+   * For Java: the class of the payload. An object needs it where the other side expects a class of its own; a scalar
+   * where it isn't String, Boolean, Integer or Double. An array is a `java.util.ArrayList` without it.
    */
   readonly payloadClass?: string | undefined;
   /** Ms since 1970. */
@@ -37,15 +37,15 @@ export interface ServiceInstance<T = unknown> {
   /** How to reach it; see {@link buildUri}. */
   readonly uriSpec?: UriSpec | undefined;
   /**
-   * False: it is there, and not to be used. For those that are in maintenance (`ServiceDiscovery.startMaintenance`) it is read as false.
-   * Announced only by a serializer that is not `compatible`.
+   * False if callers must not use the instance, including during maintenance (`ServiceDiscovery.startMaintenance`).
+   * Only a serializer that is not `compatible` stores it.
    */
   readonly enabled: boolean;
   /** Members of its JSON that this version doesn't know, as they were read. */
   readonly otherMembers?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** What {@link makeServiceInstance} can't guess, and what it need not. */
+/** The fields for {@link makeServiceInstance}. Only `name` is required. */
 export type ServiceInstanceOptions<T> = Partial<ServiceInstance<T>> & Pick<ServiceInstance<T>, 'name'>;
 
 const OPTIONS = optionNames<keyof ServiceInstance>({
@@ -64,9 +64,9 @@ const OPTIONS = optionNames<keyof ServiceInstance>({
 });
 
 /**
- * An instance with Curator's defaults: a random `id`, the first `address` of this machine that others may reach, registered now, DYNAMIC,
- * enabled.
- * @throws InvalidArgumentError if the name or the id can't be that of a znode, or a port is none
+ * An instance with Curator's defaults: a random `id`, the first `address` of this machine that others may reach,
+ * registered now, DYNAMIC, enabled.
+ * @throws InvalidArgumentError if the name or the id is not a valid znode name, or a port is invalid
  */
 export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions<T>): ServiceInstance<T> {
   checkOptions('makeServiceInstance(options)', options, OPTIONS);
@@ -85,7 +85,7 @@ export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions
   return instance;
 }
 
-/** Ports come from the environment, too, as text. */
+/** Also accepts a string of digits, because ports often come from environment variables. */
 function toPort(port: number | undefined, argument: string): number | undefined {
   if (port === undefined || port === null) return undefined;
   const given: unknown = port;
@@ -94,7 +94,7 @@ function toPort(port: number | undefined, argument: string): number | undefined 
   return number;
 }
 
-/** @throws InvalidArgumentError if the name or the id can't be that of a znode */
+/** @throws InvalidArgumentError if the name or the id is not a valid znode name */
 export function checkNames({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): void {
   for (const [argument, value] of [
     ['name', name],
@@ -107,9 +107,9 @@ export function checkNames({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): 
 }
 
 /**
- * The URI of an instance, by its `uriSpec`; empty without one. Its variables are `name`, `id`, `address` (IPv6 in brackets), `port`, `ssl-port`, `scheme`
- * (`https` if there is a port for it, else `http`), `registration-time-utc`, `service-type` (in lower case), and what the caller adds,
- * which goes first.
+ * The URI of an instance, by its `uriSpec`; empty without one. Its variables are `name`, `id`, `address` (IPv6 in
+ * brackets), `port`, `ssl-port`, `scheme` (`https` if there is a port for it, else `http`), `registration-time-utc`,
+ * `service-type` (in lower case). The caller's `variables` take precedence.
  */
 export function buildUri(instance: ServiceInstance, variables: UriVariables = {}): string {
   const { name, id, address, port, sslPort, registrationTimeUTC, serviceType, uriSpec } = instance;
@@ -126,6 +126,6 @@ export function buildUri(instance: ServiceInstance, variables: UriVariables = {}
   return uriSpec?.build({ ...own, ...variables }) ?? '';
 }
 
-/** The same for two objects that speak of one registration of one instance. */
+/** Returns a key that identifies one registration of one instance. */
 export const registrationKeyOf = ({ name, id, registrationTimeUTC }: ServiceInstance): string =>
   `${name}/${id}/${registrationTimeUTC}`;

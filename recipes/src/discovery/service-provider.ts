@@ -1,6 +1,7 @@
 /**
- * Gives an instance of one service to each call that needs one (Curator's `ServiceProvider`): a strategy chooses among the instances of a
- * {@link ServiceCache} that are enabled, not down, and wanted by all filters. Made once for a service and kept: it holds a watch.
+ * Chooses an instance of a service for each call (Curator's `ServiceProvider`). A strategy picks among the cached
+ * instances that are enabled, not down, and accepted by all filters. Create one provider per service and keep it: it
+ * holds a watch.
  */
 import {
   type CuratorFramework,
@@ -20,21 +21,21 @@ import type { ServiceCache } from './service-cache.ts';
 import type { ServiceInstance } from './service-instance.ts';
 import { WeightedStrategy } from './weighted-strategy.ts';
 
-/** Which instance to give. */
+/** Options of a {@link ServiceProvider}. */
 export interface ServiceProviderOptions<T = unknown> {
-  /** One after the other by default. */
+  /** Default: round robin. */
   readonly strategy?: ProviderStrategy<T> | undefined;
-  /** An instance is given only if all of them say true. */
+  /** An instance is available only if every filter returns true. */
   readonly filters?: readonly ((instance: ServiceInstance<T>) => boolean)[] | undefined;
-  /** What {@link ServiceProvider.noteError} leads to. */
+  /** Decides when {@link ServiceProvider.noteError} marks an instance as down. */
   readonly downInstancePolicy?: DownInstancePolicy | undefined;
 }
 
-/** For which call. */
+/** Options for choosing one instance. */
 export interface GetInstanceOptions {
   /**
-   * Calls with the same key get the same instance, in all processes, as long as it may be given: a user, a session, a tenant. When an
-   * instance comes or goes, only the keys that it gets or had move. Without a key the strategy chooses.
+   * A user, session or tenant, for example. Equal keys get the same instance in all processes, while it is available.
+   * When an instance comes or goes, only the keys that it gets or had move. Without a key the strategy chooses.
    */
   readonly key?: string | undefined;
 }
@@ -51,7 +52,7 @@ const WAIT_OPTIONS = optionNames<keyof (GetInstanceOptions & AcquireOptions)>({
   timeoutMs: true,
 });
 
-/** Of some changes nobody tells: an instance is down no more, a filter says something else. */
+/** Some changes cause no event: a down instance returns, or a filter changes its result. */
 const LOOK_AGAIN_MS = 1_000;
 
 /**
@@ -69,16 +70,16 @@ export class ServiceProvider<T = unknown> extends CacheView {
   readonly #downInstances: DownInstances;
   /** For calls with a key: the strategy, if it has weights. */
   readonly #byKey: WeightedStrategy<T>;
-  /** Those that are enabled and not down, and what they were chosen of. */
+  /** The instances that are enabled and not down, and the list that they came from. */
   #usable: {
     readonly of: readonly ServiceInstance<T>[];
     readonly revision: number;
     readonly instances: readonly ServiceInstance<T>[];
   } = { of: [], revision: -1, instances: [] };
-  /** Of them, those that the filters wanted last. */
+  /** The usable instances that the filters last accepted. */
   #wanted: readonly ServiceInstance<T>[] = [];
 
-  /** See `ServiceDiscovery.serviceProvider`. @throws InvalidArgumentError for a policy that makes no sense */
+  /** See `ServiceDiscovery.serviceProvider`. @throws InvalidArgumentError for an invalid policy */
   constructor(client: CuratorFramework, cache: ServiceCache<T>, options: ServiceProviderOptions<T> = {}) {
     super(cache);
     checkOptions('serviceProvider(name, options)', options, PROVIDER_OPTIONS);
@@ -92,28 +93,25 @@ export class ServiceProvider<T = unknown> extends CacheView {
     this.#downInstances = new DownInstances(client.clock, downInstancePolicy);
   }
 
-  /** All that may be given at present. What a filter throws reaches the caller. */
+  /** Returns all available instances. A filter's error reaches the caller. */
   getAllInstances(): readonly ServiceInstance<T>[] {
     return [...this.#givable()];
   }
 
-  /** The one to use for the next call; undefined if there is none. Don't keep it: ask again. */
+  /** Returns the instance to use for the next call; undefined if there is none. Don't keep it: ask again. */
   getInstance(options: GetInstanceOptions = {}): ServiceInstance<T> | undefined {
     checkOptions('getInstance(options)', options, OPTIONS);
     return this.#choose(options);
   }
 
-  /**
-   * A call to that instance has failed. If many of those that it was given have, it isn't given for a while: see
-   * {@link DownInstancePolicy}.
-   */
+  /** Records a failed call. After enough failures the provider avoids the instance: see {@link DownInstancePolicy}. */
   noteError(instance: ServiceInstance<T>): void {
     this.#downInstances.noteError(instance);
   }
 
   /**
-   * As {@link getInstance}, and waits if there is none: services start in any order. Rejects with `AcquireTimeoutError` when the time
-   * is up, with `signal.reason`, and when this, or the client, is closed.
+   * As {@link getInstance}, and waits if there is none: services start in any order. Rejects with `AcquireTimeoutError`
+   * when the time is up, with `signal.reason`, and when this object or the client is closed.
    */
   async waitForInstance(options: GetInstanceOptions & AcquireOptions = {}): Promise<ServiceInstance<T>> {
     checkOptions('waitForInstance(options)', options, WAIT_OPTIONS);
@@ -137,8 +135,8 @@ export class ServiceProvider<T = unknown> extends CacheView {
   }
 
   /**
-   * `instancesChanged`: an instance came, went, or says something else; with all that may be given now. `error`: as of
-   * {@link ServiceCache.on}. Returns what removes the listener.
+   * `instancesChanged`: an instance was added, removed or updated; the argument lists the available instances. `error`:
+   * see {@link ServiceCache.on}. Returns a function that removes the listener.
    */
   on(name: 'instancesChanged', listener: (instances: readonly ServiceInstance<T>[]) => void): () => void;
   on(name: 'error', listener: (error: unknown) => void): () => void;
@@ -164,7 +162,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
     return instance;
   }
 
-  /** One array until something changes: this is called for each request of a service, with any number of instances. */
+  /** Returns the same array until something changes, because this runs for every request of a service. */
   #givable(): readonly ServiceInstance<T>[] {
     const of = this.#cache.latest;
     const { revision } = this.#downInstances;
@@ -174,7 +172,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
     }
     const { instances } = this.#usable;
     if (this.#filters.length === 0) return instances;
-    // What a filter says may change at any time. So all are asked, and nothing is copied unless it has.
+    // A filter's result may change at any time. So run all filters, but copy the array only after a change.
     let [count, isAsBefore] = [0, true];
     for (const instance of instances) {
       if (this.#isWanted(instance) && instance !== this.#wanted[count++]) isAsBefore = false;

@@ -1,11 +1,12 @@
 /**
- * The form of a URI with variables in it, `{scheme}://{address}:{port}` (Curator's `UriSpec`), which an instance carries so that its
+ * A URI template, such as `{scheme}://{address}:{port}` (Curator's `UriSpec`), which an instance carries so that its
  * callers know how to reach it.
  *
  *     spec     = *(text / variable)
  *     variable = "{" name "}"        ; blanks around the name don't count; `{[}` and `{]}` are the braces themselves
  *
- * What must always hold: the parts are the form, also on the wire; text outside of variables is never changed. Fills in; escapes nothing.
+ * What must always hold: the template is stored as its parts. Building a URI replaces variables, escapes nothing, and
+ * leaves other text unchanged.
  */
 import { InvalidArgumentError, shareClasses } from 'zookeeper-client-ts';
 
@@ -15,10 +16,10 @@ export interface UriSpecPart {
   readonly variable: boolean;
 }
 
-/** What is to be filled in, by the names of the variables. */
+/** The values of the variables, by name. */
 export type UriVariables = Readonly<Record<string, string | number | undefined>>;
 
-/** What every form knows. */
+/** Variables that every template has. */
 const DEFAULTS: UriVariables = { '[': '{', ']': '}', scheme: 'http' };
 
 /**
@@ -30,14 +31,14 @@ export class UriSpec {
   readonly parts: readonly UriSpecPart[];
 
   /**
-   * @param spec the text, or the parts as they came from another
+   * @param spec the template's text, or the parts of another template
    * @throws InvalidArgumentError if its braces are not in pairs
    */
   constructor(spec: string | readonly UriSpecPart[]) {
     this.parts = typeof spec === 'string' ? parse(spec) : [...spec];
   }
 
-  /** The URI. A variable without a value leaves nothing. */
+  /** Builds the URI. A variable without a value becomes the empty string. */
   build(variables: UriVariables = {}): string {
     const lookUp = (name: string): string | number | undefined => {
       for (const values of [variables, DEFAULTS]) {

@@ -1,25 +1,25 @@
 /**
- * Instances by their weights: one with twice the weight of another gets twice the calls. Also chooses for calls with a key, by rendezvous
- * hashing (highest random weight).
+ * Chooses instances by weight: one with twice the weight of another gets twice the calls. Also chooses for calls with a
+ * key, by rendezvous hashing (highest random weight).
  *
  * What must always hold:
- * - A key belongs to one instance, in all processes, as long as that is there. An instance that comes takes keys of all others, one that
- *   goes leaves its keys to all others, and no other key moves.
- * - What is computed of the instances is computed once for each change of them, not for each call.
+ * - A key maps to the same instance in all processes. A new instance takes some keys from each of the others. The keys
+ *   of a removed instance spread over the others. No other key moves.
+ * - Weights and hashes are computed once per change of the instances, not per call.
  */
 import { shareClasses } from 'zookeeper-client-ts';
 import type { ProviderStrategy } from './provider-strategy.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
-/** Of the instances that have a weight, in their order. */
+/** Precomputed values for the instances with a positive weight, in their order. */
 interface Weighed<T> {
-  /** What it was made of. */
+  /** The source list. */
   readonly of: readonly ServiceInstance<T>[];
   readonly instances: readonly ServiceInstance<T>[];
   readonly weights: Float64Array;
-  /** Of each weight and those before it. */
+  /** Cumulative weights. */
   readonly sums: Float64Array;
-  /** Of the ids. */
+  /** Hashes of the ids. */
   readonly hashes: Int32Array;
 }
 
@@ -33,12 +33,12 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
   readonly #weightOf: (instance: ServiceInstance<T>) => number;
   #weighed: Weighed<T> | undefined;
 
-  /** @param weightOf asked once for each change of the instances. Whose weight is not a number above 0 gets no calls. */
+  /** @param weightOf called again when the instances change. An instance without a positive weight gets no calls. */
   constructor(weightOf: (instance: ServiceInstance<T>) => number = () => 1) {
     this.#weightOf = weightOf;
   }
 
-  /** Any, with odds by the weights. */
+  /** Chooses at random, in proportion to the weights. */
   getInstance(instances: readonly ServiceInstance<T>[], random: () => number): ServiceInstance<T> | undefined {
     const { instances: weighed, sums } = this.#weigh(instances);
     const place = random() * (sums.at(-1) ?? 0);
@@ -51,7 +51,7 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
     return weighed[low];
   }
 
-  /** The one that the key belongs to. */
+  /** Returns the instance that the key maps to. */
   getInstanceForKey(instances: readonly ServiceInstance<T>[], key: string): ServiceInstance<T> | undefined {
     const { instances: weighed, weights, hashes } = this.#weigh(instances);
     const keyHash = hashOf(key);
