@@ -1,12 +1,13 @@
 /**
- * Leader election for as long as the process lives: who starts a latch takes part until it closes it, and leads from being
- * first in line until it loses that place (Curator's `LeaderLatch`, znodes `latch-`, compatible with it on the same path).
+ * Long-lived leader election. A latch takes part from `start` to `close`, and leads while its znode is the first
+ * (Curator's `LeaderLatch`, znodes `latch-`, compatible with it on the same path).
  *
  * What must always hold:
- * - One story at a time: a latch waits, leads, waits again. Every transition is a step of `#run`, so they can't overlap.
- * - An outage ends the leadership but not the znode. When the session survives, so does the place in line: on RECONNECTED it
- *   is looked at again, not given up (CURATOR-644, 645). Only a znode that is gone, or not ours, is replaced.
- * - Listeners and waiters are told of each leadership once, and of its end once, in order.
+ * - A latch waits, leads, and waits again. Every transition is a step of `#run`, so they can't overlap.
+ * - An outage ends the leadership but not the znode. When the session survives, so does the place in line: on
+ *   RECONNECTED the latch checks its znode and keeps it (CURATOR-644, 645). Only a znode that is gone, or not ours, is
+ *   replaced.
+ * - Listeners and waiters are notified of each leadership once, and of its end once, in order.
  */
 import {
   ClientClosedError,
@@ -32,13 +33,13 @@ import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { leaderOf, type Participant, participantsOf } from './participant.ts';
 
 export interface LeaderLatchOptions extends PlainNameOption {
-  /** What this participant calls itself; stored in its znode. Default: empty. */
+  /** The participant's name, stored in its znode. Default: empty. */
   readonly id?: string | undefined;
   /** Whether `notLeader` is called when `close()` ends the leadership. Default: NOTIFY_LEADER. */
   readonly closeMode?: 'SILENT' | 'NOTIFY_LEADER' | undefined;
 }
 
-/** How a latch is, for health checks and logs: plain values, safe for JSON. */
+/** The state of a latch, for health checks and logs: plain values, safe for JSON. */
 export interface LeaderLatchStatus {
   readonly path: string;
   readonly id: string;
@@ -57,8 +58,8 @@ export interface CloseLatchOptions {
   /** Whether `notLeader` is called if this ends a leadership; `closeMode` decides by default. */
   readonly notify?: boolean | undefined;
   /**
-   * Work that the leader finishes first: the latch goes on leading until this is settled, or the leadership is lost. A second `close()`
-   * without it ends the leadership at once.
+   * Work that the leader finishes first: the latch goes on leading until this is settled, or the leadership is lost. A
+   * second `close()` without it ends the leadership at once.
    */
   readonly after?: PromiseLike<unknown> | undefined;
 }
@@ -86,19 +87,19 @@ export class LeaderLatch implements AsyncDisposable {
   readonly #contender: Contender;
   readonly #events: EventSource<LeaderLatchEvents>;
   readonly #closing = new AbortController();
-  /** Fires when the latch is to leave the line, for a pause or for good. */
+  /** Fires when the latch is to leave the election, for a pause or for good. */
   #standing = new AbortController();
-  /** Present from {@link pause} on: resolves when we have left the line. */
+  /** Set while paused. Resolves when the latch has left the election. */
   #pause: Promise<void> | undefined;
   #tellLeft: () => void = () => undefined;
   #goOn: () => void = () => undefined;
-  /** Those who wait in {@link leadership}. */
+  /** Pending calls of {@link leadership}. */
   readonly #waiters = new Set<Waiter>();
   readonly #expectedStart: ExpectedStart;
   #state: RecipeState = 'LATENT';
-  /** Present from being granted until the end was told. */
+  /** Set from the grant until its end is reported. */
   #leadership: Ownership | undefined;
-  /** Of the present leadership, by the wall clock. */
+  /** The start of the current leadership, by the wall clock. */
   #leadingSince = 0;
   #isSilent = false;
   #running: Promise<void> | undefined;
@@ -148,12 +149,13 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /**
-   * - `leader`: it leads now. The same znode can be granted again after an outage, with a new handle and the same token.
-   * - `notLeader`: that leadership has ended; `leadership.signal.reason` says why. The latch goes on taking part. It leads again, and leaves
-   *   the line when it is closed, when async listeners are done.
-   * - `error`: something could not be done (a missing permission, strangers on the path). The latch goes on.
+   * - `leader`: it leads now. The same znode can be granted again after an outage, with a new handle and the same
+   *   token.
+   * - `notLeader`: that leadership has ended; `leadership.signal.reason` says why. The latch goes on taking part. It
+   *   waits for async listeners before it leads again or, when closing, deletes its znode.
+   * - `error`: a problem such as a missing permission or unknown children of the path. The latch continues.
    *
-   * Returns what removes the listener.
+   * Returns a function that removes the listener.
    */
   on<Name extends keyof LeaderLatchEvents>(
     name: Name,
@@ -163,7 +165,7 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /**
-   * Begins to take part. Returns at once; if the client is not started or not connected, the latch waits for that.
+   * Joins the election. Returns at once; if the client is not started or not connected, the latch waits for that.
    * @throws RecipeStateError if it was started or closed before
    */
   start(): this {
@@ -175,9 +177,9 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the present leadership, or the next one. Giving it up with `release()` sends the latch to the end of the
-   * line. Rejects with `signal.reason`; when the latch or the client is closed; and when the server refuses to let the latch
-   * take part: it goes on trying, and a later call may succeed.
+   * Resolves with the present leadership, or the next one. Giving it up with `release()` sends the latch to the end of
+   * the line. Rejects with `signal.reason`; when the latch or the client is closed; and when the server refuses to let
+   * the latch take part: it goes on trying, and a later call may succeed.
    */
   leadership(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Ownership> {
     return new Promise((resolve, reject) => {
@@ -202,8 +204,8 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /**
-   * Gives up leading, and stands in no line until {@link resume}: while this process should do other things. Resolves when our znode is gone,
-   * as {@link close} does, or when it is resumed. Those who wait for the leadership go on waiting.
+   * Gives up leadership and leaves the election until {@link resume}. Resolves like {@link close} when our znode is
+   * gone, or on `resume`. Pending calls of {@link leadership} keep waiting.
    */
   pause(): Promise<void> {
     this.#noteCallOfListener();
@@ -219,7 +221,7 @@ export class LeaderLatch implements AsyncDisposable {
     return this.#pause;
   }
 
-  /** Takes part again, at the end of the line. */
+  /** Rejoins the election, behind all other participants. */
   resume(): void {
     if (this.#pause === undefined || this.#state === 'CLOSED') return;
     this.#pause = undefined;
@@ -228,7 +230,7 @@ export class LeaderLatch implements AsyncDisposable {
     this.#goOn();
   }
 
-  /** All who take part, the leader first. */
+  /** Reads all participants, the leader first. */
   async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
     checkSignalOption('getParticipants(options)', options);
     return participantsOf(this.#client, {
@@ -239,15 +241,15 @@ export class LeaderLatch implements AsyncDisposable {
     });
   }
 
-  /** Who is first in line; undefined if nobody takes part. */
+  /** Reads the first participant; undefined if there is none. */
   async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
     checkSignalOption('getLeader(options)', options);
     return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
   }
 
   /**
-   * Gives up leading and taking part. Resolves when our znode is gone, as {@link Ownership.release} does: without a connection
-   * at once. May be called twice, also before `start`, or while that is under way.
+   * Gives up leadership and leaves the election. Like {@link Ownership.release}, it waits for the deletion only while
+   * connected. May be called twice, and before or during `start`.
    */
   close({ notify = this.#closeMode === 'NOTIFY_LEADER', after }: CloseLatchOptions = {}): Promise<void> {
     checkFlag('close(options)', 'notify', notify);
@@ -277,7 +279,7 @@ export class LeaderLatch implements AsyncDisposable {
         const standing = this.#standing.signal;
         const askedAt = this.#client.clock.now();
         const leadership = standing.aborted ? await this.#sitOut() : await this.#nextLeadership(standing);
-        // Closed, paused, or in doubt again, since it was granted.
+        // Since the grant, the latch may have been closed, paused or disconnected.
         signal.throwIfAborted();
         if (standing.aborted || !leadership?.isHeld()) continue;
         OwnershipLog.start(this.#client, leadership, { recipe: this.#recipe, askedAt, whyReleased: this.#whyReleased });
@@ -287,7 +289,7 @@ export class LeaderLatch implements AsyncDisposable {
         if (!this.#isSilent) await this.#tellEnd(leadership);
       }
     } catch (error) {
-      // Closed, by its user or with its client; nothing else ends the loop.
+      // Only closing the latch or its client ends the loop.
       this.#end(error);
     }
     await this.#contender.leave().catch(this.#report);
@@ -295,7 +297,7 @@ export class LeaderLatch implements AsyncDisposable {
     this.#rejectWaiters();
   }
 
-  /** Resolves when the work is settled, or has no leader any more, or nobody wants to wait for it. */
+  /** Resolves when the work settles, the leadership ends, or another `close()` cancels the wait. */
   async #finishWork(work: PromiseLike<unknown>): Promise<void> {
     const done = Promise.resolve(work).catch(this.#report);
     if (!this.#leadership?.isHeld()) return;
@@ -317,7 +319,7 @@ export class LeaderLatch implements AsyncDisposable {
     }
   }
 
-  /** Until it is resumed or closed. */
+  /** Leaves the election, and waits until the latch is resumed or closed. */
   async #sitOut(): Promise<undefined> {
     await this.#contender.leave().catch(this.#report);
     this.#tellLeft();
@@ -334,7 +336,7 @@ export class LeaderLatch implements AsyncDisposable {
     if (this.#client.lifecycle === 'STOPPED') throw new ClientClosedError(`the client was closed: ${this.path}`);
   }
 
-  /** Whoever leads next, here or elsewhere, does so when the listeners have stopped what they began. */
+  /** Emits `notLeader` and waits for its listeners, so that their work stops before the next leader starts. */
   async #tellEnd(leadership: Ownership): Promise<void> {
     let unsubscribe: (() => void) | undefined;
     const interrupted = new Promise<void>((resolve) => {
@@ -375,7 +377,7 @@ export class LeaderLatch implements AsyncDisposable {
     this.#leadership?.end('RELEASED');
   }
 
-  /** When nothing is left of ours: the rejection may end the process. */
+  /** Call this after the cleanup: an unhandled rejection may end the process. */
   #rejectWaiters(): void {
     for (const waiter of [...this.#waiters]) waiter.reject(this.#closing.signal.reason);
   }

@@ -1,12 +1,12 @@
 /**
- * Leader election by turns: who is selected leads while its `takeLeadership` runs, then hands over (Curator's
+ * Leader election by turns: the selected participant leads while its `takeLeadership` runs, then hands over (Curator's
  * `LeaderSelector`, an InterProcessMutex underneath: znodes `lock-`, compatible with it on the same path).
  *
  * What must always hold:
  * - One round at a time: wait in line, lead, release. The znode goes only after the user's promise has settled, so a
  *   successor never begins while we are still at work, unless the session was lost.
  * - Only what was acquired is released (CURATOR-337), and releasing can't be interrupted (CURATOR-205).
- * - Whoever sees that a leadership has ended can `requeue()` (CURATOR-518, 671).
+ * - Code that sees the end of a leadership can call `requeue()` at once (CURATOR-518, 671).
  */
 import {
   type ConnectionState,
@@ -31,20 +31,23 @@ import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { pause } from '../wake-up.ts';
 import { leaderOf, type Participant, participantsOf } from './participant.ts';
 
-/** What the user does as a leader. */
+/** The program's callbacks for a selector. */
 export interface LeaderSelectorListener {
   /**
-   * Called when selected. Returning, or throwing, gives leadership up; until then nobody else leads. So when
-   * `leadership.signal` fires (the connection is in doubt, somebody asked to stop, the selector is being closed) stop what
-   * only a leader may do, and return. What is thrown is reported as `error`, except the signal's own reason.
+   * Called when this participant becomes leader. Returning or throwing gives up leadership. `leadership.signal` fires
+   * on a connection problem, an interruption, or `close()`: stop the leader's work then, and return. Thrown errors
+   * become `error` events, except the signal's own reason.
    */
   takeLeadership(client: CuratorFramework, leadership: Ownership): void | Promise<void>;
-  /** Called for every state of the client between start and close. The signal has fired before, if it must. */
+  /**
+   * Called for every state of the client between start and close. If the state ends the leadership, the signal fires
+   * first.
+   */
   stateChanged?(client: CuratorFramework, state: ConnectionState): void;
 }
 
 export interface LeaderSelectorOptions extends PlainNameOption {
-  /** What this participant calls itself; stored in its znode. Default: the client's default data is stored instead. */
+  /** The participant's name, stored in its znode. Default: the client's default data is stored instead. */
   readonly id?: string | undefined;
 }
 
@@ -77,7 +80,7 @@ export class LeaderSelector implements AsyncDisposable {
   #isAutoRequeued = false;
   /** A round waits or leads. Cleared when its leadership ends, which may be before its `takeLeadership` returns. */
   #isQueued = false;
-  /** The rounds, one behind the other. Never rejects. */
+  /** The chain of rounds. Never rejects. */
   #rounds: Promise<void> = Promise.resolve();
   /** Present while `takeLeadership` runs. */
   #leadership: Ownership | undefined;
@@ -120,16 +123,17 @@ export class LeaderSelector implements AsyncDisposable {
   }
 
   /**
-   * `error`: what `takeLeadership` threw, or what kept a round from leading; and what is worth knowing although nothing stops
-   * (strangers on the path). Returns what removes the listener.
+   * `error`: `takeLeadership` threw, a round failed before it led, or the path has unknown children. Returns a function
+   * that removes the listener.
    */
   on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 
   /**
-   * Goes back into the line after each round, and also when a round could not be brought to leading; after one in which `takeLeadership` has
-   * thrown, with a pause that grows. Default: one round only. */
+   * Rejoins the election after each round, including failed ones. After `takeLeadership` throws, it first pauses,
+   * longer each time. By default the selector runs one round.
+   */
   autoRequeue(): this {
     this.#isAutoRequeued = true;
     return this;
@@ -148,8 +152,8 @@ export class LeaderSelector implements AsyncDisposable {
   }
 
   /**
-   * Begins another round, when the present one has ended. False if one is already waiting or leading, or the selector is
-   * closed.
+   * Begins another round, when the present one has ended. False if one is already waiting or leading, or the selector
+   * is closed.
    * @throws RecipeStateError before `start`
    */
   requeue(): boolean {
@@ -160,12 +164,15 @@ export class LeaderSelector implements AsyncDisposable {
     return true;
   }
 
-  /** Asks the present leadership, if there is one, to end: fires its signal. The successor waits until `takeLeadership` returns. */
+  /**
+   * Asks the present leadership, if there is one, to end: fires its signal. The successor waits until `takeLeadership`
+   * returns.
+   */
   interruptLeadership(): void {
     this.#leadership?.end('INTERRUPTED');
   }
 
-  /** All who take part, the leader first. */
+  /** Reads all participants, the leader first. */
   async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
     checkSignalOption('getParticipants(options)', options);
     return participantsOf(this.#client, {
@@ -176,7 +183,7 @@ export class LeaderSelector implements AsyncDisposable {
     });
   }
 
-  /** Who is first in line; undefined if nobody takes part. */
+  /** Reads the first participant; undefined if there is none. */
   async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
     checkSignalOption('getLeader(options)', options);
     return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
@@ -184,7 +191,7 @@ export class LeaderSelector implements AsyncDisposable {
 
   /**
    * Stops taking part: interrupts the leadership, waits until `takeLeadership` has returned, and releases as
-   * {@link Ownership.release} does: without a connection at once. May be called twice.
+   * {@link Ownership.release} does. May be called twice.
    *
    * Inside `takeLeadership` it resolves at once. The next leader still waits until `takeLeadership` has returned.
    */
@@ -215,7 +222,7 @@ export class LeaderSelector implements AsyncDisposable {
     this.#hasFailed = false;
     try {
       let leadership = await this.#acquire(signal);
-      // In doubt again since it was granted: it has not begun, so this is still the same round.
+      // A leadership that ended before the callback started does not use up the round.
       while (!leadership.isHeld()) leadership = await this.#acquire(signal);
       await this.#lead(leadership, askedAt);
     } catch (error) {
@@ -224,7 +231,7 @@ export class LeaderSelector implements AsyncDisposable {
       else if (error !== signal.reason) this.#report(error);
     }
     if (!this.#isAutoRequeued) return;
-    // The others lead meanwhile, and may be able to.
+    // The pause lets other participants lead, and they may succeed.
     if (this.#hasFailed) await pause(this.#client.clock, this.#growingPause.next(), this.#closing.signal);
     this.requeue();
   }
@@ -239,7 +246,7 @@ export class LeaderSelector implements AsyncDisposable {
 
   async #lead(leadership: Ownership, askedAt: number): Promise<void> {
     this.#leadership = leadership;
-    // The first listener of the signal: whoever else sees the leadership ended finds the slot free.
+    // Add this listener first, so that all other listeners can call `requeue()`.
     leadership.signal.addEventListener('abort', () => {
       this.#isQueued = false;
     });
@@ -247,7 +254,7 @@ export class LeaderSelector implements AsyncDisposable {
     const whyReleased = () => (this.#state === 'CLOSED' ? 'the selector was closed' : outcome);
     OwnershipLog.start(this.#client, leadership, { recipe: this.#recipe, askedAt, whyReleased });
     try {
-      // Closed since it was granted.
+      // The selector may have been closed since the grant.
       this.#closing.signal.throwIfAborted();
       await runHolding(this, leadership, () => this.#listener.takeLeadership(this.#client, leadership));
       outcome = 'takeLeadership returned';

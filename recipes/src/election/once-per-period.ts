@@ -1,12 +1,11 @@
 /**
- * A job that runs once in each period, although every instance of a service asks for it: one of them leads, and writes down for which period
- * it has run the job.
+ * Runs a job once per period across all instances of a service. The elected leader runs it and records the period.
  *
- *     <path>/_c_<uuid>-lock-<seq>     ephemeral: those who would run it (`LeaderSelector`)
- *     <path>-last-run                 persistent: when the last period began that is done with, in ISO 8601
+ *     <path>/_c_<uuid>-lock-<seq>     ephemeral: the participants (`LeaderSelector`)
+ *     <path>-last-run                 persistent: the start of the last finished period, in ISO 8601
  *
- * What must always hold: the time is that of the servers, told by the writes of the leader, so it doesn't matter whose clock is wrong. What is
- * written down is written only while the leadership is held.
+ * What must always hold: the time comes from the mtime of the leader's writes, so client clocks do not matter. The
+ * record is written only while the leader's znode exists.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -14,17 +13,18 @@ import { checkWhole } from '../recipe-arguments.ts';
 import { pause } from '../wake-up.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
-/** What the servers' time is asked for again after so long: the clocks of both sides drift. */
+/** Read the servers' time again after this long, because clocks drift. */
 const PAUSE_MS_MAX = 60_000;
 
 /**
- * Runs `work` once per period, by one of all who call this with the same path, until the function that it returns is called; that one resolves when
- * the work that is under way is over. Periods are counted from 1970-01-01T00:00Z on: those of 86 400 000 ms begin at midnight, UTC.
+ * Runs `work` once per period, in one of the processes that use the same path. Returns a function that stops the
+ * schedule and waits for running work. Periods count from 1970-01-01T00:00Z, so periods of 86,400,000 ms begin at
+ * midnight UTC.
  *
- * Work that throws is an `error` event of the client, and is tried again in the same period, after a pause that grows. Periods that passed while
- * nobody was there, or while the work took longer than one, are left out. A leader that crashes or is lost while it works leaves the period
- * to the next one, who begins the work anew: when `leadership.signal` fires, finish soon, or throw, and the work counts as not done. What must not
- * happen twice is written with `leadership.transaction` or its token.
+ * If `work` throws, the client emits `error`, and the work is retried in the same period after a growing pause. Periods
+ * are skipped if no process was running, or if earlier work outlasted them. If the leader crashes or loses leadership
+ * during the work, the next leader starts it again. When `leadership.signal` fires, finish soon, or throw to mark the
+ * work as not done. Protect writes that must not repeat with `leadership.transaction` or the token.
  *
  *     const stop = oncePerPeriod(client, '/jobs/report', 3_600_000, (leadership, period) => report(period, leadership.signal));
  */
@@ -53,7 +53,7 @@ export function oncePerPeriod(
   return () => selector.close();
 }
 
-/** Whatever the default of the client is, all of them must be able to read it. */
+/** Never compress the record: every participant must be able to read it. */
 const PLAIN = { compressed: false } as const;
 
 async function createRecord(client: CuratorFramework, record: string): Promise<void> {
@@ -64,22 +64,22 @@ async function createRecord(client: CuratorFramework, record: string): Promise<v
   }
 }
 
-/** When the last period began that is done with, and what time it is: both ms since 1970, by the servers' clocks. */
+/** Reads the start of the last finished period and the servers' current time, both in ms since 1970. */
 async function readRecord(
   client: CuratorFramework,
   record: string,
   leadership: Ownership,
 ): Promise<{ readonly lastPeriod: number; readonly now: number }> {
   const { data } = await client.getData(record, { decompressed: false });
-  // Writing it again as it is tells the time. Nobody else writes it.
+  // Rewriting the same data yields the servers' time. Only the leader writes the record.
   const now = await write(client, leadership, record, data);
   const lastPeriod = Date.parse(data.toString());
   return { lastPeriod: Number.isNaN(lastPeriod) ? Number.NEGATIVE_INFINITY : lastPeriod, now };
 }
 
 /**
- * Resolves to the time by the servers' clocks. Applied while the znode of the leadership is there, also when its signal has fired: work that
- * is finished during an orderly end counts.
+ * Writes the record and resolves to the servers' time. It requires only the leader's znode, not an unfired signal, so
+ * work that finishes during an orderly shutdown counts.
  */
 async function write(
   client: CuratorFramework,

@@ -1,9 +1,9 @@
-/** Who takes part in an election: the contenders of its line, with what they wrote into their znodes (Curator's `Participant`). */
+/** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
 
 export interface Participant {
-  /** What it calls itself: the data of its znode as UTF-8. Empty if it has no name. */
+  /** The participant's name: the data of its znode as UTF-8. Empty if it has no name. */
   readonly id: string;
   /** It was first in line when the server was asked. */
   readonly isLeader: boolean;
@@ -16,7 +16,10 @@ interface Election {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** All participants, in the order in which they will lead. Those who leave while they are being read are left out (CURATOR-358). */
+/**
+ * All participants, in the order in which they will lead. Participants that leave during the read are skipped
+ * (CURATOR-358).
+ */
 export async function participantsOf(client: CuratorFramework, election: Election): Promise<Participant[]> {
   const ids = await Promise.all((await namesOf(client, election)).map((name) => idOf(client, election, name)));
   return ids.filter((id) => id !== undefined).map((id, index) => ({ id, isLeader: index === 0 }));
