@@ -1,13 +1,13 @@
 /**
- * A lock whose contenders stand in a line: what the mutex and the two sides of a read-write lock are (Curator's
- * `InterProcessMutex` with its `LockInternals`).
+ * A lock that is granted in the order of the requests. The mutex and both sides of a read-write lock use it (Curator's
+ * `InterProcessMutex` and `LockInternals`).
  *
  * What must always hold:
- * - Each `acquire` is a contender of its own, with a znode of its own, unless its caller shows that it is the owner: by
- *   running in a `using` of this lock, or of another object for the same one, or by a handle. Then it enters again, without waiting for itself.
- * - The znode goes with the last handle that is released. A handle that was lost still has to be released: its holder may be
- *   at work, and only it knows when that is over.
- * - Only what was acquired can be released (CURATOR-337): there is no `release` but on the handle.
+ * - Each `acquire` is a separate contender with its own znode, unless the caller already owns the lock and re-enters
+ *   it. A caller proves that with a handle, or by running inside `using` of any object for the same lock.
+ * - Releasing the last handle deletes the znode. A lost handle must be released too: only its holder knows when the
+ *   work has stopped.
+ * - Only what was acquired can be released (CURATOR-337): only the handle has `release`.
  */
 import {
   type CuratorFramework,
@@ -36,8 +36,8 @@ import { isRevocation } from './revocation.ts';
 
 export interface LockOptions {
   /**
-   * Content of the znodes of this lock's contenders. Default: the client's `defaultData` if that is set, otherwise `host:pid`.
-   * If somebody listens for `revoke`, the default is empty, as in Curator.
+   * Content of the znodes of this lock's contenders. Default: the client's `defaultData` if that is set, otherwise
+   * `host:pid`. If somebody listens for `revoke`, the default is empty, as in Curator.
    */
   readonly data?: Uint8Array | string | undefined;
 }
@@ -47,12 +47,15 @@ const OPTIONS = optionNames<keyof LockOptions>({ data: true });
 export const checkLockOptions = (call: string, options: LockOptions): void => checkOptions(call, options, OPTIONS);
 
 export interface LockAcquireOptions extends AcquireOptions {
-  /** What the caller holds of this lock already: it enters again, and holds until both handles have been released. */
+  /**
+   * The caller's existing handle of this lock. The call re-enters, and the lock is held until both handles are
+   * released.
+   */
   readonly owner?: Ownership | undefined;
 }
 
 export interface LockEvents extends ErrorEvents {
-  /** Somebody has asked for `held` to be given up: `attemptRevoke`. It may come before `acquire` has resolved. */
+  /** A client called `attemptRevoke` for `held`. The event may come before `acquire` has resolved. */
   readonly revoke: readonly [held: Ownership];
 }
 
@@ -61,8 +64,8 @@ interface LineLockOptions extends LockOptions, PlainNameOption {
   readonly recipe?: string | undefined;
   readonly lineName: LineName;
   /**
-   * For one who doesn't hold this lock, but may hold something that gives it a place, or bars it: makes the znode that is
-   * granted to it without waiting. Undefined if it must stand in line.
+   * Handles a caller that holds the other side of a read-write lock. Creates a znode that is granted without waiting,
+   * or refuses the call. Returns undefined if the caller must wait as usual.
    */
   readonly placeFor?: (options: LockAcquireOptions) => Promise<OwnedZnode> | undefined;
 }
@@ -73,10 +76,10 @@ interface LockGrant {
   readonly log: OwnershipLog | undefined;
 }
 
-/** What was granted, by all locks. */
+/** The grants of all locks, by handle. */
 const grants = new WeakMap<Ownership, LockGrant>();
 
-/** Which lock is entered again by who holds this. */
+/** Returns the lock that the holder of `held` may re-enter. */
 export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
   const lock = held && grants.get(held)?.lock;
   return held === undefined || lock === undefined ? [] : [{ lock, held }];
@@ -88,7 +91,7 @@ export class LineLock implements InterProcessLock<Ownership> {
   readonly #options: LineLockOptions;
   readonly #recipe: GrantingRecipe | undefined;
   readonly #events: EventSource<LockEvents>;
-  /** Those that have not ended. */
+  /** The handles that have not ended. */
   readonly #held = new Set<Ownership>();
 
   constructor(client: CuratorFramework, path: string, options: LineLockOptions) {
@@ -108,26 +111,26 @@ export class LineLock implements InterProcessLock<Ownership> {
 
   /**
    * - `revoke`: see {@link LockEvents};
-   * - `error`: what is worth knowing although nothing stops (strangers on the path, a znode that could not be deleted).
+   * - `error`: a problem that stops nothing, such as unknown children or a znode that could not be deleted.
    *
-   * Returns what removes the listener.
+   * Returns a function that removes the listener.
    */
   on<Name extends keyof LockEvents>(name: Name, listener: (...args: LockEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 
   /**
-   * Waits for its turn, in the order of the calls as the server got them. Before the client is started or connected it just
-   * waits. An owner enters again at once.
-   * @throws AcquireTimeoutError, OwnershipLostError if the owner has lost what it holds, RecipeStateError if `owner` holds
-   * nothing of this lock, ClientClosedError, and what the server refuses
+   * Waits for the lock, in the order in which the server received the requests. Also waits for the client to start and
+   * connect. An owner re-enters at once.
+   * @throws AcquireTimeoutError, OwnershipLostError if the owner has lost the lock, RecipeStateError if `owner` is not
+   *   a handle of this lock, ClientClosedError, and server errors
    */
   async acquire(options: LockAcquireOptions = {}): Promise<Ownership> {
     checkAcquireOptions('acquire', options);
     return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
-  /** Undefined, and nothing is left behind, if it would have to wait for others or for a connection. */
+  /** Resolves to undefined, leaving no znode, if the call would have to wait for a holder or a connection. */
   async tryAcquire(options: Omit<LockAcquireOptions, 'timeoutMs'> = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
     const { signal, owner } = options;
@@ -135,16 +138,16 @@ export class LineLock implements InterProcessLock<Ownership> {
   }
 
   /**
-   * Acquires, runs `work`, and releases; settles as `work` does. Whatever `work` calls and awaits owns the lock: its own
-   * `acquire` and `using` of this lock enter again. If the lock is lost, `held.signal` says so, and `work` goes on until it
-   * returns.
+   * Acquires, runs `work`, and releases; settles as `work` does. Whatever `work` calls and awaits owns the lock: its
+   * own `acquire` and `using` of this lock re-enter it. If the lock is lost, `held.signal` fires, and `work` goes on
+   * until it returns.
    */
   async using<T>(work: (held: Ownership) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
     return runAndRelease(held, { work: () => runHolding(this, held, () => work(held)), report: this.#report });
   }
 
-  /** The znodes of all who hold or wait, here and elsewhere, in their order. Of a side of a read-write lock, only of that side. */
+  /** Lists the znodes of all holders and waiters, in order. A side of a read-write lock lists only that side. */
   async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
     const signal = checkSignalOption('getParticipantNodes(options)', options);
     const { lineName, plainName } = this.#options;
@@ -154,7 +157,7 @@ export class LineLock implements InterProcessLock<Ownership> {
       .map((name) => joinPath(this.path, name));
   }
 
-  /** For the other side of the same lock: what the caller holds of this one, by its handle or its scope. */
+  /** Returns the caller's ownership of this lock, from `owner` or from the enclosing `using`. */
   holdOf(owner: Ownership | undefined): Ownership | undefined {
     if (owner === undefined) return heldInScope(this, (other) => other instanceof LineLock && other.#admitsTo(this));
     const grant = grants.get(owner);
@@ -163,8 +166,8 @@ export class LineLock implements InterProcessLock<Ownership> {
   }
 
   /**
-   * Whether who holds this lock holds the other one by it. Programs make an object for each call: what counts is the line that it stands for.
-   * A mutex and a read-write lock at one path are one lock; a writer that wants to read has a place of its own, though.
+   * Whether holding this lock also grants `other`. Client and path decide, because programs may create an object per
+   * call. A mutex and a read-write lock on one path are one lock, but a writer needs a separate znode to read.
    */
   #admitsTo(other: LineLock): boolean {
     if (this.#client !== other.#client || this.path !== other.path) return false;

@@ -1,4 +1,7 @@
-/** One acquire of a semaphore: waits for its turn, creates its leases, and counts them. `semaphore.ts` has the layout and the rules. */
+/**
+ * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. `semaphore.ts` has the layout
+ * and the rules.
+ */
 import {
   CreateMode,
   type CuratorFramework,
@@ -35,11 +38,11 @@ export interface LeaseTakerParts {
 export interface LeaseWish {
   readonly quantity: number;
   readonly signal: AbortSignal;
-  /** Waits for leases, turns and connections. */
+  /** Whether the call may wait for leases, its turn and a connection. */
   readonly isPatient: boolean;
 }
 
-/** One acquire. */
+/** The state of one acquire. */
 export class LeaseTaker {
   readonly #parts: LeaseTakerParts;
   readonly #wish: LeaseWish;
@@ -47,13 +50,13 @@ export class LeaseTaker {
   readonly #line: Contender;
   readonly #wakeUp: WakeUp;
   #turn: Ownership | undefined;
-  /** Made, and not granted yet. */
+  /** Leases that are created but not granted yet. */
   #leases: OwnedZnode[] = [];
-  /** How many more there may be, by the latest list. */
+  /** The number of free leases in the latest list. */
   #room = 0;
-  /** It waits for its turn. */
+  /** Whether the call is waiting for its turn. */
   #isStanding = false;
-  /** The attempt that somebody else's turn has led to, while we stand in line. */
+  /** An attempt before our turn, started because another caller found free leases. */
   #early: Promise<readonly Ownership[] | undefined> | undefined;
   /** Ends the wait for our turn. */
   #enough = new AbortController();
@@ -74,7 +77,7 @@ export class LeaseTaker {
     this.#wakeUp = new WakeUp(parts.client.clock);
   }
 
-  /** Undefined if it would have to wait and isn't patient. */
+  /** Resolves to undefined if the call would have to wait and may not. */
   async take(): Promise<readonly Ownership[] | undefined> {
     const { client, limit } = this.#parts;
     const stop = [
@@ -87,7 +90,7 @@ export class LeaseTaker {
       for (;;) {
         const granted = await this.#takeAndLeave();
         if (granted === undefined || granted.every((lease) => lease.isHeld())) return granted;
-        // Lost on the way out of the line: it begins anew.
+        // The leases were lost while we gave up our turn: start again.
         await this.#giveBack();
         if (!this.#wish.isPatient) return undefined;
       }
@@ -96,7 +99,7 @@ export class LeaseTaker {
     }
   }
 
-  /** Afterwards it stands in line no more, and has no leases but those that were granted. */
+  /** Always gives up the turn afterwards, and deletes any leases that were not granted. */
   async #takeAndLeave(): Promise<readonly Ownership[] | undefined> {
     let granted: readonly Ownership[] | undefined;
     try {
@@ -113,7 +116,7 @@ export class LeaseTaker {
     for (;;) {
       this.#wakeUp.clear();
       signal.throwIfAborted();
-      // Also when the connection was lost: the turn is asked for again, and outages are waited out there.
+      // A lost connection ends the turn too. Acquiring it again waits through the outage.
       if (!this.#turn?.isHeld()) {
         const early = isPatient ? await this.#awaitTurn() : undefined;
         if (early !== undefined) return early;
@@ -124,7 +127,7 @@ export class LeaseTaker {
         if ((await this.#makeLeases()) && (await this.#exclude())) {
           const granted = this.#grant();
           if (granted !== undefined) {
-            // The turn goes round more slowly than short leases do.
+            // Short leases end faster than turns pass, so offer the free ones to this client's waiters.
             if (this.#room > 0) this.#line.callOthers(this.#room);
             return granted;
           }
@@ -142,8 +145,8 @@ export class LeaseTaker {
   }
 
   /**
-   * Waits for its place in the line of the other kinds, if it excludes them. Our turn lasts until then: so whoever makes a lease after us has
-   * a higher token. False if it would have to wait, and isn't patient.
+   * For a semaphore mutex: also acquires the lock that excludes other recipes on the path. We keep our turn until then,
+   * so later leases get higher tokens. Returns false if the call would have to wait and may not.
    */
   async #exclude(): Promise<boolean> {
     const { exclusion } = this.#parts;
@@ -178,13 +181,13 @@ export class LeaseTaker {
     }
   }
 
-  /** Undefined, and nothing is left of it, if there was no room after all. */
+  /** Resolves to undefined, leaving no lease, if there was no room after all. */
   async #takeEarly(): Promise<readonly Ownership[] | undefined> {
     let granted: readonly Ownership[] | undefined;
     try {
       if (await this.#makeLeases()) granted = this.#grant();
     } catch {
-      // What is wrong is told when it is our turn.
+      // A lasting error occurs again in our turn, and is thrown then.
     }
     if (granted !== undefined) {
       this.#enough.abort();
@@ -196,8 +199,8 @@ export class LeaseTaker {
   }
 
   /**
-   * Makes those that are missing, all at once, and tells whether there is room for them. The list leaves in the same breath: others wait for
-   * their turn meanwhile, and each round trip that it takes is one in which leases lie unused.
+   * Creates the missing leases in parallel, and returns whether they fit the limit. The list request is pipelined
+   * behind the creates, because each extra round trip delays all waiters while leases are free.
    */
   async #makeLeases(): Promise<boolean> {
     const { client, data } = this.#parts;
@@ -213,7 +216,7 @@ export class LeaseTaker {
         .forPath(joinPath(this.#leasesPath, LEASE), data),
     );
     const listing = this.#listLeases();
-    // If a lease can't be made, there is nothing that the list could tell.
+    // If a create fails, the list does not matter.
     listing.catch(() => undefined);
     for (const made of await Promise.allSettled(making)) {
       if (made.status === 'fulfilled') this.#leases.push(new OwnedZnode(client, made.value, { id: '' }));
@@ -221,11 +224,14 @@ export class LeaseTaker {
     // Settled above: this rejects with the first failure, if there is one.
     await Promise.all(making);
     const names = await listing;
-    // Where the parents had to be made first, or an attempt was repeated, the list came before the leases.
+    // If a create was retried or needed parents, the list is older than the leases.
     return this.#areListed(names) ? this.#isRoomFor(names) : this.#hasRoom();
   }
 
-  /** Whether our leases are among no more than the limit. If the server doesn't show all of ours, they are made anew. */
+  /**
+   * Whether all leases, including ours, fit the limit. If one of ours is missing, deletes the rest so that all are
+   * recreated.
+   */
   async #hasRoom(options: { readonly watcher?: (event: WatchedEvent) => void } = {}): Promise<boolean> {
     const names = await this.#listLeases(options);
     if (!this.#areListed(names)) await this.#giveBack();
@@ -255,7 +261,7 @@ export class LeaseTaker {
     return this.#room >= 0;
   }
 
-  /** Undefined if the leases are not ours any more, or in doubt. */
+  /** Returns undefined if a lease is lost or uncertain. */
   #grant(): readonly Ownership[] | undefined {
     if (this.#leases.length < this.#wish.quantity) return undefined;
     const granted = this.#leases.map((lease) => lease.grant()).filter((ownership) => ownership !== undefined);
@@ -269,7 +275,7 @@ export class LeaseTaker {
   }
 
   readonly #onReturned = (event: WatchedEvent): void => {
-    // Of what happens to the connection, the state tells.
+    // The state listener handles connection events.
     if (event.type !== EventType.None) this.#wakeUp.call();
   };
 }
@@ -277,5 +283,5 @@ export class LeaseTaker {
 export const LEASES = 'leases';
 export const LEASE = 'lease-';
 
-/** How long to wait before looking again when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;

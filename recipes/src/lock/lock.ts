@@ -1,32 +1,30 @@
-/**
- * What all locks have in common: how they are acquired, and what their holders have in hand (Curator's `InterProcessLock`).
- */
+/** The interface of all locks and their handles (Curator's `InterProcessLock`). */
 import { type AcquireOptions, AcquireTimeoutError } from '../acquire-timeout.ts';
 
-/** Something held, until it is released or lost. */
+/** The handle of a lock, valid until it is released or lost. */
 export interface Held extends AsyncDisposable {
-  /** Fires when it has ended or is in doubt, always before somebody else can hold it. */
+  /** Fires when ownership ends or becomes uncertain, always before another client can acquire the lock. */
   readonly signal: AbortSignal;
-  /** Whether it is held at this moment. The answer ages. */
+  /** Whether the lock is held at this moment. That can change right after the call. */
   isHeld(): boolean;
-  /** Gives it up. May be called again, and must be called also after it was lost, for something may be left of it. */
+  /** Releases the lock. May be called again. Call it even after a loss, because the znode may still exist. */
   release(): Promise<void>;
 }
 
-/** Something that one, or only some, can hold at a time. */
+/** A lock with a limited number of holders. */
 export interface InterProcessLock<Grant extends Held = Held> {
-  /** Where it is; of several locks, all of them. */
+  /** The lock's path. A multi lock lists the paths of all its locks. */
   readonly path: string;
   /**
-   * Waits until it is granted. Whatever it rejects with, nothing is left behind.
+   * Waits until the lock is granted. A call that rejects leaves no znode behind.
    * @throws AcquireTimeoutError when the time is up
    */
   acquire(options?: AcquireOptions): Promise<Grant>;
-  /** Undefined if it would have to wait for somebody else, or for a connection. */
+  /** Resolves to undefined if the call would have to wait for a holder or a connection. */
   tryAcquire(options?: Pick<AcquireOptions, 'signal'>): Promise<Grant | undefined>;
 }
 
-/** Releases after `work`, whatever comes of it. What `work` throws goes first (CURATOR-41). */
+/** Runs `work`, then always releases. An error of `work` takes precedence over one of the release (CURATOR-41). */
 export async function runAndRelease<T>(
   held: Held,
   { work, report }: { readonly work: () => T | Promise<T>; readonly report: (error: unknown) => void },
@@ -42,7 +40,7 @@ export async function runAndRelease<T>(
   return result;
 }
 
-/** What was granted, or the error that says why not. */
+/** Returns the grant, or throws AcquireTimeoutError if there is none. */
 export function grantedInTime<Grant>(granted: Grant | undefined, path: string): Grant {
   if (granted === undefined) throw new AcquireTimeoutError(path, 0);
   return granted;

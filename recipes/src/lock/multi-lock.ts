@@ -2,12 +2,12 @@
  * Several locks as one (Curator's `InterProcessMultiLock`): all are held, or none.
  *
  * What must always hold:
- * - They are acquired in the given order, or in that of their paths. Two multi locks that share locks must acquire them in the same order,
- *   or they may wait for each other for ever: use `inPathOrder`, or a time limit, where that isn't certain.
- * - Who holds it owns each of its locks: mutexes and read-write locks are entered again, from a `using` of the multi lock, and also when it
- *   names one twice. Semaphores are not re-entrant, here neither.
- * - One deadline for all together, and the first failure is the end: what was granted until then is released, the last one
- *   first. (Curator gives the whole time to each, and after an exception goes on acquiring the rest.)
+ * - The locks are acquired in the given order, or in that of their paths. Two multi locks that share locks must acquire
+ *   them in the same order, or they may deadlock: use `inPathOrder`, or a time limit, where that isn't certain.
+ * - The holder owns each lock. Mutexes and read-write locks are re-entered inside `using`, and when the list names one
+ *   twice. Semaphores are never re-entrant.
+ * - One deadline covers all locks. The first failure releases the acquired locks in reverse order. (Curator gives the
+ *   whole time to each, and after an exception goes on acquiring the rest.)
  */
 import {
   type CuratorFramework,
@@ -29,8 +29,8 @@ import { HeldTogether, releaseAll } from './ownership-group.ts';
 
 export interface MultiLockOptions {
   /**
-   * Acquires the locks in the order of their paths instead of the given one: then multi locks that share some can't wait for each other,
-   * however they name them. Locks of a multi lock among them are put in order with the others. False by default.
+   * Acquires the locks in the order of their paths, so that multi locks with common locks cannot deadlock. The locks of
+   * nested multi locks are sorted with the others. False by default.
    */
   readonly inPathOrder?: boolean | undefined;
 }
@@ -44,7 +44,7 @@ const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag' });
  * ```
  */
 export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
-  /** Of all locks, for errors. */
+  /** The paths of all locks, for error messages. */
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #locks: readonly InterProcessLock[];
@@ -63,7 +63,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
     this.path = this.#locks.map(({ path }) => path).join(', ');
   }
 
-  /** Waits until all are granted. Rejects as the lock does that was not. */
+  /** Waits until all locks are granted. Rejects with the error of the lock that failed. */
   async acquire(options: AcquireOptions = {}): Promise<HeldTogether> {
     checkAcquireOptions('acquire', options);
     const { signal, timeoutMs } = options;
@@ -73,7 +73,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
     );
   }
 
-  /** Undefined, and nothing is held, if one of them would have to be waited for. */
+  /** Resolves to undefined, holding nothing, if any lock is not free. */
   async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<HeldTogether | undefined> {
     const signal = checkSignalOption('tryAcquire(options)', options);
     return this.#wait('tryAcquire', { signal });
@@ -92,7 +92,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
     return #locks in lock ? lock.#locks.flatMap(InterProcessMultiLock.#singleLocks) : [lock];
   }
 
-  /** What `held` owns of a lock; of a multi lock, what it owns of each. */
+  /** Returns the grants behind `held`, including those of nested multi locks. */
   static #grantsOf(this: void, lock: InterProcessLock, held: Held | undefined): ScopeGrant[] {
     if (#locks in lock && held instanceof HeldTogether)
       return lock.#locks.flatMap((each, index) => InterProcessMultiLock.#grantsOf(each, held.parts[index]));
@@ -130,7 +130,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
   readonly #report = (error: unknown): void => this.#client.reportError(error);
 }
 
-/** By code units, which are the same everywhere. Of one path they keep their order. */
+/** Sorts by code units, which do not depend on the locale. Locks with equal paths keep their order. */
 const inPathOrder = (locks: readonly InterProcessLock[]): InterProcessLock[] =>
   locks.toSorted((a, b) => (a.path === b.path ? 0 : a.path < b.path ? -1 : 1));
 

@@ -1,6 +1,6 @@
 /**
- * A lock that one holds at a time, across all processes (Curator's `InterProcessMutex`, znodes `lock-`, compatible with it on
- * the same path). Fair: it is granted in the order in which the server got the requests.
+ * A lock with one holder at a time, across all processes (Curator's `InterProcessMutex`, znodes `lock-`, compatible
+ * with it on the same path). Fair: it is granted in the order in which the server got the requests.
  */
 import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
@@ -11,8 +11,8 @@ export interface MutexOptions extends LockOptions, PlainNameOption {}
 const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true });
 
 /**
- * Re-entrant for its owner: for what runs in a `using`, and for who shows its handle. Two plain `acquire`s on one object are
- * two contenders.
+ * The owner can re-enter the mutex inside `using`, or by passing its handle. Two plain `acquire` calls on one object
+ * compete.
  *
  * ```ts
  * const mutex = new InterProcessMutex(client, '/locks/report');

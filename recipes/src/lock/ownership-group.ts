@@ -1,8 +1,8 @@
 /**
- * Several things held as one: it ends when any of them does. What multi locks and quantities of leases give out.
+ * Several ownerships that act as one, which ends when any of them ends. Multi locks and `acquireMany` return it.
  *
- * What must always hold: released in the reverse order of being granted, every one of them, also if one can't be; then the
- * first failure is told.
+ * What must always hold: all parts are released in reverse order, even if one release fails. The first failure is then
+ * thrown.
  */
 import { shareClasses } from 'zookeeper-client-ts';
 import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
@@ -17,7 +17,7 @@ export class HeldTogether<Part extends Held = Held> implements Held {
   readonly #controller = new AbortController();
   #released: Promise<void> | undefined;
 
-  /** For recipes. @param path of what was acquired, for errors */
+  /** For recipes. @param path the recipe's path, for error messages */
   constructor(path: string, parts: readonly Part[]) {
     this.#path = path;
     this.parts = parts;
@@ -31,7 +31,7 @@ export class HeldTogether<Part extends Held = Held> implements Held {
     return !this.signal.aborted;
   }
 
-  /** Fires the signal, then gives all of them up, the last one first. May be called again. */
+  /** Fires the signal, then releases all parts in reverse order. May be called again. */
   release(): Promise<void> {
     this.#controller.abort(new OwnershipLostError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);

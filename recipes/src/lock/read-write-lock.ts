@@ -1,14 +1,13 @@
 /**
- * Many readers or one writer, across all processes (Curator's `InterProcessReadWriteLock`, znodes `__READ__` and `__WRIT__`
- * in one line, compatible with it on the same path).
+ * Many readers or one writer, across all processes (Curator's `InterProcessReadWriteLock`, znodes `__READ__` and
+ * `__WRIT__` in one sequence, compatible with it on the same path).
  *
  * What must always hold:
- * - A writer holds alone: it waits for all who stand in front. A reader waits only for the writers in front, and watches the
+ * - A writer holds alone: it waits for all earlier contenders. A reader waits only for earlier writers, and watches the
  *   nearest of them, so that all readers behind one writer wake together, and once.
- * - Fair: who comes later waits behind a waiting writer.
- * - A writer may become a reader without letting anybody in: its reader's znode stands where the writer's stands, with the
- *   same number (CURATOR-621), and is made in one transaction that demands the writer's. A reader can't become a writer: it would
- *   wait for itself. That is refused at once.
+ * - The lock is fair: later readers wait behind a waiting writer.
+ * - A writer can downgrade without admitting another writer. Its read znode gets the write znode's number
+ *   (CURATOR-621), in a transaction that checks the write znode. An upgrade would deadlock, so it is refused at once.
  */
 import {
   CreateMode,
@@ -26,7 +25,7 @@ import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { checkLockOptions, LineLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
 
-/** Who holds the read lock asked for the write lock: it would wait for itself. Release the read lock first. */
+/** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
 export class LockUpgradeError extends ZooKeeperError {
   override readonly name = 'LockUpgradeError';
   override readonly code = 'LOCK_UPGRADE';
@@ -48,9 +47,9 @@ export class LockUpgradeError extends ZooKeeperError {
  */
 export class InterProcessReadWriteLock {
   readonly path: string;
-  /** For those who may hold it together. Its `acquire` by the owner of the write lock is granted at once. */
+  /** The shared lock. The owner of the write lock acquires it at once. */
   readonly readLock: LineLock;
-  /** For one alone. Its `acquire` by the owner of the read lock rejects with {@link LockUpgradeError}. */
+  /** The exclusive lock. It rejects the owner of the read lock with {@link LockUpgradeError}. */
   readonly writeLock: LineLock;
   readonly #client: CuratorFramework;
   readonly #data: Uint8Array | string | undefined;
@@ -87,7 +86,7 @@ export class InterProcessReadWriteLock {
   }
 
   async #downgrade(writing: Ownership, { signal }: LockAcquireOptions): Promise<OwnedZnode> {
-    // The name is ours alone, so whatever happens to the answer, we can look for it and remove it.
+    // The name is unique, so we can find and delete the znode even after a lost reply.
     const uuid = randomUuid(this.#client.random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
@@ -95,14 +94,15 @@ export class InterProcessReadWriteLock {
     const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data ?? this.#client.lockData });
     try {
       await writing.transaction([create], { signal }).catch((error: unknown) => {
-        // By an attempt of ours whose answer was lost.
+        // An earlier attempt created it, and its reply was lost.
         if (!hasCode(error, 'NODE_EXISTS')) throw error;
       });
       const { stat } = await this.#client.getData(path, { signal }).catch((error: unknown) => {
-        // It has gone again, with the session of both.
+        // Both znodes have expired with the session.
         throw hasCode(error, 'NO_NODE') ? new OwnershipLostError(path, 'LOST') : error;
       });
-      // Not its own czxid, which is higher than that of a writer behind it: tokens rise in the order of the line.
+      // Keep the writer's token. The new czxid is higher than that of a waiting writer, and tokens must rise in grant
+      // order.
       return new OwnedZnode(this.#client, { path, stat }, { id: '', token: writing.token });
     } catch (error) {
       await deleteNowOrLater(this.#client, path).catch((failure) => this.#client.reportError(failure));

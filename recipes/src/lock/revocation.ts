@@ -1,8 +1,8 @@
 /**
- * Asking a holder to give its lock up (Curator's `Revoker` and `Revocable`). It is a request: the holder hears of it by the
- * `revoke` event of its lock, and does with it what it likes.
+ * Asks a holder to release its lock (Curator's `Revoker` and `Revocable`). The holder receives a `revoke` event, and
+ * may ignore it.
  *
- * Wire form, Curator's: the data of the holder's znode are replaced by the ASCII bytes `__REVOKE__`.
+ * As in Curator, the request overwrites the data of the holder's znode with the ASCII bytes `__REVOKE__`.
  */
 import { type CuratorFramework, checkSignalOption, hasCode } from 'zookeeper-client-ts';
 
@@ -12,8 +12,8 @@ const REQUEST = Buffer.from('__REVOKE__', 'ascii');
 export const isRevocation = (data: Uint8Array): boolean => REQUEST.equals(data);
 
 /**
- * Asks a holder, or one who waits, to give up. That it is gone is as good.
- * @param path of its znode, as `getParticipantNodes()` tells it
+ * Asks a holder or waiter to release the lock. Does nothing if its znode is gone.
+ * @param path the contender's znode, from `getParticipantNodes()`
  */
 export async function attemptRevoke(
   client: CuratorFramework,

@@ -1,10 +1,12 @@
 /**
- * A mutex that isn't re-entrant (Curator's `InterProcessSemaphoreMutex`): a semaphore with one lease, compatible with it on
- * the same path. Whoever has the handle may release it. Where re-entrance is welcome, `InterProcessMutex` needs fewer writes.
+ * A mutex that isn't re-entrant (Curator's `InterProcessSemaphoreMutex`): a semaphore with one lease, compatible with
+ * it on the same path. Any code with the handle may release it. If re-entrancy is acceptable, `InterProcessMutex` needs
+ * fewer writes.
  *
- *     <path>/_c_<uuid>-lock-<10 digits>     its holder, in one line with mutexes, read-write locks and elections at that path
+ *     <path>/_c_<uuid>-lock-<10 digits>     the holder; excludes mutexes, read-write locks and elections at that path
  *
- * What must always hold: it has its lease before it stands in that line. No other kind takes leases, so they can't wait for each other.
+ * What must always hold: it takes its lease before it competes with the other recipes on the path. They take no leases,
+ * so no deadlock can occur.
  */
 import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';

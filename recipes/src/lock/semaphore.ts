@@ -1,20 +1,21 @@
 /**
- * So many leases and no more, across all processes (Curator's `InterProcessSemaphoreV2`, compatible with it on the same path):
+ * A limited number of leases, across all processes (Curator's `InterProcessSemaphoreV2`, compatible with it on the same
+ * path):
  *
- *     <path>/locks/_c_<uuid>-lock-<10 digits>      who is about to lease, a line
+ *     <path>/locks/_c_<uuid>-lock-<10 digits>      the callers that wait for their turn
  *     <path>/leases/_c_<uuid>-lease-<10 digits>    the leases
  *
  * The limit is stored nowhere: all processes must be given the same one, or follow the same shared count.
  *
  * What must always hold:
- * - A lease is granted only when the server has listed it among no more leases than the limit. Whoever counts has made its
- *   leases before, so two who count at the same time can't both find room for the last one.
- * - Only the first of the line waits for leases, and watches; a lease that is returned wakes one, and those who want many aren't
- *   overtaken by those who want one, but while there is room for all who are known. All leases of one acquire are taken in one turn: nobody waits with half of them in hand, and nobody
- *   stands behind others with any: they would wait for each other. Whoever has lost its place has given them back before it joins again.
+ * - A lease is granted only after a list shows it and the total fits the limit. Each caller creates its leases before
+ *   it counts, so two callers cannot both take the last one.
+ * - Only the first waiter watches the leases, so a release wakes one caller. A small request overtakes a large one only
+ *   while there is room for all known waiters. An acquire takes all its leases in one turn, because waiting with some
+ *   of them could deadlock. A caller that loses its place deletes its leases before it waits again.
  * - All or nothing: whatever an acquire rejects with, it leaves no lease behind (CURATOR-335, 462).
- * - A change of the limit wakes who waits (CURATOR-75). Nobody loses a lease by it.
- * - Strangers among the leases are not counted. (Curator counts them.)
+ * - A change of the limit wakes the waiters (CURATOR-75). It never revokes a lease.
+ * - Unknown children among the leases are not counted. (Curator counts them.)
  */
 import {
   type CuratorFramework,
@@ -74,7 +75,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   readonly #data: Uint8Array | string | undefined;
   readonly #events: EventSource<ErrorEvents>;
 
-  /** @param maxLeases the limit, or what tells it: then a change counts from the next lease on */
+  /** @param maxLeases a fixed limit, or a shared count whose changes apply from the next lease on */
   constructor(
     client: CuratorFramework,
     path: string,
@@ -94,19 +95,24 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     this.#data = data ?? client.lockData;
   }
 
-  /** For who excludes also mutexes, read-write locks and elections at its path: the line in which it stands with them while it has a lease. */
+  /**
+   * A lock that a subclass holds with its lease, to exclude mutexes, read-write locks and elections on the same path.
+   */
   protected get exclusion(): LineLock | undefined {
     return undefined;
   }
 
-  /** What is worth knowing although nothing stops (strangers among the leases). Returns what removes the listener. */
+  /**
+   * `error`: a problem that stops nothing, such as unknown children among the leases. Returns a function that removes
+   * the listener.
+   */
   on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
     return this.#events.on(name, listener);
   }
 
   /**
    * Waits for a lease.
-   * @throws AcquireTimeoutError, ClientClosedError, and what the server refuses
+   * @throws AcquireTimeoutError, ClientClosedError, and server errors
    */
   async acquire(options: AcquireOptions = {}): Promise<Ownership> {
     const [lease] = await this.#acquire(1, options);
@@ -114,8 +120,10 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   }
 
   /**
-   * Waits for that many leases, and gets all of them or none. They may also be released one by one: they are its `parts`.
-   * @throws AcquireTimeoutError, ClientClosedError, what the server refuses; InvalidArgumentError if there can never be so many
+   * Waits for that many leases, and gets all of them or none. They may also be released one by one: they are its
+   * `parts`.
+   * @throws AcquireTimeoutError, ClientClosedError, server errors; InvalidArgumentError if `quantity` exceeds a fixed
+   *   limit
    */
   async acquireMany(quantity: number, options: AcquireOptions = {}): Promise<HeldTogether<Ownership>> {
     if (!(Number.isSafeInteger(quantity) && quantity > 0))
@@ -125,23 +133,20 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     return new HeldTogether(this.path, await this.#acquire(quantity, options));
   }
 
-  /**
-   * Undefined, and nothing is left behind, if there is no lease to be had at once. That may also be because somebody else is
-   * just about to take one.
-   */
+  /** Resolves to undefined, leaving no znode, if no lease is free or another caller is taking one at that moment. */
   async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
     return (await this.#take({ quantity: 1, isPatient: false }, { signal: options.signal }))?.[0];
   }
 
-  /** Leases, runs `work`, and gives the lease back; settles as `work` does. */
+  /** Acquires a lease, runs `work`, and releases the lease; settles as `work` does. */
   async using<T>(work: (lease: Ownership) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const lease = await this.acquire(options);
     const scopes = scopesOf(baseOf(lease));
     return runAndRelease(lease, { work: () => runHoldingAll(scopes, () => work(lease)), report: this.#report });
   }
 
-  /** The znodes of all leases, here and elsewhere, also of the one that somebody waits for. */
+  /** Lists the lease znodes of all processes, including those that are not granted yet. */
   async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
     const signal = checkSignalOption('getParticipantNodes(options)', options);
     const folder = joinPath(this.path, LEASES);
