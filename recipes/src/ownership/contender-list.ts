@@ -1,13 +1,13 @@
 /**
- * What one client knows of a line in which its contenders wait. They share it, so that a long line is listed once for all of them, and not
- * by each.
+ * One client's cached list of the contenders on a path (the line, see `contenders.ts`). The client's contenders share
+ * it, so a long line is listed only once.
  *
  * What must always hold:
- * - Numbers only rise: once a list shows a contender, all who can ever stand in front of it are in that list, and can only go. So a list
- *   says nothing of a contender that it doesn't show, and enough of one that it does, for as long as that one is there.
- * - The exception is a writer that becomes a reader, with another name at the same place (CURATOR-621). When a writer has gone, the line is
- *   listed anew, unless it was ours and did no such thing.
- * - Over an outage the events of one session lose their order: what was known before is forgotten.
+ * - Sequence numbers only rise. So a list that shows a contender also shows all its possible predecessors, and is
+ *   sufficient while that contender exists. It says nothing about a contender that it does not show.
+ * - The exception is a downgrade: a reader appears with the writer's number (CURATOR-621). So the line is listed again
+ *   when a writer leaves, unless the writer was ours and did not downgrade.
+ * - An outage breaks the order of events, so it discards the list.
  */
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { unlessAborted } from '../wake-up.ts';
@@ -27,15 +27,15 @@ export interface Waiter {
   readonly name: string;
   readonly lineName: LineName;
   isWaiting: boolean;
-  /** Whom it watches, or will: the nearest one in its way that is known. */
+  /** The nearest known contender that blocks this waiter. The waiter watches it. */
   behind: string | undefined;
-  /** One of another client, whom it was behind, has gone. Perhaps all who stood in front of that one have gone before. */
+  /** The waiter's predecessor from another client has left, so all earlier contenders may be gone too. */
   isNearFront: boolean;
   /** See {@link ContenderList.callOurs}. */
   readonly onRoom?: ((room: number) => void) | undefined;
 }
 
-/** Who stands in the way of a waiter. */
+/** The contender that blocks a waiter. */
 export interface Ahead {
   readonly nearest: string | undefined;
   /** Whether the servers have shown just now that the waiter itself is there. */
@@ -43,9 +43,9 @@ export interface Ahead {
   readonly list: KnownList;
 }
 
-/** Asking for a znode takes about as many bytes as so many names in a list. */
+/** One exists request costs about as many bytes as this many names in a list. */
 const NAMES_FOR_A_REQUEST = 3;
-/** As many names of a list may be read for each call of {@link ContenderList.callOurs}. */
+/** Each call of {@link ContenderList.callOurs} may cost this many listed names, on average. */
 const NAMES_FOR_A_CALL = 10;
 
 const views = new WeakMap<CuratorFramework, Map<string, ContenderList>>();
@@ -57,17 +57,17 @@ export class ContenderList {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #plainName: string | undefined;
-  /** How many acquire at the moment; the view lives as long as there are any. */
+  /** The number of running acquires. The list is dropped when it reaches 0. */
   #users = 0;
   /** Whether several contenders have used this view. */
   #isShared = false;
   /** In the order in which they have joined. */
   readonly #waiting: Waiter[] = [];
-  /** Our contenders that have joined since there is this view, but for those that have gone, or may have become readers. */
+  /** Our contenders that joined through this list, except those that have left or may have downgraded. */
   #ours = new Map<string, Waiter>();
   #list: KnownList | undefined;
   #listing: Promise<KnownList> | undefined;
-  /** Of {@link callOurs} since the line was listed for it. */
+  /** The calls of {@link callOurs} since it last listed the line. */
   #calls = 0;
 
   private constructor(client: CuratorFramework, path: string, plainName: string | undefined) {
@@ -76,7 +76,7 @@ export class ContenderList {
     this.#plainName = plainName;
   }
 
-  /** For one that begins to acquire. Call {@link exit} when that is over. */
+  /** Returns the shared list at the start of an acquire. Call {@link exit} at its end. */
   static enter(client: CuratorFramework, path: string, plainName?: string): ContenderList {
     const ofClient = views.get(client) ?? new Map<string, ContenderList>();
     views.set(client, ofClient);
@@ -87,12 +87,12 @@ export class ContenderList {
     return view;
   }
 
-  /** If any contender of this client acquires there. */
+  /** Returns the shared list if this client has an acquire running on the path. */
   static of(client: CuratorFramework, path: string, plainName?: string): ContenderList | undefined {
     return views.get(client)?.get(toKey(path, plainName));
   }
 
-  /** To be called before the writer at this path may have become a reader. */
+  /** Call this before a writer creates its read znode. */
   static noteDowngrade(client: CuratorFramework, path: string, name: string): void {
     const view = ContenderList.of(client, path);
     if (view !== undefined) view.#ours.delete(name);
@@ -107,10 +107,10 @@ export class ContenderList {
     return this.#users === 1;
   }
 
-  /** Our contender stands in line now. If one of ours waits already, it is told whom to wait for, although others may have come between. */
+  /** Adds a waiter. It first waits behind this client's previous waiter, although other clients may be between them. */
   join(waiter: Waiter): void {
     const last = this.#waiting.at(-1);
-    // Who finds another kind in the line warns of it: that takes a list.
+    // A waiter of another kind must read a list, which triggers the warning about mixed recipes.
     if (last !== undefined && kindOf[last.lineName] === kindOf[waiter.lineName] && isBefore(last.name, waiter.name)) {
       const isPassed = waiter.lineName === '__READ__' && last.lineName === '__READ__';
       waiter.behind = isPassed ? last.behind : last.name;
@@ -119,20 +119,23 @@ export class ContenderList {
     this.#ours.set(waiter.name, waiter);
   }
 
-  /** It waits no more: it has left, or it was granted what it waited for, and nobody is in its way. */
+  /** Removes a waiter that has left or has been granted. */
   part(waiter: Waiter, { isGranted }: { readonly isGranted: boolean }): void {
     const index = this.#waiting.indexOf(waiter);
     if (index >= 0) this.#waiting.splice(index, 1);
     waiter.isWaiting = false;
     if (!isGranted) return;
     this.#list?.noteFirst(waiter);
-    // So that the next of ours knows who is in its way before it is its turn.
+    // List now, so that our next waiter knows its predecessors before its turn.
     const [next] = this.#waiting;
     const isKnown = next === undefined || this.#list?.has(next.name) || this.#listing !== undefined;
     if (!isKnown) this.list().catch(() => undefined);
   }
 
-  /** Who stands in its way. Asks the servers for no more than is unknown. Undefined if they don't show the waiter. */
+  /**
+   * Finds the contender that blocks the waiter, with as few requests as possible. Undefined if the waiter is not
+   * listed.
+   */
   async aheadOf(waiter: Waiter, signal: AbortSignal): Promise<Ahead | undefined> {
     const known = this.#list;
     if (known?.has(waiter.name) && waiter.isNearFront) await this.#lookForOthers(waiter, known, signal);
@@ -140,14 +143,14 @@ export class ContenderList {
     const list = isSeen ? await this.#listWith(waiter.name, signal) : this.#list;
     waiter.isNearFront = false;
     if (!list?.has(waiter.name)) return undefined;
-    // It goes on watching the one that it watches, also if others have come between.
+    // Keep the current watch, even if other contenders are nearer.
     if (waiter.behind === undefined || !list.isInWay(waiter.behind, waiter)) waiter.behind = list.nearestTo(waiter);
     return { nearest: waiter.behind, isSeen, list };
   }
 
   /**
-   * There is room for so many, and the line goes round more slowly than that is used: calls those of ours for whom some is left if each in
-   * front of them takes a part. What is known of a long line may be older than of a short one, so that it costs no more.
+   * Offers `room` free leases to this client's waiters before their turn. A waiter is notified if a lease remains after
+   * one for each predecessor. A longer line is listed less often, so the cost per call stays constant.
    * @param leaving the contender that is about to leave the line
    */
   async callOurs(room: number, leaving: string): Promise<void> {
@@ -164,7 +167,7 @@ export class ContenderList {
     }
   }
 
-  /** Whom the waiter was behind has gone. */
+  /** Records that the waiter's predecessor has left. */
   noteGone(waiter: Waiter, name: string): void {
     if (waiter.behind === name) waiter.behind = undefined;
     waiter.isNearFront = !this.#ours.has(name);
@@ -174,7 +177,7 @@ export class ContenderList {
   #noteGone(name: string): void {
     const isOurs = this.#ours.delete(name);
     this.#list?.noteGone(name);
-    // A reader may stand in its place.
+    // The writer may have downgraded to a reader.
     if (!isOurs && isWriter(name)) this.forget();
   }
 
@@ -184,18 +187,18 @@ export class ContenderList {
     return (await read(known)) ?? read((await (this.#listing ?? this.list())).names[0]);
   }
 
-  /** Nothing that was known counts any more. */
+  /** Discards the cached list. */
   forget(): void {
     this.#list = undefined;
     this.#listing = undefined;
   }
 
-  /** Asks for the line now. */
+  /** Reads the list from the server. */
   list(): Promise<KnownList> {
     const listing = this.#read();
     this.#listing = listing;
     const done = (list?: KnownList): void => {
-      // Forgotten meanwhile, or overtaken.
+      // The list was discarded, or a newer request has started.
       if (this.#listing !== listing) return;
       this.#listing = undefined;
       if (list !== undefined) this.#list = list;
@@ -220,7 +223,10 @@ export class ContenderList {
     return unlessAborted(this.#listing ?? this.list(), signal);
   }
 
-  /** Those who are still in its way, as far as was known, may all be gone. Whatever takes fewer bytes says so: asking for each, or the line. */
+  /**
+   * Checks whether the waiter's known predecessors still exist: one by one or with a new list, whichever is fewer
+   * bytes.
+   */
   async #lookForOthers(waiter: Waiter, list: KnownList, signal: AbortSignal): Promise<void> {
     const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
     // A single contender sends at most one request, or its requests would grow with the number of clients.
@@ -234,18 +240,18 @@ export class ContenderList {
   }
 }
 
-/** A list of the line, less those who have been seen gone since. */
+/** A list of contenders, minus those that are known to have left since. */
 export class KnownList {
-  /** The first in line first. */
+  /** In grant order. */
   readonly names: readonly string[];
   readonly strangers: readonly string[];
-  /** What stands in the line, as warnings call it. */
+  /** The kinds of recipes in the list, as warnings name them. */
   readonly kinds: ReadonlySet<string>;
   readonly #places = new Map<string, number>();
-  /** Of each, the place of the nearest one before it that is no reader; -1 if there is none. */
+  /** For each contender, the index of the nearest earlier one that is not a reader, or -1. */
   readonly #beforeReader: number[] = [];
   readonly #gone = new Set<string>();
-  /** Nobody is there any more before this place. */
+  /** All contenders before this index have left. */
   #front = 0;
 
   constructor({ names, strangers }: Line) {
@@ -269,20 +275,20 @@ export class KnownList {
     this.#gone.add(name);
   }
 
-  /** It was granted what it waited for. */
+  /** Records that a waiter has been granted. */
   noteFirst({ name, lineName }: Waiter): void {
     // Other readers may be in front of a reader.
     if (lineName !== '__READ__') this.#front = Math.max(this.#front, this.#places.get(name) ?? 0);
   }
 
-  /** Whether `name` is in the way of the waiter, and not known to be gone. */
+  /** Whether `name` blocks the waiter, and is not known to be gone. */
   isInWay(name: string, waiter: Waiter): boolean {
     const [place, own] = [this.#places.get(name), this.#places.get(waiter.name)];
     if (place === undefined || own === undefined || this.#gone.has(name)) return false;
     return this.#front <= place && place < own && !(waiter.lineName === '__READ__' && lineNameOf(name) === '__READ__');
   }
 
-  /** All who may still be there, the first in line first. */
+  /** Yields the contenders that may still exist, in grant order. */
   *fromFront(): Generator<string, void> {
     for (let place = this.#front; place < this.names.length; place++) {
       const name = this.names[place];
@@ -295,7 +301,7 @@ export class KnownList {
     return undefined;
   }
 
-  /** All of them, the nearest first; undefined if they are `max` or more. */
+  /** Returns all contenders that block the waiter, nearest first; undefined if there are `max` or more. */
   allInWayOf(waiter: Waiter, max: number): string[] | undefined {
     const all: string[] = [];
     for (const name of this.#inWayOf(waiter)) if (all.push(name) >= max) return undefined;

@@ -1,31 +1,32 @@
 /**
- * The children of a recipe's path: which of them are contenders, and in what order. Names are Curator's, to the letter:
+ * The children of a recipe's path: which of them are contenders, and in what order. The ordered contenders are called
+ * the line. Their names are the same as Curator's:
  *
  *     contender = [ "_c_" uuid "-" ] line-name sequence      ; sequence: 10 digits, or "-" and 9 or 10 digits
  *
- * Anything else is a stranger: it neither holds nor waits. (Curator sorts strangers among its contenders and counts them.)
+ * Any other child neither holds nor waits. (Curator sorts such children among its contenders and counts them.)
  */
 import { type CuratorFramework, hasCode, type ReadOptions, shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
 
 /**
- * What names in a line begin with, after the protection: `lock-` for mutexes and LeaderSelector, `latch-` for LeaderLatch,
- * `__READ__` and `__WRIT__` for the two sides of a read-write lock; all of them stand in one line. `lease-` for the leases of a
- * semaphore, which are a crowd rather than a line.
+ * The prefix of a contender's name, after `_c_<uuid>-`. Mutexes and LeaderSelector use `lock-`, LeaderLatch `latch-`,
+ * and read-write locks `__READ__` and `__WRIT__`; all these share one order. A semaphore's leases use `lease-`, and are
+ * only counted.
  */
 export type LineName = 'lock-' | 'latch-' | '__READ__' | '__WRIT__' | 'lease-';
 
-/** The children of a path, told apart. */
+/** The children of a path, split into contenders and others. */
 export interface Line {
-  /** Names of contenders, the first in line first. */
+  /** The names of the contenders, in grant order. */
   readonly names: readonly string[];
-  /** Children that are no contenders of this line. They neither hold nor wait. */
+  /** Children that are not contenders. They neither hold nor wait. */
   readonly strangers: readonly string[];
 }
 
 /**
- * Puts contenders in their order. Known are Curator's names and ours, go-zookeeper's (32 hex digits without dashes) and
- * unprotected ones, which Curator sorts alike. The order is that of the 32-bit sequence numbers by their distance, so it
- * survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another.
+ * Sorts contenders. It recognizes Curator's names and ours, go-zookeeper's (32 hex digits without dashes) and
+ * unprotected ones, which Curator sorts alike. The order is that of the 32-bit sequence numbers by their distance, so
+ * it survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another.
  * @param plainName if there is one, every child that ends in a sequence number is a contender
  */
 export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): Line {
@@ -41,16 +42,16 @@ export function lineUp(children: readonly string[], lineName: LineName, plainNam
   return { names: contenders.map(({ name }) => name), strangers };
 }
 
-/** Of 32-bit sequence numbers: negative if `a` was given out before `b`. */
+/** Compares 32-bit sequence numbers: negative if `a` was given out before `b`. */
 const distance = (a: number, b: number): number => (a - b) | 0;
 
-/** Whether a contender stands in front of another one of its line. */
+/** Whether one contender precedes another. */
 export function isBefore(one: string, other: string): boolean {
   const [a, b] = [one, other].map((name) => Number((exclusive.exec(name) ?? anySequential.exec(name))?.[1]));
   return a !== undefined && b !== undefined && distance(a, b) < 0;
 }
 
-/** Of a contender: what its name begins with after the protection. */
+/** Returns the prefix of a contender's name, after `_c_<uuid>-`. */
 export function lineNameOf(name: string): LineName {
   if (/__READ__-?[0-9]+$/i.test(name)) return '__READ__';
   if (/__WRIT__-?[0-9]+$/i.test(name)) return '__WRIT__';
@@ -60,7 +61,7 @@ export function lineNameOf(name: string): LineName {
 /** Which side of a read-write lock a contender is on. */
 export const isWriter = (name: string): boolean => lineNameOf(name) === '__WRIT__';
 
-/** Those who stand in one line, as warnings call them. */
+/** The recipe behind each prefix, as warnings name it. */
 export const kindOf: Readonly<Record<LineName, string>> = {
   'lock-': 'a LeaderSelector or a mutex',
   'latch-': 'a LeaderLatch',
@@ -69,7 +70,7 @@ export const kindOf: Readonly<Record<LineName, string>> = {
   'lease-': 'a semaphore',
 };
 
-/** The data of a contender that stands for the holder of a semaphore mutex, in the line of the others at that path. */
+/** The data of the znode with which a semaphore mutex excludes other recipes on its path. */
 export const SEMAPHORE_MUTEX = 'semaphore mutex';
 
 const pattern = (lineName: string): RegExp =>
@@ -78,7 +79,7 @@ const pattern = (lineName: string): RegExp =>
     'i',
   );
 
-/** Elections, mutexes and read-write locks at one path stand in one line, or two of them would have what one alone may have. */
+/** Elections, mutexes and read-write locks on one path share one order. Otherwise two of them could own at once. */
 const exclusive = pattern('(?:lock-|latch-|__READ__|__WRIT__)');
 
 const anySequential = /([0-9]{10})$/;
@@ -92,8 +93,8 @@ const patterns: Readonly<Record<LineName, RegExp>> = {
 };
 
 /**
- * Other children were found in a line. They are ignored; but if they belong to a recipe that means the same path (kazoo's
- * locks, for one), the two don't exclude each other. Reported once per recipe object.
+ * The recipe's path has children that are not contenders. The recipe ignores them. If they belong to another lock
+ * implementation, such as kazoo's, the two do not exclude each other. Reported once per recipe object.
  */
 export class UnknownContenderError extends ZooKeeperError {
   override readonly name = 'UnknownContenderError';

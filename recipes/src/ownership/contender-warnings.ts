@@ -1,4 +1,7 @@
-/** Warns when a contender shares its path with something else: another kind of recipe, an older program, or unknown znodes. */
+/**
+ * Warns when a contender shares its path with something else: another kind of recipe, an older program, or unknown
+ * znodes.
+ */
 import { type CuratorFramework, warnOfMistake } from 'zookeeper-client-ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import type { KnownList } from './contender-list.ts';
@@ -14,7 +17,9 @@ interface Own extends PlainNameOption {
 /** The folders of a semaphore at the same path. They are expected there. */
 const SEMAPHORE_FOLDERS: readonly string[] = ['locks', 'leases'];
 
-/** The paths at which each client has warned of an older program. The warning names a znode, so its text never repeats. */
+/**
+ * The paths at which each client has warned of an older program. The warning names a znode, so its text never repeats.
+ */
 const warnedPaths = new WeakMap<CuratorFramework, Set<string>>();
 
 export class ContenderWarnings {

@@ -1,25 +1,25 @@
 /**
- * The line: whoever wants something that only some may have creates an ephemeral sequential znode under a common path; the
- * lowest sequence number has it, each of the others watches the nearest one that stands in its way. (ZooKeeper recipes,
- * "Locks", "Shared Locks" and "Leader Election"; Curator's `LockInternals`.) Locks and both elections stand on this file;
- * nothing of it is done twice.
+ * The algorithm of all locks and both elections. Each contender creates an ephemeral sequential znode under a common
+ * path; sorted by number, these znodes form the line. The first contender owns, and each other one watches the nearest
+ * contender that blocks it. (ZooKeeper recipes, "Locks", "Shared Locks" and "Leader Election"; Curator's
+ * `LockInternals`.)
  *
  * What must always hold:
  * - At most one znode of a contender is in the line, and none once its `acquire` has failed or it has left.
- * - Granted is only what the server has shown to the present session: our znode exists, belongs to that session, and nobody
- *   whom it must wait for stands in front. Being first can't be lost but with the znode: numbers only rise.
- * - Each who waits watches its own znode and one other, so a release wakes one of them and not the herd. Watches are set by
- *   getData, which leaves none behind on a znode that is already gone, as exists would.
- * - A wake-up is no conclusion: we look who is in our way now, in what all contenders of this client know of the line (`contender-list.ts`). If nobody
- *   is, our own znode must be there: a list has just shown it, or it is watched, and we would have been told of it first.
+ * - A grant needs proof from the server in the current session: our znode exists, belongs to that session, and no
+ *   contender blocks it. Numbers only rise, so the first znode stays first until it is deleted.
+ * - Each waiter watches its own znode and one other, so a release wakes one waiter, not the herd. It uses getData,
+ *   which unlike exists sets no watch on a missing znode.
+ * - A wake-up grants nothing by itself. The contender checks the client's shared list for predecessors
+ *   (`contender-list.ts`). If there are none, its own znode must exist: either a list has just shown it, or its watch
+ *   would have fired first.
  *
- * Requests that don't need each other's answers leave together. The server executes them in their order, so the list of
- * children that follows our create shows our znode, and whoever is first in it holds at the price of one round trip. The names
- * tell if they came otherwise: a list that doesn't show us says nothing.
+ * Independent requests are pipelined. The server executes them in order, so the list that follows our create shows our
+ * znode, and a free lock costs one round trip. A list without our name was executed earlier, and proves nothing.
  *
- * Lessons of the original: CURATOR-604, 696 (znodes of an earlier session), 724 (the path has vanished), 644 and 645 (keep
- * the place over a reconnect), 45, 79, 205 (a cancelled wait leaves nothing behind), 41 (the first error is the one thrown),
- * 307 and 211 (not being in the list is a case), 527 (a wake-up between the read and the wait).
+ * Related Curator bugs: CURATOR-604, 696 (znodes of an earlier session), 724 (the path has vanished), 644 and 645 (keep
+ * the place over a reconnect), 45, 79, 205 (a cancelled wait leaves nothing behind), 41 (the first error is the one
+ * thrown), 307 and 211 (not being in the list is a case), 527 (a wake-up between the read and the wait).
  */
 import {
   ClientClosedError,
@@ -45,11 +45,11 @@ import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
 
 export interface ContenderOptions extends PlainNameOption {
   readonly lineName: LineName;
-  /** What the contender calls itself. */
+  /** The contender's name. */
   readonly id: string;
   /** Content of its znode; the client's default data if left out. */
   readonly data?: Uint8Array | string | undefined;
-  /** Told what must not be lost but stops nothing. */
+  /** Receives errors that do not stop the contender. */
   readonly report: (error: unknown) => void;
   /** See {@link OwnedZnodeOptions}. */
   readonly onData?: OwnedZnodeOptions['onData'];
@@ -64,17 +64,17 @@ export interface AtLastOptions {
   readonly onRefusal: (error: unknown) => void;
 }
 
-/** What a look at the line has shown. */
+/** The result of one check of the line. */
 type Look =
   | { readonly kind: 'granted'; readonly ownership: Ownership }
-  /** The nearest one that stands in the way of our znode. */
+  /** `name` is the nearest contender that blocks ours. */
   | { readonly kind: 'behind'; readonly znode: OwnedZnode; readonly name: string }
-  /** Nothing that counts. Whatever wakes us may change that; and the time, if there is one. */
+  /** No result. Check again after a wake-up or after `timeoutMs`. */
   | { readonly kind: 'nothing'; readonly timeoutMs?: number }
-  /** We stand there no more, or the list was made before we did. */
+  /** Our znode is gone, or the list is older than it. */
   | { readonly kind: 'again' };
 
-/** We, while we stand in line and acquire. */
+/** This contender's entry in the shared list during an acquire. */
 interface PresentWaiter extends Waiter {
   readonly znode: OwnedZnode;
 }
@@ -86,16 +86,16 @@ interface LookOptions {
   readonly isSeen: boolean;
 }
 
-/** One who stands in line, with one znode or none. One `acquire` at a time. */
+/** One contender, with at most one znode and one `acquire` at a time. */
 export class Contender {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #options: ContenderOptions;
   readonly #wakeUp: WakeUp;
   readonly #warnings: ContenderWarnings;
-  /** Our place. Kept over outages and while something is held. */
+  /** Our znode. It is kept during outages and while we own. */
   #znode: OwnedZnode | undefined;
-  /** Present while we acquire: what this client knows of the line. */
+  /** The client's shared list, set during an acquire. */
   #view: ContenderList | undefined;
   #waiter: PresentWaiter | undefined;
   /** The path that we watch, while the watch has not fired, and the session that the watch belongs to. */
@@ -115,12 +115,11 @@ export class Contender {
   }
 
   /**
-   * Waits until it is our turn; joins the line unless we still stand in it. Before the client is started or connected, and
-   * while it is not, it just waits. Also for those who have lost something and want it again: when our znode has survived,
-   * it is granted again at once.
+   * Joins the line if necessary, and waits for our turn. Also waits for the client to start and connect. After a lost
+   * ownership, a znode that has survived is granted again at once.
    *
-   * Rejects with `signal.reason`, with {@link ClientClosedError}, with what the server refused, or when the znode could not
-   * be created within the client's retry policy. Our znode has then been deleted, or will be as soon as a server is there.
+   * Rejects with `signal.reason`, with {@link ClientClosedError}, with a server error, or when the znode could not be
+   * created within the client's retry policy. Our znode has then been deleted, or will be as soon as a server is there.
    */
   acquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership> {
     return this.#awake(signal, async (view) => {
@@ -133,7 +132,7 @@ export class Contender {
     });
   }
 
-  /** {@link acquire}, if that needs no waiting, neither for others nor for a connection. Otherwise leaves; then it is undefined. */
+  /** Like {@link acquire}, but leaves and resolves to undefined instead of waiting for a holder or a connection. */
   tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
     return this.#awake(signal, async (view) => {
       for (;;) {
@@ -147,8 +146,8 @@ export class Contender {
   }
 
   /**
-   * {@link acquire}, again and again until it is our turn: for those who stand in line as long as they live. What can't be
-   * retried (a missing permission, say) is handed to `onRefusal`, and tried again all the same, for it may be put right.
+   * Repeats {@link acquire} until it succeeds, for long-lived participants. A non-retryable error, such as a missing
+   * permission, goes to `onRefusal`. It is retried too, because an operator may fix its cause.
    */
   async acquireAtLast({ signal, onRefusal }: AtLastOptions): Promise<Ownership> {
     for (;;) {
@@ -170,14 +169,14 @@ export class Contender {
     await znode?.delete();
   }
 
-  /** See {@link ContenderList.callOurs}. Harmless if it fails: everybody has its turn. */
+  /** See {@link ContenderList.callOurs}. Harmless if it fails: every waiter still gets its turn. */
   callOthers(room: number): void {
     ContenderList.of(this.#client, this.#path)
       ?.callOurs(room, nameOf(this.#znode?.path ?? ''))
       .catch(() => undefined);
   }
 
-  /** Runs `acquire` while whatever may change our situation wakes us up; if it fails, we leave. */
+  /** Runs `acquire` with wake-ups for state changes and the signal. Leaves the line if it fails. */
   async #awake<T>(signal: AbortSignal, acquire: (view: ContenderList) => Promise<T>): Promise<T> {
     const stop = [
       this.#client.on('state', this.#readAgain),
@@ -190,7 +189,7 @@ export class Contender {
     try {
       return await acquire(view);
     } catch (error) {
-      // What went wrong first is what the caller must see.
+      // The caller must see the first error, not one from the cleanup.
       await this.leave().catch(this.#options.report);
       throw error;
     } finally {
@@ -202,7 +201,7 @@ export class Contender {
   }
 
   async #nextLook(view: ContenderList, signal: AbortSignal): Promise<Look> {
-    // What happens from here on is noticed at the next sleep.
+    // Any event from here on ends the next sleep.
     this.#wakeUp.clear();
     signal.throwIfAborted();
     const look = this.#isOnline() ? await this.#look(view, signal) : { kind: 'nothing' as const };
@@ -223,15 +222,15 @@ export class Contender {
         ? await this.#join(view, signal)
         : await this.#lookFrom(this.#waiter, { view, signal, isSeen: false });
     } catch (error) {
-      // The retry policy is at its end. If we have a place, it may be all right: look again when the connection is.
+      // The retry policy has given up, but our znode may survive: check again later.
       if (this.#znode === undefined || !isRetryable(error)) throw error;
       return { kind: 'nothing', timeoutMs: PAUSE_MS };
     }
   }
 
   /**
-   * Joins the line. The list that is asked for in the same breath says who stands in our way; where others of this client wait already, we
-   * wait behind them first.
+   * Joins the line, and pipelines a list request to find our predecessor. If this client has other waiters, waits
+   * behind them first.
    */
   async #join(view: ContenderList, signal: AbortSignal): Promise<Look> {
     const { plainName, id, onData, beforeJoining } = this.#options;
@@ -239,7 +238,7 @@ export class Contender {
     const creating = this.#create(signal);
     // A create under a plain name is sent later, so the list would not show it.
     const listing = view.isForOne && plainName === undefined ? view.list() : undefined;
-    // If there is no znode, there is nothing that the list could tell, not even why.
+    // If the create fails, the list and its error do not matter.
     listing?.catch(() => undefined);
     const znode = new OwnedZnode(this.#client, await creating, { id, onData });
     this.#znode = znode;
@@ -248,7 +247,7 @@ export class Contender {
     this.#waiter = waiter;
     view.join(waiter);
     if (waiter.behind !== undefined) return this.#conclude(znode, waiter.behind);
-    // Listed behind its own creation, the znode needs no other confirmation.
+    // A list that shows the new znode also confirms that it exists.
     return this.#lookFrom(waiter, { view, signal, isSeen: list?.has(waiter.name) ?? false });
   }
 
@@ -270,7 +269,7 @@ export class Contender {
     const { znode } = waiter;
     if (znode.sessionId !== this.#client.sessionId) return this.#forsake();
     const ahead = await view.aheadOf(waiter, signal);
-    // Not in the list, or perhaps not there any more.
+    // Our znode is not in the list, so it may be gone.
     if (ahead === undefined) return this.#forsake();
     this.#warnings.checkList(ahead.list);
     const isThere = isSeen || ahead.isSeen || ahead.nearest !== undefined || (await this.#isThere(znode, signal));
@@ -282,19 +281,19 @@ export class Contender {
     return znode.isWatched || (await znode.confirm({ signal }));
   }
 
-  /** What our znode is good for: the server has shown that it is there, and who stands in its way. */
+  /** Decides between granting and waiting, after the server has confirmed our znode and its predecessor. */
   #conclude(znode: OwnedZnode, nearest: string | undefined): Look | Promise<Look> {
     if (znode.sessionId !== this.#client.sessionId) return this.#forsake();
     if (nearest !== undefined) return { kind: 'behind', znode, name: nearest };
     const ownership = znode.grant();
     if (ownership === undefined) return this.#forsake();
-    // In doubt already.
+    // The ownership is already uncertain.
     if (!ownership.isHeld()) return { kind: 'nothing', timeoutMs: PAUSE_MS };
     this.#stopWaiting({ isGranted: true });
     return { kind: 'granted', ownership };
   }
 
-  /** Gives up a place that is no more, or not ours; what is left of it is removed. */
+  /** Abandons a znode that is gone or belongs to an earlier session, and deletes it if it still exists. */
   async #forsake(): Promise<Look> {
     await this.leave().catch(this.#options.report);
     return { kind: 'again' };
@@ -313,7 +312,7 @@ export class Contender {
 
   async #waitBehind({ znode, name }: Extract<Look, { kind: 'behind' }>, signal: AbortSignal): Promise<void> {
     try {
-      // Our own first: what there is to tell of it is then told before what there is to tell of the one ahead.
+      // Watch our own znode first, so that its events arrive before the predecessor's.
       const [isThere, isAheadThere] = await Promise.all([
         this.#isThere(znode, signal),
         this.#watch(joinPath(this.#path, name), signal),
@@ -327,15 +326,15 @@ export class Contender {
     }
   }
 
-  /** Sees to it that we are woken when the one ahead goes; false if it has gone. */
+  /** Watches the predecessor. Returns false if it is already gone. */
   async #watch(path: string, signal: AbortSignal): Promise<boolean> {
     const { sessionId } = this.#client;
     // A watch that has not fired outlives outages; setting it anew at each wake-up would pile watches up.
     if (this.#watched?.path === path && this.#watched.sessionId === sessionId) return true;
-    // Before the request, so that an event that overtakes its answer isn't forgotten.
+    // Record the watch before the request: its event may arrive before the reply.
     this.#watched = { path, sessionId };
     try {
-      // Whoever made it may have compressed it, or not.
+      // The predecessor's client may use another compression setting.
       const { data } = await this.#client.getData(path, { watcher: this.#onAhead, signal, decompressed: false });
       this.#warnings.checkAhead(nameOf(path), data);
       return true;
@@ -348,7 +347,7 @@ export class Contender {
 
   readonly #onAhead = (event: WatchedEvent): void => {
     if (event.type === EventType.None) return this.#readAgain();
-    // Of one that we wait for no more.
+    // The event concerns a former predecessor.
     if (event.path !== this.#watched?.path) return;
     this.#watched = undefined;
     if (event.type === EventType.NodeDeleted) this.#onGone(nameOf(event.path));
@@ -373,5 +372,5 @@ export class Contender {
   }
 }
 
-/** How long to wait before looking again when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;

@@ -1,12 +1,12 @@
 /**
- * The znode that ownership rests on: ephemeral, made by us, and watched while something is held.
+ * The ephemeral znode behind an ownership. This client creates it, and watches it while it is held.
  *
  * What must always hold:
- * - Granted is only what an answer to the znode's own session has shown to be there (CURATOR-604, 620, 653, 696).
- * - While it is held it is watched, or the request for the watch is on its way: that somebody else deletes it ends what is
- *   held. There is one watch at a time, and who waits has set it before (`confirm`).
- * - Once given up it grants nothing more, although it may still be there until the servers can be told (CURATOR-678). Its name
- *   was ours alone, so deleting it late can't hit another's.
+ * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
+ * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. There is
+ *   one watch at a time. A waiter sets it in advance (`confirm`).
+ * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
+ *   deletion cannot hit another client's znode.
  */
 import {
   ConnectionLossError,
@@ -23,23 +23,25 @@ import {
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 
 export interface OwnedZnodeOptions {
-  /** What the holder calls itself. */
+  /** The holder's name. */
   readonly id: string;
-  /** Of the znode whose place in line it takes over. Its own czxid by default. */
+  /** The token of the znode that this one replaces. Default: its own czxid. */
   readonly token?: Zxid | undefined;
-  /** Hears of the data of the znode whenever they are read: before a grant or soon after it, and after each change while it is held. */
+  /**
+   * Receives the znode's data at each read: before a grant or soon after it, and after each change while it is held.
+   */
   readonly onData?: ((data: Buffer) => void) | undefined;
 }
 
 const bases = new WeakMap<Ownership, Ownership>();
 
-/** What else something rests on that was granted, see {@link OwnedZnode.standOn}. */
+/** Returns the ownership that `held` depends on, see {@link OwnedZnode.standOn}. */
 export const baseOf = (held: Ownership): Ownership | undefined => bases.get(held);
 
-/** An ephemeral znode that this process has created, on which ownership can be granted, again and again, while it lives. */
+/** An ephemeral znode of this process. It can grant ownership repeatedly while it exists. */
 export class OwnedZnode {
   readonly path: string;
-  /** The session that it lives and dies with. */
+  /** The session that owns the znode. */
   readonly sessionId: SessionId;
   readonly #client: CuratorFramework;
   readonly #id: string;
@@ -64,8 +66,8 @@ export class OwnedZnode {
   }
 
   /**
-   * Whether its watch is set, or on its way. Once {@link confirm} has said that it is there, and as long as this is true, whatever the server tells
-   * the session of other znodes it tells while this one is there: events come in the order of the changes.
+   * Whether the watch is set or requested. Events arrive in order. So after {@link confirm}, and while this is true,
+   * the znode existed at the time of each event about another znode.
    */
   get isWatched(): boolean {
     return this.#isWatched;
@@ -76,10 +78,7 @@ export class OwnedZnode {
     return this.#deletion !== undefined;
   }
 
-  /**
-   * From now on what is granted rests on something else as well: it has the token of that, and ends with it. That is released when the znode is
-   * deleted.
-   */
+  /** Makes later grants depend on `base`: they use its token and end with it. Deleting the znode releases `base`. */
   standOn(base: Ownership): void {
     this.#base = base;
     const end = ({ reason }: AbortSignal) => {
@@ -88,7 +87,7 @@ export class OwnedZnode {
     base.signal.addEventListener('abort', () => end(base.signal), { once: true });
   }
 
-  /** Whether it {@link standOn stands on} something that is held. */
+  /** Whether the base from {@link standOn} is held. */
   get hasBase(): boolean {
     return this.#base?.isHeld() ?? false;
   }
@@ -102,17 +101,16 @@ export class OwnedZnode {
   /** Asks the server for the znode and for a watch on it. False if it is gone. */
   async confirm({ signal }: { signal?: AbortSignal | undefined } = {}): Promise<boolean> {
     let found = await this.#readAndWatch(signal);
-    // The watch fired before we got to see the answer, which is thereby out of date.
+    // The watch fired before we processed the reply, so the reply is outdated.
     while (found !== undefined && !this.#isWatched) found = await this.#readAndWatch(signal);
     return found !== undefined;
   }
 
   /**
-   * A new handle; those of earlier grants end. For who has just seen that the znode is there, in what the server has told its session: by
-   * {@link confirm}, in a list that was read after it was created, or by an event while it {@link isWatched}. Where no watch is set, that
-   * request leaves now, and the handle ends if it finds the znode gone. Undefined if the znode was given up, or belongs to a session that isn't the
-   * present one: after a session is lost on this side, the server may show its znodes for a while (CURATOR-604, 696). The
-   * handle has already ended if the connection broke meanwhile.
+   * Returns a new handle, and ends earlier ones. The caller must have just confirmed the znode: by {@link confirm}, by
+   * a list, or by an event while it {@link isWatched}. A missing watch is requested now, and the handle ends if the
+   * znode is gone. Returns undefined if the znode was abandoned or belongs to an earlier session, whose znodes the
+   * server may still show (CURATOR-604, 696). The handle has already ended if the connection broke meanwhile.
    */
   grant(): Ownership | undefined {
     this.#endGrant();
@@ -123,8 +121,7 @@ export class OwnedZnode {
   }
 
   /**
-   * Another handle beside those that there are, for an owner that enters again. The znode goes with the last one that is
-   * released.
+   * Returns another handle, for an owner that re-enters. Releasing the last handle deletes the znode.
    * @throws OwnershipLostError if none is held at this moment
    */
   share(): Ownership {
@@ -133,8 +130,8 @@ export class OwnedZnode {
   }
 
   /**
-   * Ends all handles and deletes the znode, whichever session it belongs to. Can't be cancelled (CURATOR-205). Settles as
-   * {@link Ownership.release} does.
+   * Ends all handles and deletes the znode, whichever session it belongs to. Can't be cancelled (CURATOR-205). Settles
+   * as {@link Ownership.release} does.
    */
   delete(): Promise<void> {
     this.#deletion ??= this.#delete();
@@ -148,7 +145,7 @@ export class OwnedZnode {
       token: this.#base?.token ?? this.#token,
       sessionId: this.sessionId,
       id: this.#id,
-      // A handle of an earlier grant has nothing to give back: the znode now carries the present ones.
+      // A handle of an earlier grant must not delete the znode, which now belongs to the current handles.
       release: async () => {
         if (this.#handles.delete(handle) && this.#handles.size === 0) await this.delete();
       },
@@ -158,7 +155,7 @@ export class OwnedZnode {
     return handle;
   }
 
-  /** The handles still stand for their holders: the znode waits until they are released. */
+  /** Ends all handles. The znode stays until their holders release them. */
   #end(reason: OwnershipLostReason): void {
     for (const handle of [...this.#handles]) handle.end(reason);
   }
@@ -181,7 +178,7 @@ export class OwnedZnode {
   async #readAndWatch(signal?: AbortSignal): Promise<ZnodeData | undefined> {
     const options = { ...(signal && { signal }), ...(!this.#isWatched && { watcher: this.#onEvent }) };
     const wasWatched = this.#isWatched;
-    // Before the request, so that an event that overtakes our waking up is not forgotten.
+    // Record the watch before the request: its event may arrive before this function resumes.
     this.#isWatched = true;
     try {
       const found = await this.#client.getData(this.path, options);
@@ -202,7 +199,7 @@ export class OwnedZnode {
     else if (this.#isHeld()) this.#lookAgain();
   };
 
-  /** Nothing watches our znode (any more), and it is held: reads it and asks for a watch, while its holders go on. */
+  /** Reads a held znode and renews its watch in the background. */
   #lookAgain(): void {
     this.#readAndWatch().then(
       (found) => {
@@ -217,13 +214,13 @@ export class OwnedZnode {
 }
 
 /**
- * Deletes a znode of ours that nobody else would make again. Resolves when it is gone; without a connection at once, and then
- * the client deletes it when it has one again. Rejects only with what the server refused.
+ * Deletes a znode whose name only we use. While disconnected, resolves at once and deletes it after the reconnect.
+ * Rejects only with server errors.
  */
 export async function deleteNowOrLater(client: CuratorFramework, path: string): Promise<void> {
   // A closed client has closed its session, and the server has deleted its ephemerals with it.
   if (client.lifecycle === 'STOPPED') return;
-  // Whoever gives something up can't hurry the servers: without a connection the client finishes it in the background.
+  // Do not make the caller wait through an outage: the client finishes the deletion in the background.
   const offline = new AbortController();
   const onState = () => {
     if (!client.connected) offline.abort(new ConnectionLossError(`not connected: ${path} is deleted later`));

@@ -1,20 +1,20 @@
 /**
- * What a recipe gives out when it grants something: a lock, a leadership, a lease. Ownership rests on one ephemeral znode
- * of ours and ends with it, so all recipes share this one handle, and no recipe decides by itself whether it still holds.
+ * The handle of a lock, a leadership or a lease. An ownership depends on one ephemeral znode and ends with it. All
+ * recipes use this class, so one place decides whether something is still held.
  *
  * What must always hold:
- * - While `isHeld()` is true nobody else can have been granted the same thing: the server has confirmed our session within
- *   its timeout, counted from when the confirmed request was sent, and our znode was there when it was last looked at.
- * - The signal has fired before anybody else can own. It never un-fires: who holds again has a new handle.
- * - All of that is computed at the call from the clock and the client, not remembered from the last event. A process that
- *   was frozen, or an event loop that was blocked, gets the truth from its first question.
+ * - While `isHeld()` is true, no other client can have the same grant. The server has confirmed our session within its
+ *   timeout, counted from when that request was sent. Our znode existed at the last check.
+ * - The signal fires before another client can own. It never resets: a new grant has a new handle.
+ * - Each call computes this from the clock and the client's state. So the first check after a frozen process or a
+ *   blocked event loop is already correct.
  *
- * No client can close the last gap: between the question and the effect of what is done next, anything may happen; and a
- * server that is cut off from its leader may go on to confirm a session for a while. Hence the token, which rises with each
- * grant: a store that remembers the highest token it has seen, and refuses lower ones, is safe against all of it.
+ * No client can close the last gap: ownership may end between a check and the next action. A server that is cut off
+ * from its leader may also confirm a session for a while. The fencing token covers both cases, because it rises with
+ * each grant. A store is safe if it remembers the highest token and refuses lower ones.
  *
- * Lessons of the original: CURATOR-604, 620, 653, 696 (a znode of an earlier session is not ours), 537 (the token is that of
- * the znode that won), 206, 465 (holders must be told), 678 (a pending clean-up stays visible).
+ * Related Curator bugs: CURATOR-604, 620, 653, 696 (a znode of an earlier session is not ours), 537 (the token is that
+ * of the znode that won), 206, 465 (holders must be notified), 678 (a pending clean-up stays visible).
  */
 import {
   type CuratorFramework,
@@ -31,8 +31,8 @@ import {
 
 /**
  * Why an ownership ended:
- * - `SUSPENDED`: the connection is gone, and the client's error policy doesn't ride that out;
- * - `READ_ONLY`: the server is cut off from the quorum, which may end the session behind its back;
+ * - `SUSPENDED`: the connection is gone, and the client's error policy treats that as an error;
+ * - `READ_ONLY`: the server is cut off from the quorum, which may end the session without its knowledge;
  * - `LOST`: the session is over;
  * - `LEASE_ENDED`: the server has not confirmed the session for its whole timeout, and may have ended it;
  * - `NODE_DELETED`: our znode is gone: the server ended the session, or somebody deleted it. The log later says which;
@@ -52,7 +52,7 @@ export type OwnershipLostReason =
   | 'RELEASED'
   | 'CLIENT_CLOSED';
 
-/** The reason of an {@link Ownership}'s signal: what was held is held no more. */
+/** The reason of an {@link Ownership}'s signal: the ownership has ended. */
 export class OwnershipLostError extends ZooKeeperError {
   override readonly name = 'OwnershipLostError';
   override readonly code = 'OWNERSHIP_LOST';
@@ -77,7 +77,7 @@ export const explanations: Readonly<Record<OwnershipLostReason, string>> = {
   CLIENT_CLOSED: 'the client was closed',
 };
 
-/** What {@link Ownership} rests on. */
+/** The znode and session behind an {@link Ownership}. */
 export interface Grant {
   readonly client: CuratorFramework;
   readonly path: string;
@@ -89,23 +89,22 @@ export interface Grant {
   readonly release: () => Promise<void>;
 }
 
-/** Something held, and the means to notice that it isn't any more. Made by recipes. */
+/** A held lock, leadership or lease, with a signal for its end. Recipes create it. */
 export class Ownership implements AsyncDisposable {
   /** Our znode. */
   readonly path: string;
   /**
-   * Fencing token: the czxid of our znode, or of the one whose place it took (from writing to reading). Whoever is granted the same
-   * thing later has a higher one.
+   * Fencing token: the czxid of our znode, or of the write znode after a downgrade. Each later owner has a higher one.
    */
   readonly token: Zxid;
   /** The session that owns our znode. */
   readonly sessionId: SessionId;
-  /** What the holder calls itself in the data of its znode; empty if it has no name. */
+  /** The holder's name, from its znode's data; empty if it has none. */
   readonly id: string;
   /**
-   * Fires when ownership has ended or is in doubt, always before somebody else can own; its reason is an
-   * {@link OwnershipLostError}. `aborted`, `reason` and `throwIfAborted()` look at the clock when they are called; what is
-   * derived from the signal (`AbortSignal.any`, listeners) learns of the end by an event, as soon as the event loop runs.
+   * Fires when ownership ends or becomes uncertain, always before another client can own. Its reason is an
+   * {@link OwnershipLostError}. `aborted`, `reason` and `throwIfAborted()` check the clock on each use. Listeners and
+   * derived signals (`AbortSignal.any`) are notified when the event loop next runs.
    */
   readonly signal: AbortSignal;
 
@@ -133,13 +132,15 @@ export class Ownership implements AsyncDisposable {
     this.#watchLease();
   }
 
-  /** Whether it is held at this moment. The answer ages: check `signal`, and hand `token` to what you write to. */
+  /**
+   * Whether it is held at this moment. That can change at any time: watch `signal`, and send `token` with your writes.
+   */
   isHeld(): boolean {
     this.#endIfInDoubt();
     return !this.#ended;
   }
 
-  /** What identifies it, for logs. */
+  /** The identifying fields, for logs. */
   toJSON(): Record<string, unknown> {
     const { path, token, sessionId, id } = this;
     return { path, token: String(token), sessionId: String(sessionId), id };
@@ -151,11 +152,12 @@ export class Ownership implements AsyncDisposable {
   }
 
   /**
-   * Applies all operations, or none: only while our znode exists, which the server checks in the same transaction. As long as it does, nobody
-   * else can have been granted the same thing; so this needs no token, and holds also where the client is mistaken. (Its name was ours
-   * alone, with an id and a number that are given out once: if there is a znode of that name, it has our czxid.) Resolves to the result of each.
+   * Applies all operations or none, and resolves to their results. The server checks in the same transaction that our
+   * znode exists, which excludes other owners. So this needs no token, and is safe even if the client has not noticed a
+   * loss. (The znode's name is unique, so checking the name is enough.)
    *
-   * After a lost answer the attempt is repeated, and may then be refused because the first one was applied: `client.transaction` says more.
+   * After a lost reply the attempt is repeated, and may then be refused because the first one was applied:
+   * `client.transaction` says more.
    * @throws OwnershipLostError if it isn't held any more: nothing was applied
    */
   async transaction(
@@ -175,9 +177,9 @@ export class Ownership implements AsyncDisposable {
   }
 
   /**
-   * Gives it up: fires the signal, then deletes the znode. Resolves when it is gone; without a connection at once, and then
-   * the client deletes it when it has one again (until then, or until the session ends, others wait behind it). May be called
-   * again, also after ownership was lost, for the znode may still be there. Rejects only with what the server refused.
+   * Fires the signal, then deletes the znode. While disconnected, resolves at once and deletes it after the reconnect;
+   * other contenders wait until then or until the session ends. May be called again, even after a loss, because the
+   * znode may still exist. Rejects only with server errors.
    */
   release(): Promise<void> {
     this.end('RELEASED');
@@ -189,10 +191,13 @@ export class Ownership implements AsyncDisposable {
     return this.release();
   }
 
-  /** For recipes: fires the signal, and leaves the znode in place until {@link release}. Nothing happens the second time. */
+  /**
+   * For recipes: fires the signal, and leaves the znode in place until {@link release}. Nothing happens the second
+   * time.
+   */
   end(reason: OwnershipLostReason): void {
     if (this.#ended) return;
-    // Set first: whoever is told by the signal must find it ended, and must not get here again.
+    // Set this first: the signal's listeners must see the end, and must not re-enter this method.
     this.#ended = true;
     this.#leaseTimer?.cancel();
     for (const unsubscribe of this.#subscriptions) unsubscribe();
@@ -216,7 +221,7 @@ export class Ownership implements AsyncDisposable {
     return clock.now() < leaseEnd ? undefined : 'LEASE_ENDED';
   }
 
-  /** Every answer of the server moves the end of the lease: look again when the one known now has come. */
+  /** Every reply extends the lease, so check again when the currently known end arrives. */
   #watchLease(): void {
     this.#endIfInDoubt();
     if (this.#ended) return;
@@ -234,18 +239,17 @@ export const whenEnded = ({ signal }: Ownership): Promise<void> =>
     if (signal.aborted) resolve();
   });
 
-/** Whether what work has thrown only says that its signal has fired: the reason, or the AbortError of functions that were given the signal. */
+/** Whether an error only reports that the signal fired: it is the signal's reason or an AbortError. */
 export const isInterruption = ({ aborted, reason }: AbortSignal, error: unknown): boolean =>
   aborted && (error === reason || (error instanceof Error && error.name === 'AbortError'));
 
 /**
- * Makes a signal that asks `check` whether it should have been aborted, before it says that it isn't.
+ * Makes a signal call `check` whenever its state is read. `check` may abort it.
  *
- * Without that, a signal is only as true as the last event that was dealt with. Take a holder that computes for longer than
- * its lease, or whose process is stopped for a while: when it runs again, its own code may come before our timer, which is
- * as overdue, and would read `aborted === false` long after another was granted the same thing. So this instance gets own
- * properties in front of those of `AbortSignal.prototype`, which most of what takes a signal reads before it begins to listen.
- * `AbortSignal.any` of later Nodes looks past them: what is derived learns of the end when our timer runs.
+ * A plain signal reflects only the events processed so far. After a long computation or a stopped process, the holder's
+ * code may run before our overdue timer. It would read `aborted === false` although another client owns by then. So
+ * this instance overrides the properties of `AbortSignal.prototype`, which most consumers read before they listen.
+ * `AbortSignal.any` in newer Node versions bypasses them, so derived signals fire when our timer runs.
  */
 export function askFirst(signal: AbortSignal, check: () => void): AbortSignal {
   // Deno's `abort` reads `aborted` itself: the check that calls it must not begin again.

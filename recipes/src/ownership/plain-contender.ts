@@ -1,9 +1,9 @@
 /**
- * Joins a line under a name without `_c_<uuid>-`, because older programs sort their contenders by name.
+ * Creates a contender's znode under a name without `_c_<uuid>-`, because older programs sort their contenders by name.
  *
- * Without the uuid, a create whose reply is lost leaves an unknown znode, which would block the line for the rest of the session.
- * So one client creates one such znode at a time. After a connection fault it deletes each other znode that this call may have
- * created: same name, same session, same data, and newer than the start of the call.
+ * Without the uuid, a create whose reply is lost leaves an unknown znode, which would block the line for the rest of
+ * the session. So one client creates one such znode at a time. After a connection fault it deletes each other znode
+ * that this call may have created: same name, same session, same data, and newer than the start of the call.
  */
 import {
   type CreatedZnode,
@@ -20,8 +20,9 @@ import { deleteNowOrLater } from './owned-znode.ts';
 
 export interface PlainNameOption {
   /**
-   * For a path that is shared with a program which doesn't use Curator's names: what that program's znodes are called before their
-   * sequence number, such as `lock-`. Ours get the same name, and every child that ends in a sequence number counts as a contender.
+   * For a path that is shared with a program which doesn't use Curator's names: what that program's znodes are called
+   * before their sequence number, such as `lock-`. Ours get the same name, and every child that ends in a sequence
+   * number counts as a contender.
    */
   readonly plainName?: string | undefined;
 }
@@ -119,7 +120,7 @@ async function deleteIfOrphan(
     const found = await client.getData(znode);
     if (found.data.equals(Buffer.from(data ?? client.defaultData))) await client.delete(znode);
   } catch (error) {
-    // It is gone, or it is closed to us and so not ours.
+    // The znode is gone, or we may not read it, so it is not ours.
     if (!hasCode(error, 'NO_NODE', 'NO_AUTH')) throw error;
   }
 }

@@ -1,16 +1,15 @@
 /**
- * Who is acquiring? In Java the thread says it. Here it is the flow of control: what runs in a lock's `using`, with all that
- * it calls and awaits, holds that lock, and enters it again without waiting for itself.
+ * Identifies the owner of a re-entrant lock. Java uses the thread; this file uses the async context. Code inside a
+ * lock's `using`, and everything that it calls, owns the lock and can re-enter it.
  *
- * What must always hold: a scope that has been left gives nothing. What was started in it and still runs afterwards holds
- * nothing, and stands in line like anybody else.
+ * What must always hold: a finished scope grants nothing. Work that outlives its scope waits like any other caller.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Ownership } from './ownership.ts';
 
 interface LockScope {
   readonly lock: object;
-  /** Undefined where it is only asked who is calling. */
+  /** Undefined if the scope only serves `isCalledFrom`. */
   readonly held: Ownership | undefined;
   readonly outer: LockScope | undefined;
   isOpen: boolean;
@@ -28,7 +27,7 @@ export async function runHolding<T>(lock: object, held: Ownership | undefined, w
   }
 }
 
-/** What was granted by a lock. */
+/** A lock and its handle. */
 export interface ScopeGrant {
   readonly lock: object;
   readonly held: Ownership;
@@ -49,7 +48,7 @@ export function isCalledFrom(caller: object): boolean {
 }
 
 /**
- * What the present flow of control holds of `lock`, by its innermost scope.
+ * Returns the current async context's handle of `lock`, from the innermost scope.
  * @param isSame whether another object is the same lock
  */
 export function heldInScope(
