@@ -1,8 +1,8 @@
 /**
- * One of a group, which knows the others (Curator's `GroupMember`, znodes `<path>/<id>`): a {@link PersistentNode} of its own, ephemeral,
- * and a {@link PathChildrenCache} of all.
+ * A member of a group, with a view of all members (Curator's `GroupMember`, znodes `<path>/<id>`). It combines an
+ * ephemeral {@link PersistentNode} and a {@link PathChildrenCache}.
  *
- * What must always hold: whoever asks finds itself among the members, also while its znode is not there (yet, or for a moment).
+ * What must always hold: a member always lists itself, even while its znode is missing.
  */
 import {
   type CuratorFramework,
@@ -22,17 +22,17 @@ import type { RecipeState } from '../recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer.ts';
 import { PersistentNode } from './persistent-node.ts';
 
-/** What members say of themselves. */
+/** Options of a {@link GroupMember}. */
 export interface GroupMemberOptions<T = Uint8Array> {
-  /** Of this one; the client's default data if left out. */
+  /** This member's data. Default: the client's default data. */
   readonly data?: T | undefined;
-  /** How all of them say it. By default in bytes. */
+  /** Converts the data of all members. By default the values are bytes. */
   readonly serializer?: Serializer<T> | undefined;
 }
 
 const OPTIONS = optionNames<keyof GroupMemberOptions>({ data: true, serializer: true });
 
-/** Who is in the group: what each says of itself by its id, sorted; undefined where that can't be read. */
+/** The members' data, sorted by id. Unreadable data is undefined. */
 export type GroupMembers<T> = ReadonlyMap<string, T | undefined>;
 
 /** Event name → the arguments of its listeners. */
@@ -56,7 +56,10 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   /** The cache is synced: before that, members that were always there would seem to join. */
   #isStarted = false;
 
-  /** @param id its name among the children of the path @throws InvalidArgumentError if it is none; what the serializer throws */
+  /**
+   * @param id its name among the children of the path @throws InvalidArgumentError if it is not a valid znode name;
+   *   serializer errors
+   */
   constructor(
     client: CuratorFramework,
     path: string,
@@ -87,7 +90,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     return this.#node.state;
   }
 
-  /** All members as they are known here, this one always among them. */
+  /** Returns the cached members, always including this one. */
   getCurrentMembers(): GroupMembers<T> {
     const members = this.#cache.getCurrentData().map(({ path, value }) => [nameOf(path), value] as const);
     const shown = new Map([...members, [this.id, undefined] as const].sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -96,8 +99,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * `membersChanged`: somebody came, went, or says something else. `error`: what a member says can't be read, or the servers refuse what
-   * has to be done. Returns what removes the listener.
+   * `membersChanged`: a member joined, left or changed its data. `error`: a member's data is unreadable, or the server
+   * refused a request. Returns a function that removes the listener.
    */
   on<Name extends keyof GroupMemberEvents<T>>(
     name: Name,
@@ -107,8 +110,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Joins the group. Resolves to this when its znode is there and the members are known. Rejects, and leaves the group, with what the
-   * servers refuse, with `signal.reason`, and when this, or the client, is closed.
+   * Joins the group. Resolves to this when its znode is there and the members are known. A server error, an abort, or
+   * closing this object or the client rejects the call and leaves the group.
    * @throws RecipeStateError if it was started or closed before
    */
   start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
@@ -116,12 +119,12 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     return mayBeIgnored(this.#start({ signal: options?.signal }));
   }
 
-  /** Says something else of this member. Settles as {@link PersistentNode.setData}. */
+  /** Updates this member's data. Settles as {@link PersistentNode.setData}. */
   setThisData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     return this.#node.setData(value, options);
   }
 
-  /** Leaves the group. Resolves when that is done; without a connection at once. May be called again. */
+  /** Leaves the group. Waits for that only while connected. May be called again. */
   async close(): Promise<void> {
     await Promise.all([this.#cache.close(), this.#node.close()]);
   }

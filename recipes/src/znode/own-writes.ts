@@ -1,10 +1,9 @@
 /**
- * What was written to a znode of ours, to recognize it when it comes again. A request whose connection is given up may still be on its way,
- * and while the servers keep its session they apply it, after what was written in the next one: what is there then is older than what was
- * said last, and was written by nobody else.
+ * Remembers our recent writes to a znode, to recognize one that arrives late. A request from an abandoned connection
+ * may still be in transit. While its session lives, the servers may apply it after a newer write from our next session.
  */
 
-/** Only the last ones can still be on their way: requests go one after the other. */
+/** Requests are sent one at a time, so only the latest can still be in transit. */
 const KEPT_MAX = 8;
 
 export class OwnWrites {

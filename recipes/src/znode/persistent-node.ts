@@ -1,18 +1,18 @@
 /**
- * A znode that stays for as long as this is open: it is made again when somebody deletes it, and when its session is lost and it was an
- * ephemeral one (Curator's `PersistentNode` and `PersistentEphemeralNode`).
+ * Keeps a znode in existence until `close`, and recreates it after a deletion or a lost session (Curator's
+ * `PersistentNode` and `PersistentEphemeralNode`).
  *
  * What must always hold:
- * - Its path is settled by the first create: number and protection come back with every later one (CURATOR-190).
- * - Where it exists already it is taken over: our data is written to it, and it is watched like one that was made here. It may be the
- *   remains of a session before, which go when that expires, and take our data with them (CURATOR-154, 241).
- * - What is to go with a session never stays behind it: a persistent znode in the place of an ephemeral one is replaced. One with children
- *   can't be, and is refused.
- * - The data that was set last is what is written, as soon as it can be, also by the create; and again if a write before it, of an earlier
- *   session, comes late.
- * - What the server refuses is not tried again until the connection has changed, or there is other data (CURATOR-364, 228).
- * - Closing deletes only a znode that this node created: one that it took over stays. Closing waits for a create that is under way
- *   (CURATOR-506).
+ * - The first create fixes the path. Later creates reuse its sequence number and protection prefix (CURATOR-190).
+ * - An existing znode is taken over: the node writes its data and watches it. It may belong to an earlier session, and
+ *   disappear when that expires (CURATOR-154, 241).
+ * - An ephemeral node never outlives its session, so it replaces a persistent znode at its path. If that znode has
+ *   children, the node reports an error.
+ * - The node writes the latest data as soon as possible, also in each create. It writes it again if a late write of an
+ *   earlier session replaces it.
+ * - A refused request is retried only after the connection or the data changes (CURATOR-364, 228).
+ * - Closing deletes only a znode that this node created: one that it took over stays. Closing waits for a create that
+ *   is under way (CURATOR-506).
  */
 import {
   ClientClosedError,
@@ -51,11 +51,11 @@ import { OwnWrites } from './own-writes.ts';
 export interface PersistentNodeOptions<T = Uint8Array> {
   /** EPHEMERAL by default. */
   readonly mode?: CreateMode | CreateModeName | undefined;
-  /** What is in it; the client's default data if left out. */
+  /** The znode's value. Default: the client's default data. */
   readonly data?: T | undefined;
-  /** How data are written. By default they are bytes. */
+  /** Converts the value to bytes. By default the value is bytes. */
   readonly serializer?: Serializer<T> | undefined;
-  /** Put `_c_<uuid>-` in front of its name, so that a lost answer can't leave another one behind. False by default. */
+  /** Prefixes the name with `_c_<uuid>-`, so that a lost reply cannot leave a second znode. False by default. */
   readonly protect?: boolean | undefined;
   /** For the modes with a time to live, ms. */
   readonly ttlMs?: number | undefined;
@@ -80,7 +80,7 @@ export interface PersistentNodeEvents extends ErrorEvents {
   readonly nodeCreated: readonly [path: string];
 }
 
-/** How long to wait before the next attempt when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;
 
 /**
@@ -91,7 +91,7 @@ const PAUSE_MS = 1_000;
  * ```
  */
 export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
-  /** As it was given; {@link actualPath} has the number and the protection. */
+  /** The path as given. {@link actualPath} includes the sequence number and protection prefix. */
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #mode: CreateMode;
@@ -100,12 +100,12 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   readonly #events: EventSource<PersistentNodeEvents>;
   readonly #wakeUp: WakeUp;
   readonly #start: ExpectedStart;
-  /** Ends attempts to write: whoever comes after us at this path has its own data. */
+  /** Aborts writes on close, so that they do not overwrite a successor's data. */
   readonly #closing = new AbortController();
   /** Each waits until a revision of the data is stored. */
   readonly #waiters = new Waiters<number>();
   #state: RecipeState = 'LATENT';
-  /** What is to be in the znode: the value, its bytes, and how often it was set. */
+  /** The desired content of the znode: the value, its bytes, and how often it was set. */
   #wanted: { readonly value: T | undefined; readonly data: Uint8Array | undefined; readonly revision: number };
   #actualPath: string | undefined;
   /** The znode, as far as is known, and the session in which it was made or taken over. */
@@ -114,21 +114,21 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   #created: Zxid | undefined;
   /** The data of a persistent create that may have succeeded although its reply was lost. */
   #unconfirmed: Uint8Array | undefined;
-  /** Which of what was wanted was written to that znode. */
+  /** The revision that was written to that znode. */
   #written: number | undefined;
   /** The session that has our watch on it; undefined when that was used up. */
   #watchedIn: SessionId | undefined;
   /** Sessions in which a create was sent, as long as one of their znodes may be there. */
   readonly #sessions = new Set<SessionId>();
-  /** It was made or taken over, and nobody was told. */
+  /** The znode was created or taken over, and `nodeCreated` has not been emitted yet. */
   #isNews = false;
   readonly #sent = new OwnWrites();
-  /** The latest of what was wanted that has ever been stored. */
+  /** The highest revision that has ever been stored. */
   #stored = -1;
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
-  /** @throws InvalidArgumentError for a mode that is none; what the serializer throws */
+  /** @throws InvalidArgumentError for an invalid mode; serializer errors */
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PersistentNodeOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new PersistentNode(client, path, options)', options, OPTIONS);
@@ -138,7 +138,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     this.path = path;
     this.#options = options;
     this.#mode = toMode(options.mode);
-    // Without a serializer T is what it is by default.
+    // Without a serializer, T is its default, Uint8Array.
     this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
     this.#wanted = { value: options.data, data: this.#toBytes(options.data), revision: 0 };
     this.#wakeUp = new WakeUp(client.clock);
@@ -149,19 +149,19 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     return this.#state;
   }
 
-  /** Where it is, with number and protection; undefined before it was made for the first time. */
+  /** The path with sequence number and protection prefix; undefined before the first create. */
   get actualPath(): string | undefined {
     return this.#actualPath;
   }
 
-  /** What was set last, whether or not it could be written yet. */
+  /** Returns the last value set, even if it is not stored yet. */
   getData(): T | undefined {
     return this.#wanted.value;
   }
 
   /**
-   * `nodeCreated`: it is there, made or taken over, and will be made again: after `start`, and each time that it had gone. `error`: the
-   * servers refuse what has to be done (no permission; with `parents` false, no parent). Returns what removes the listener.
+   * `nodeCreated`: the znode was created or taken over, after `start` and after each loss. `error`: the server refused
+   * a request (no permission; with `parents` false, no parent). Returns a function that removes the listener.
    */
   on<Name extends keyof PersistentNodeEvents>(
     name: Name,
@@ -171,7 +171,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Begins. Returns at once; if the client is not started or not connected, the znode is made when it is.
+   * Returns at once, and creates the znode as soon as the client is connected.
    * @throws RecipeStateError if it was started or closed before
    */
   start(): this {
@@ -183,8 +183,8 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Resolves to the actual path when it was made, or taken over, for the first time. Rejects with `signal.reason`, with what the servers
-   * refuse, and when this, or the client, is closed. May be called before `start`, if that comes soon.
+   * Resolves to the actual path when the znode is first created or taken over. Rejects with `signal.reason`, with a
+   * server error, and when this object or the client is closed. May be called before `start`, if that comes soon.
    */
   async waitForInitialCreate(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string> {
     const signal = checkSignalOption('waitForInitialCreate(options)', options);
@@ -194,10 +194,10 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Puts something else into the znode. Resolves when that, or what was set later, is stored; without a connection that takes until there
-   * is one again. Rejects as {@link waitForInitialCreate}; aborting doesn't take it back. Nobody has to wait for it: refusals are `error`
-   * events as well.
-   * @throws RecipeStateError if it is not started or closed; what the serializer throws
+   * Sets the znode's value. Resolves when this or a later value is stored, and waits through outages. Rejects like
+   * {@link waitForInitialCreate}; aborting does not undo the change. You need not await it: server errors are also
+   * `error` events.
+   * @throws RecipeStateError if it is not started or closed; serializer errors
    */
   setData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     const signal = checkSignalOption('setData(value, options)', options);
@@ -208,12 +208,15 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     return mayBeIgnored(this.#untilStored(revision, signal));
   }
 
-  /** For recipes made of it: tells its listeners of `error`. */
+  /** Lets a recipe that wraps this node emit an `error` event. */
   report(error: unknown): void {
     tellError(this.#events, this.#client, error);
   }
 
-  /** Deletes the znode, unless it was taken over. Resolves when that is done; without a connection at once, and it is done later. May be called again. */
+  /**
+   * Deletes the znode, unless it was taken over. While disconnected, resolves at once and deletes it later. May be
+   * called again.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -247,7 +250,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     await doneUnlessOffline(this.#client, this.#running);
   }
 
-  // One story: make it, watch it, write what it lacks, sleep until something has changed.
+  // The loop: create the znode, watch it, update its data, sleep until something changes.
 
   /** Never rejects. */
   async #run(): Promise<void> {
@@ -256,14 +259,14 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       await this.#whileOnline(() => this.#state !== 'STARTED' || this.#keep());
       if (!this.#options.keepOnClose) await this.#whileOnline(() => this.#remove());
     } catch (error) {
-      // Closed with its client, whose session takes the ephemerals with it; nothing else ends the story.
+      // Only a closed client ends the loop this way. Its ephemeral znodes end with its session.
       this.#end(error);
     } finally {
       for (const unsubscribe of unsubscribes) unsubscribe();
     }
   }
 
-  /** One step after the other, until one says that it was the last. Before the first connection, and while there is none, it waits. */
+  /** Repeats `step` until it returns true. Pauses while the client is disconnected. */
   async #whileOnline(step: () => boolean | Promise<boolean>): Promise<void> {
     for (;;) {
       this.#wakeUp.clear();
@@ -288,7 +291,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       } else {
         this.#waiters.reject(error);
         this.report(error);
-        // Once closed nobody would wake it.
+        // After `close`, nothing would end the sleep.
         if (this.#state === 'CLOSED') return true;
         await this.#wakeUp.sleep();
       }
@@ -296,7 +299,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** The next of what there is to do. Never the last. */
+  /** Takes the next step towards the desired state. */
   async #keep(): Promise<false> {
     if (!this.#isThere()) await this.#make();
     else if (this.#watchedIn !== this.#client.sessionId) await this.#watch();
@@ -305,7 +308,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     return false;
   }
 
-  /** An ephemeral that was made or taken over in another session is one that goes, or has gone. */
+  /** An ephemeral znode from an earlier session counts as missing, because it will expire. */
   #isThere(): boolean {
     return this.#znode !== undefined && (!isEphemeral(this.#mode) || this.#znode.sessionId === this.#client.sessionId);
   }
@@ -334,7 +337,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       this.#created = stat.czxid;
       this.#unconfirmed = undefined;
       this.#znode = { czxid: stat.czxid, sessionId: isEphemeral(this.#mode) ? stat.ephemeralOwner : sessionId };
-      // What was left of earlier sessions has made room for it.
+      // The create succeeded, so no znode of an earlier session is left.
       this.#sessions.clear();
       this.#sessions.add(this.#znode.sessionId);
       this.#written = revision;
@@ -361,15 +364,15 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     return this.#actualPath ?? (isNamed ? this.path : undefined);
   }
 
-  /** By getData, which leaves no watch on a znode that is gone. */
+  /** Uses getData, which sets no watch on a missing znode. */
   async #watch(): Promise<void> {
     const { sessionId } = this.#client;
-    // Before the request, so that an event that overtakes our waking up is not forgotten.
+    // Record the watch before the request: its event may arrive before this function resumes.
     this.#watchedIn = sessionId;
     try {
       const path = this.#actualPath ?? this.path;
       const { data, stat } = await this.#client.getData(path, { watcher: this.#onEvent });
-      // The watch fired before we got to see the answer, which is thereby out of date.
+      // The watch fired before we processed the reply, so the reply is outdated.
       if (this.#watchedIn === undefined || this.#znode === undefined) return;
       if (isEphemeral(this.#mode) && stat.ephemeralOwner === NO_SESSION) return await this.#makeRoom(path, stat);
       if (this.#unconfirmed !== undefined && stat.version === 0 && data.equals(this.#unconfirmed))
@@ -377,7 +380,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       this.#unconfirmed = undefined;
       const { data: wanted } = this.#wanted;
       const isLate = wanted !== undefined && !data.equals(wanted) && this.#sent.has(data);
-      // Another one than the one that our data was written to, or what was written to it before came after it.
+      // The znode was recreated, or one of our older writes arrived late.
       if (stat.czxid !== this.#znode.czxid || isLate) this.#written = undefined;
       this.#znode = { ...this.#znode, czxid: stat.czxid };
     } catch (error) {
@@ -387,7 +390,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** For an ephemeral znode, where there is a persistent one. */
+  /** Deletes a persistent znode that occupies the path of our ephemeral one. */
   async #makeRoom(path: string, { version }: Stat): Promise<void> {
     try {
       await this.#client.delete(path, { version, quietly: true });
@@ -436,7 +439,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   /** True when it is gone, or was never ours. */
   async #remove(): Promise<boolean> {
     const path = this.#knownPath;
-    // Without the name: what a create may have left behind goes with its session, or is protected, and the client looks for it.
+    // The name is unknown. A leftover znode expires with its session, or the client finds it by its protection prefix.
     if (path === undefined) return true;
     const stat = await this.#client.checkExists(path);
     if (stat === undefined || !this.#isOurs(stat)) return true;

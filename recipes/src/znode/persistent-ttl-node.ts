@@ -1,13 +1,13 @@
 /**
- * A znode that stays while this is open and its process lives, and is deleted by the servers some time after that (Curator's
- * `PersistentTtlNode`): for what has to outlast a session that is lost for a while, which an ephemeral znode doesn't.
+ * A znode that exists while this object is open, and that the servers delete some time afterwards (Curator's
+ * `PersistentTtlNode`). Unlike an ephemeral znode, it survives a lost session.
  *
- * `<path>` has a time to live, and so has its child `touch`, to which this writes again and again; so watchers of `<path>` hear nothing of
- * it. When nobody writes any more, the child goes, then the znode, each when its time is over. The servers must know such znodes
- * (`extendedTypesEnabled`).
+ * `<path>` and its child `touch` both have a time to live. The recipe writes to the child at intervals, so watchers of
+ * `<path>` get no events. When the writes stop, the child expires, and then the znode. The servers need
+ * `extendedTypesEnabled`.
  *
- * What must always hold: the znode has a time to live from the beginning, and gets its child at once, so that nothing stays behind if the
- * process ends between the two (CURATOR-545, 1258).
+ * What must always hold: the znode has a time to live from the beginning, and gets its child at once, so that nothing
+ * stays behind if the process ends between the two (CURATOR-545, 1258).
  */
 import {
   CreateMode,
@@ -25,12 +25,12 @@ import type { RecipeState } from '../recipe-state.ts';
 import { WakeUp } from '../wake-up.ts';
 import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 
-/** How to keep it. */
+/** Options of a {@link PersistentTtlNode}. */
 export interface PersistentTtlNodeOptions<T = Uint8Array>
   extends Pick<PersistentNodeOptions<T>, 'data' | 'serializer' | 'parents'> {
-  /** Time to live, ms, from when it was last written to. The servers look every minute, unless they are told otherwise. */
+  /** The time to live after the last write, in ms. By default the servers check once a minute. */
   readonly ttlMs: number;
-  /** How often it is written to in that time. 2 by default. */
+  /** The number of writes per `ttlMs`. 2 by default. */
   readonly touchFactor?: number | undefined;
   /** The name of the child. `touch` by default, as in Curator. */
   readonly childNodeName?: string | undefined;
@@ -94,7 +94,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     return this.#node.getData();
   }
 
-  /** As {@link PersistentNode.on}; also what the servers refuse to do to the child is an `error`. */
+  /** Like {@link PersistentNode.on}. Server errors about the child are `error` events too. */
   on<Name extends keyof PersistentNodeEvents>(
     name: Name,
     listener: (...args: PersistentNodeEvents[Name]) => void,
@@ -119,7 +119,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     return this.#node.setData(value, options);
   }
 
-  /** Writes no more. The znode stays until its time is over. May be called again. */
+  /** Stops the writes. The znode stays until it expires. May be called again. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -159,7 +159,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
       }
     } catch (error) {
       const isOver = signal.aborted || hasCode(error, 'CLIENT_CLOSED');
-      // The znode itself is gone: it is being made again. Without a connection the next time will do.
+      // A missing parent is being recreated. After a connection error, the next interval tries again.
       if (isOver || hasCode(error, 'NO_NODE') || isRetryable(error)) return;
       this.#node.report(error);
     }
