@@ -1,9 +1,9 @@
 /**
- * How long a caller is willing to wait for a grant: until its signal fires, or its time is up. Both become one signal, so
- * that whatever waits has one thing to listen to, and one reason to reject with.
+ * Combines a caller's signal and time limit into one signal. A wait then listens to that signal and rejects with its
+ * reason.
  *
- * What must always hold: one deadline for all that an `acquire` does, however many steps it takes (Curator's multi lock gives
- * the whole time to each of its locks); no timer and no listener is left when it has settled.
+ * What must always hold: one deadline covers all steps of an `acquire`. (Curator's multi lock gives the whole time to
+ * each lock.) A settled call leaves no timer or listener.
  */
 import {
   type Clock,
@@ -27,8 +27,8 @@ export interface AcquireOptions {
   /** Aborting rejects with the signal's reason. Nothing is left behind. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * When it is up, rejects with {@link AcquireTimeoutError}. A lock first deletes its znode, but rejects within a second even if
-   * the server is silent. 0: waits for no other holder.
+   * After this time the call rejects with {@link AcquireTimeoutError}. A lock first deletes its znode, but rejects
+   * within a second even if the server is silent. 0: waits for no other holder.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -37,30 +37,30 @@ export interface AcquireOptions {
 const OPTIONS = optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true });
 
 /**
- * With another name, or no object at all, a limit would be none.
+ * Rejects misspelled options and non-objects, which would silently mean no time limit.
  * @throws InvalidArgumentError
  */
 export const checkAcquireOptions = (call: string, options: AcquireOptions): void =>
   checkOptions(`${call}(options)`, options, OPTIONS);
 
-/** @throws InvalidArgumentError for what is no time: it would wait for ever, or not at all */
+/** @throws InvalidArgumentError if the time is negative or not a number */
 export function checkTimeout(timeoutMs: number | undefined, argument = 'timeoutMs'): number {
   const limitMs = timeoutMs ?? Number.POSITIVE_INFINITY;
   if (typeof limitMs === 'number' && limitMs >= 0) return limitMs;
   throw new InvalidArgumentError(argument, `${String(limitMs)} is not a number of ms from 0 on`);
 }
 
-/** The contender at the front of a line: as a rule the holder. For a semaphore, the oldest lease. */
+/** The first contender for a lock, usually the holder. For a semaphore, the oldest lease. */
 export interface FirstInLine {
   readonly znode: string;
   readonly sessionId: SessionId;
   /** The znode's data as UTF-8. Our locks store `host:pid` by default. */
   readonly data: string;
-  /** When it joined the line, by the servers' clock. */
+  /** When its znode was created, by the servers' clock. */
   readonly joinedAt: Date;
 }
 
-/** It was not granted within `timeoutMs`. What was created for it has been deleted, or will be as soon as a server is there. */
+/** The wait exceeded `timeoutMs`. The call's znodes are deleted, or will be as soon as a server responds. */
 export class AcquireTimeoutError extends ZooKeeperError {
   override readonly name = 'AcquireTimeoutError';
   override readonly code = 'ACQUIRE_TIMEOUT';
@@ -68,7 +68,7 @@ export class AcquireTimeoutError extends ZooKeeperError {
   /** Set by locks, if the server named it in time. */
   readonly firstInLine: FirstInLine | undefined;
 
-  /** @param cause why no server could be asked, if so */
+  /** @param cause the connection problem, if there was one */
   constructor(path: string, timeoutMs: number, cause?: Error, firstInLine?: FirstInLine) {
     const why = firstInLine === undefined ? cause?.message : describeFirst(firstInLine);
     super(`${path} was not granted within ${timeoutMs} ms${why === undefined ? '' : `: ${why}`}`, { path, cause });
@@ -89,11 +89,12 @@ shareClasses({ AcquireTimeoutError });
 type Client = Pick<CuratorFramework, 'clock' | 'connected' | 'lifecycle' | 'zookeeper' | 'whenClosed'>;
 
 interface Limit<T> extends AcquireOptions {
-  /** What is waited for, in the error. */
+  /** The recipe's path, for the error message. */
   readonly path: string;
   /**
-   * Gives back a result that arrives after the call has rejected. With it, the call rejects at most {@link GRACE_MS} after its limit
-   * or signal, and the wait cleans up in the background. A limit of 0 then leaves the wait that long for one attempt.
+   * Gives back a result that arrives after the call has rejected. With it, the call rejects at most {@link GRACE_MS}
+   * after its limit or signal, and the wait cleans up in the background. A limit of 0 then leaves the wait that long
+   * for one attempt.
    */
   readonly undo?: ((result: T) => void) | undefined;
 }
@@ -146,7 +147,7 @@ export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: Abor
   }
 }
 
-/** What kept the client from asking anybody: not that somebody else holds it. */
+/** Returns why the client is not connected, so that a timeout does not blame another holder. */
 function whyOffline(client: Client): Error | undefined {
   if (client.connected) return undefined;
   if (client.lifecycle !== 'STARTED') return new Error('the client has not been started');

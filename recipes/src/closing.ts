@@ -1,7 +1,7 @@
-/** What closing a recipe waits for: whoever gives something up can't hurry the servers. */
+/** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 
-/** Resolves when the work, which never rejects, is done; without a connection at once, and then it goes on by itself. */
+/** Resolves when `work` is done or the client is disconnected; the work then continues. `work` must not reject. */
 export function doneUnlessOffline(client: CuratorFramework, work: Promise<void> = Promise.resolve()): Promise<void> {
   return new Promise((resolve) => {
     const look = () => {
@@ -18,7 +18,10 @@ export function doneUnlessOffline(client: CuratorFramework, work: Promise<void> 
 
 const CLEAN_UP_WAIT_MS = 750;
 
-/** For a call that has failed: waits for its clean-up, which never rejects. If the server is silent, the clean-up goes on in the background. */
+/**
+ * For a call that has failed: waits for its clean-up, which never rejects. If the server is silent, the clean-up goes
+ * on in the background.
+ */
 export function doneUnlessSlow({ clock }: CuratorFramework, cleanUp: Promise<void>): Promise<void> {
   return new Promise((resolve) => {
     const timer = clock.after(CLEAN_UP_WAIT_MS, resolve);

@@ -1,6 +1,6 @@
 /**
- * What recipes publish through `node:diagnostics_channel`, for metrics and traces. No message is built for a channel without
- * subscribers. Subscribers run synchronously, and must not call the client or a recipe.
+ * What recipes publish through `node:diagnostics_channel`, for metrics and traces. No message is built for a channel
+ * without subscribers. Subscribers run synchronously, and must not call the client or a recipe.
  *
  *     zookeeper:ownership               a lock or a leadership was won, lost or released
  *     zookeeper:acquire:{start,end}     the wait for a lock or a leadership
@@ -26,7 +26,9 @@ export interface GrantingRecipe extends RecipeMessage {
   readonly id: string;
 }
 
-/** The message of `zookeeper:ownership`. Each `won` is followed by one `lost` or one `released` with the same `znode`. */
+/**
+ * The message of `zookeeper:ownership`. Each `won` is followed by one `lost` or one `released` with the same `znode`.
+ */
 export interface OwnershipMessage extends GrantingRecipe {
   readonly event: 'won' | 'lost' | 'released';
   readonly znode: string;
@@ -42,13 +44,19 @@ export interface OwnershipMessage extends GrantingRecipe {
 export interface SpanMessage extends RecipeMessage {
   /** Why the work failed. Set before `end`. */
   error?: unknown;
-  /** A subscriber of `start` may set this to run the work in a context, such as its active span. It must call `work` once. */
+  /**
+   * A subscriber of `start` may set this to run the work in a context, such as its active span. It must call `work`
+   * once.
+   */
   runInContext?: <T>(work: () => T) => T;
 }
 
 /** The message of `zookeeper:acquire:start` and `:end`. */
 export interface AcquireMessage extends GrantingRecipe, SpanMessage {
-  /** Set before `end`. `busy`: `tryAcquire` got nothing. `cancelled`: the caller's signal fired, or something was closed. */
+  /**
+   * Set before `end`. `busy`: `tryAcquire` got nothing. `cancelled`: the caller's signal fired, or something was
+   * closed.
+   */
   outcome?: 'granted' | 'busy' | 'timeout' | 'cancelled' | 'failed';
 }
 

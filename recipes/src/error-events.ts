@@ -1,13 +1,13 @@
 import { type CuratorFramework, EventSource, hasCode } from 'zookeeper-client-ts';
 
-/** Event name → the arguments of its listeners, for recipes that tell errors which no caller hears of. */
+/** Event name → the arguments of its listeners, for recipes that report background errors. */
 export interface ErrorEvents extends Record<string, readonly unknown[]> {
   readonly error: readonly [error: unknown];
 }
 
 /**
- * Tells what a user's function threw, or what a recipe could not do while nobody waited for it, to the recipe's own listeners
- * of `error`; if there are none, to the client's. It never becomes an unhandled rejection. That the client was closed is no failure.
+ * Reports a callback's error or a background error to the recipe's `error` listeners, or to the client's if there are
+ * none. It never becomes an unhandled rejection. Errors caused by closing the client are ignored.
  */
 export function tellError(events: EventSource<ErrorEvents>, client: CuratorFramework, error: unknown): void {
   if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
@@ -17,7 +17,7 @@ export function tellError(events: EventSource<ErrorEvents>, client: CuratorFrame
 
 /**
  * The events of a recipe. {@link tellError} reports what their listeners throw.
- * @param names of its events beside `error`: a listener for any other name causes a warning
+ * @param names the recipe's events besides `error`: a listener for any other name causes a warning
  */
 export function eventsOf<Events extends ErrorEvents>(
   client: CuratorFramework,
@@ -31,7 +31,9 @@ export function eventsOf<Events extends ErrorEvents>(
   return events;
 }
 
-/** For calls whose failure is an `error` event as well: a caller that does not await them gets no unhandled rejection. */
+/**
+ * For calls whose failure is an `error` event as well: a caller that does not await them gets no unhandled rejection.
+ */
 export function mayBeIgnored<T>(result: Promise<T>): Promise<T> {
   result.catch(() => undefined);
   return result;

@@ -1,13 +1,13 @@
 /**
- * A recipe that nobody has started knows nothing, and what it shows looks like an answer: the seed, no instance, nobody. Whoever waits for
- * it waits for ever. It is a warning of the process, once for each.
+ * Emits one process warning for each recipe that is used without `start()`. Such a recipe returns plausible but wrong
+ * results, such as the seed or an empty list, and its waits never end.
  */
 import { type Clock, type Timer, warnOfMistake } from 'zookeeper-client-ts';
 import type { RecipeState } from './recipe-state.ts';
 
 const told = new WeakSet<object>();
 
-/** To be called by what shows something that only a started recipe knows. */
+/** Call this from methods whose result needs a started recipe. */
 export function warnUnlessStarted(recipe: { readonly path: string; readonly state: RecipeState }, name: string): void {
   if (recipe.state !== 'LATENT' || told.has(recipe)) return;
   told.add(recipe);
@@ -19,7 +19,7 @@ export function warnUnlessStarted(recipe: { readonly path: string; readonly stat
 
 const START_EXPECTED_MS = 5_000;
 
-/** For what waits: the start may come a little later. */
+/** The delayed warning for calls that wait, because `start()` may follow shortly. */
 export class ExpectedStart {
   readonly #clock: Clock;
   readonly #warn: () => void;
@@ -32,12 +32,12 @@ export class ExpectedStart {
     this.#warn = () => warnUnlessStarted(recipe, name);
   }
 
-  /** Somebody counts on it from now on. */
+  /** Starts the timer of the warning. */
   expect(): void {
     if (this.#isLatent()) this.#timer ??= this.#clock.after(START_EXPECTED_MS, this.#warn);
   }
 
-  /** It is started, or closed. */
+  /** Call this when the recipe starts or closes. */
   cancel(): void {
     this.#timer?.cancel();
   }

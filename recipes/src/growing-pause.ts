@@ -1,4 +1,4 @@
-/** Pauses between calls of a function of the user's that fails again and again: a callback that throws at once must not be called at once. */
+/** Exponential backoff for a program's callback, so that one that keeps throwing does not cause a busy loop. */
 
 const FIRST_PAUSE_MS = 100;
 const PAUSE_MS_MAX = 30_000;

@@ -1,7 +1,7 @@
-/** What recipes are made of and called with, checked at once: a mistake is told where it was made, not where it shows. */
+/** Checks the arguments of recipes at once, so that an error points to the faulty call. */
 import { type CuratorFramework, InvalidArgumentError, nameOfKind, validatePath } from 'zookeeper-client-ts';
 
-/** @throws InvalidArgumentError if it is no client, or the path no path */
+/** @throws InvalidArgumentError if the client or the path is invalid */
 export function checkRecipe(client: CuratorFramework, path: string): void {
   const given: unknown = client;
   if (typeof given !== 'object' || given === null || !('clock' in given)) {

@@ -1,7 +1,7 @@
-/** Where a recipe is in its life. The steps go one way. */
+/** The lifecycle of a recipe. It never returns to an earlier state. */
 import { shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
 
-/** Made, started, closed. A recipe may be started before its client: it waits. */
+/** Created, started, closed. A recipe may be started before its client: it waits. */
 export type RecipeState = 'LATENT' | 'STARTED' | 'CLOSED';
 
 /** The recipe can't do that in its present state: it is not started, was started before, or is closed. */

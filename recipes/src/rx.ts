@@ -1,6 +1,6 @@
 /**
- * The door `zookeeper-recipes-ts/rx`: recipes as Observables. They are cold: each subscription is a consumer of its own, and unsubscribing ends
- * it. `rxjs` is needed only by those who import this file.
+ * The entry point `zookeeper-recipes-ts/rx`: recipes as Observables. They are cold: each subscription is a consumer of
+ * its own, and unsubscribing ends it. Only programs that import this file need `rxjs`.
  */
 import { distinctUntilChanged, filter, map, Observable, of, switchMap } from 'rxjs';
 import { joinPath } from 'zookeeper-client-ts';
@@ -10,17 +10,17 @@ import { lineUp } from './ownership/contender-names.ts';
 import type { QueueMessage } from './queue/item/message.ts';
 import type { ConsumeOptions } from './queue/item-queue.ts';
 
-/** A queue, as far as it is needed here. */
+/** The part of a queue that {@link messages$} uses. */
 export interface ConsumableQueue<T> {
   consume(options?: ConsumeOptions): AsyncIterable<QueueMessage<T>, undefined>;
 }
 
 /**
- * The messages of a queue: `messages$(jobs, { prefetch: 8 }).pipe(mergeMap(handle, 8))`. Completes when the queue is closed; errors are those of
- * {@link ConsumableQueue.consume}. Unsubscribing gives back what is not settled.
+ * The messages of a queue: `messages$(jobs, { prefetch: 8 }).pipe(mergeMap(handle, 8))`. Completes when the queue is
+ * closed; errors are those of {@link ConsumableQueue.consume}. Unsubscribing returns unsettled messages to the queue.
  *
- * With delivery `at-least-once` it holds back as long as `prefetch` messages are not settled. With `at-most-once` nothing has to be settled,
- * so nothing holds it back: what its subscribers can't deal with at once waits in their memory.
+ * With `at-least-once` it pauses while `prefetch` messages are unsettled. With `at-most-once` there is no backpressure:
+ * unprocessed messages accumulate in the subscriber's memory.
  */
 export function messages$<T>(queue: ConsumableQueue<T>, options: ConsumeOptions = {}): Observable<QueueMessage<T>> {
   return new Observable((subscriber) => {
@@ -38,21 +38,21 @@ export function messages$<T>(queue: ConsumableQueue<T>, options: ConsumeOptions 
 }
 
 /**
- * Who leads at a path, for those who don't take part: the present leader, then each change; undefined while there is none. It serves
- * `LeaderLatch` and `LeaderSelector` alike, and ends as the streams of `watch` do.
+ * Observes an election without taking part. Emits the current leader, then each change; undefined while there is none.
+ * It serves `LeaderLatch` and `LeaderSelector` alike, and ends as the streams of `watch` do.
  *
  *     watchLeader(client, '/master').subscribe((leader) => console.log(leader?.id))
  */
 export function watchLeader(client: WatchingClient, path: string): Observable<Participant | undefined> {
   return watch(client, path).children$.pipe(
-    // Both kinds stand in one line.
+    // This sorts the znodes of selectors too.
     map(({ children }) => lineUp(children, 'latch-').names[0]),
     distinctUntilChanged(),
     switchMap((name) => (name === undefined ? of(undefined) : watchParticipant(client, joinPath(path, name)))),
   );
 }
 
-/** Says nothing of one that has gone: the line says who is next. */
+/** Emits nothing when the participant leaves: the list of children names its successor. */
 const watchParticipant = (client: WatchingClient, path: string): Observable<Participant> =>
   watch(client, path).data$.pipe(
     map(({ node }) => node),

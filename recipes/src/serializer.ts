@@ -1,21 +1,21 @@
 /**
- * How values become the data of znodes and come back from it: for caches, nodes, queues, shared values and discovery (Curator's
- * `QueueSerializer`, `InstanceSerializer` and `ModelSerializer`, which are the same thing three times).
+ * Converts values to and from znode data, for caches, nodes, queues, shared values and discovery (Curator's
+ * `QueueSerializer`, `InstanceSerializer` and `ModelSerializer`).
  *
- * What must always hold: data comes from others, so every recipe expects that it can't be read. That is a
+ * What must always hold: every recipe expects unreadable data from other clients. It causes a
  * {@link DeserializationError}, which names the znode, and never ends the recipe (CURATOR-574, 609).
  */
 import { InvalidArgumentError, nameOfKind, type Stat, shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
 
-/** Both ways are synchronous, and neither keeps or changes what it is given. */
+/** Both methods are synchronous, and must not keep or modify their argument. */
 export interface Serializer<T> {
-  /** Whatever it throws reaches the caller who wanted to write the value. */
+  /** Its errors reach the caller that writes the value. */
   serialize(value: T): Uint8Array;
-  /** Throws what it likes for data that it can't have written. May be given empty data: parents that others made have none. */
+  /** Throws any error for invalid data. It may receive empty data, from znodes that were created as parents. */
   deserialize(data: Uint8Array): T;
 }
 
-/** The data as it is: what recipes do that are given no serializer. */
+/** Passes bytes through unchanged. This is the default serializer. */
 export const bytes: Serializer<Uint8Array> = {
   serialize(value) {
     if (value instanceof Uint8Array) return value;
@@ -31,7 +31,7 @@ export const bytes: Serializer<Uint8Array> = {
 /** The last argument of a recipe whose values are `T`: bytes need no options, others need a serializer. */
 export type OptionsFor<T, Options> = Uint8Array extends T ? [options?: Options] : [options: Options];
 
-/** Text in UTF-8. Bytes that are none are refused, not replaced. */
+/** Text in UTF-8. Invalid bytes cause an error instead of replacement characters. */
 export const string: Serializer<string> = {
   serialize: (value) => encoder.encode(value),
   deserialize: (data) => decoder.decode(data),
@@ -39,8 +39,8 @@ export const string: Serializer<string> = {
 
 /**
  * JSON in UTF-8.
- * @param parse makes the value from what the JSON says, and throws if it isn't one (a schema's `parse`, say). Without it everything
- *   is believed.
+ * @param parse validates and converts the parsed JSON, and throws if it is invalid (a schema's `parse`, for example).
+ *   By default nothing is validated.
  */
 export function json<T>(parse: (value: unknown) => T = believe): Serializer<T> {
   return {
@@ -53,13 +53,13 @@ export function json<T>(parse: (value: unknown) => T = believe): Serializer<T> {
   };
 }
 
-/** The caller says what others write. */
+/** Trusts the caller's type. */
 const believe = <T>(value: unknown): T => value as T;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** The data of a znode is none that the serializer could have written. `cause` says what is wrong with it. */
+/** The serializer cannot read a znode's data. `cause` says why. */
 export class DeserializationError extends ZooKeeperError {
   override readonly name = 'DeserializationError';
   override readonly code = 'DESERIALIZATION';

@@ -1,4 +1,4 @@
-/** A recipe leaves children alone that are not its own, and reports them once. */
+/** A recipe ignores unknown children of its path, and reports them once. */
 type Report = (error: unknown) => void;
 
 /** By the `report` function, of which each recipe has one for all its calls. */

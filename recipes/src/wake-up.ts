@@ -1,8 +1,8 @@
 /**
- * How a recipe waits for whatever may change its situation: several things wake it, and it looks for itself what has changed.
+ * Lets a recipe's loop sleep until any of several events occurs. The loop then checks what has changed.
  *
- * What must always hold: a wake-up between the last look and the sleep is not lost (CURATOR-527), so who waits registers for
- * it, clears, looks, and then sleeps, in this order.
+ * What must always hold: a wake-up between the check and the sleep is not lost (CURATOR-527). So a loop must subscribe,
+ * clear, check, and sleep, in this order.
  */
 import { type Clock, onAbort } from 'zookeeper-client-ts';
 

@@ -1,6 +1,6 @@
 /**
- * The members of a double barrier that share a client share its lists of children. A caller only gets a list that was requested after
- * its call, so the list is as current as one of its own.
+ * The members of a double barrier that share a client share its lists of children. A caller only gets a list that was
+ * requested after its call, so the list is as current as one of its own.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { childrenOf } from '../ownership/contender-names.ts';

@@ -104,5 +104,5 @@ function isOnline({ lifecycle, connected, state }: CuratorFramework, path: strin
   return connected && state !== 'READ_ONLY';
 }
 
-/** How long to wait before looking again when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;

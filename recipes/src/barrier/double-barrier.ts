@@ -3,7 +3,7 @@
  * `DistributedDoubleBarrier`, compatible with it on the same path):
  *
  *     <path>/<uuid>     ephemeral: a member, one for each object
- *     <path>/ready      persistent: the room is open. Made by who sees enough members, deleted by who leaves last
+ *     <path>/ready      persistent: the barrier is open. The last member to leave deletes it
  *
  * What must always hold:
  * - No member enters before `memberQty` members have been present at the same time. Each check reads both the members

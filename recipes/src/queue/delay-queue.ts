@@ -72,7 +72,8 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
   }
 
   /**
-   * Gives the item another time, in one transaction: it is delivered at the old one or at the new one, and not twice. Resolves to its new path.
+   * Gives the item another time, in one transaction: it is delivered at the old one or at the new one, and not twice.
+   * Resolves to its new path.
    * @throws ItemNotWaitingError as {@link cancel}
    */
   async reschedule(path: string, dueAt: Date | number): Promise<string> {

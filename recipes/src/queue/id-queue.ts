@@ -36,7 +36,9 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
     this.#client = client;
   }
 
-  /** As `DistributedQueue.put`. @throws DuplicateIdError with `uniqueIds`, if the id is in the queue: nothing was stored */
+  /**
+   * As `DistributedQueue.put`. @throws DuplicateIdError with `uniqueIds`, if the id is in the queue: nothing was stored
+   */
   put(value: T, id: string, options: PutOptions = {}): Promise<void> {
     return this.putMulti([value], id, options);
   }

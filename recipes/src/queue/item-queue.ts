@@ -3,8 +3,8 @@
  * items.
  *
  *     <path>/queue-<label><sequence>      persistent: the items
- *     <lockPath>/<name of the item>       ephemeral: who has it in hand, with delivery `at-least-once`
- *     <path>-producers/<uuid>             ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
+ *     <lockPath>/<name of the item>       ephemeral: the lock of the consumer that holds the item (`at-least-once`)
+ *     <path>-producers/<uuid>             ephemeral: see `queue/item/exactly-once.ts`
  */
 import {
   type CuratorFramework,
@@ -321,7 +321,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     return this.close();
   }
 
-  /** Stores the values in one znode. @throws as `QueueProducer.put`, and what the serializer throws */
+  /** Stores the values in one znode. @throws as `QueueProducer.put`, and serializer errors */
   protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
     checkSignalOption('put(…, options)', options);
     this.#gauge.onUse();

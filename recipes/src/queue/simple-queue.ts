@@ -1,9 +1,9 @@
 /**
- * The queue of ZooKeeper's own recipes: raw bytes, in the order in which the servers got them, taken one at a time (Curator's
- * `SimpleDistributedQueue`, compatible with it on the same path):
+ * The queue of ZooKeeper's own recipes: raw bytes, in the order in which the servers got them, taken one at a time
+ * (Curator's `SimpleDistributedQueue`, compatible with it on the same path):
  *
  *     <path>/qn-<sequence>       persistent: the items
- *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
+ *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`
  *
  * What must always hold: only the caller that deleted an item receives it. If the outcome of the deletion is unknown,
  * the call rejects and the item may be lost. {@link DistributedQueue} has stronger guarantees. A waiting call survives
@@ -119,7 +119,10 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     }
   }
 
-  /** Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as {@link take} does. */
+  /**
+   * Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as
+   * {@link take} does.
+   */
   async poll(options: AcquireOptions = {}): Promise<Buffer | undefined> {
     checkAcquireOptions('poll', options);
     const { timeoutMs = 0, signal } = options;

@@ -1,4 +1,7 @@
-/** The metrics of the client and the recipes, computed from their diagnostics channels. Each adapter supplies the instruments. */
+/**
+ * The metrics of the client and the recipes, computed from their diagnostics channels. Each adapter supplies the
+ * instruments.
+ */
 import { InvalidArgumentError, nameOfKind } from 'zookeeper-client-ts';
 import type { GrantingRecipe, QueueDepthMessage } from '../diagnostics.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
@@ -21,7 +24,9 @@ export interface Instruments {
 }
 
 export interface MetricsOptions {
-  /** Maps a recipe's path to its label, such as `/locks/user/17` to `/locks/user`. It must not throw. Default: the path. */
+  /**
+   * Maps a recipe's path to its label, such as `/locks/user/17` to `/locks/user`. It must not throw. Default: the path.
+   */
   readonly pathLabel?: ((path: string) => string) | undefined;
 }
 
@@ -81,7 +86,10 @@ interface Ongoing extends Pick<GrantingRecipe, 'kind' | 'path'> {
   readonly since: number;
 }
 
-/** An election stays in the metrics so long after a leadership: a failing selector pauses for up to 30 s before it waits again. */
+/**
+ * An election stays in the metrics so long after a leadership: a failing selector pauses for up to 30 s before it waits
+ * again.
+ */
 const ELECTION_KEPT_SECONDS = 60;
 
 function measureOwnership({ counter, histogram, gauge }: Instruments, pathLabel: PathLabel): Subscribers {

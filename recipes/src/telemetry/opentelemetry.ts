@@ -1,7 +1,8 @@
 /**
  * The entry point `…/opentelemetry`. Only programs that import it need the package `@opentelemetry/api`.
  *
- * Requests follow the semantic conventions for databases, and queue items those for messaging. Other attributes start with `zookeeper.`.
+ * Requests follow the semantic conventions for databases, and queue items those for messaging. Other attributes start
+ * with `zookeeper.`.
  */
 import {
   type Attributes,
@@ -44,7 +45,10 @@ export interface SpanOptions {
 
 const SPAN_OPTIONS = optionNames<keyof SpanOptions>({ tracerProvider: true, requireParentSpan: 'flag' });
 
-/** Records a span for each request, each wait for a lock or a leadership, and each queue item. Returns the function that stops that. */
+/**
+ * Records a span for each request, each wait for a lock or a leadership, and each queue item. Returns the function that
+ * stops that.
+ */
 export function collectSpans(options: SpanOptions = {}): () => void {
   checkOptions('collectSpans(options)', options, SPAN_OPTIONS);
   const { tracerProvider = trace.getTracerProvider() } = options;
@@ -53,7 +57,10 @@ export function collectSpans(options: SpanOptions = {}): () => void {
   return subscribeAll({ ...traceRequests(tracer, options), ...traceWaits(tracer), ...traceItems(tracer) });
 }
 
-/** Stores the producer's trace context with each value. It also reads values without one, so give it to the consumers first. */
+/**
+ * Stores the producer's trace context with each value. It also reads values without one, so give it to the consumers
+ * first.
+ */
 export const tracedSerializer = <T>(inner: Serializer<T>): Serializer<T> =>
   withTrace(inner, () => {
     const headers: Record<string, string> = {};
@@ -154,7 +161,10 @@ export interface MeterOptions extends MetricsOptions {
 
 const METER_OPTIONS = optionNames<keyof MeterOptions>({ meterProvider: true, pathLabel: true });
 
-/** Records the metrics of all clients and recipes of this process. Call it once, before `connect`. Returns the function that stops that. */
+/**
+ * Records the metrics of all clients and recipes of this process. Call it once, before `connect`. Returns the function
+ * that stops that.
+ */
 export function collectMetrics(options: MeterOptions = {}): () => void {
   checkOptions('collectMetrics(options)', options, METER_OPTIONS);
   const { meterProvider = metrics.getMeterProvider() } = options;

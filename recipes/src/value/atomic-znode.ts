@@ -126,8 +126,8 @@ export class AtomicZnode<T, Missing> {
   }
 
   /**
-   * Writes `value` if the present value is `expected`. Values are equal if the serializer makes the same bytes of them. Never succeeds
-   * where there is no znode: {@link initialize} makes it.
+   * Writes `value` if the present value is `expected`. Values are equal if the serializer makes the same bytes of them.
+   * Never succeeds where there is no znode: {@link initialize} makes it.
    */
   compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
     const { serializer } = this.#parts;

@@ -1,7 +1,8 @@
 /**
- * Delivery `at-least-once`, by Curator's protocol (`lockPath` of its `QueueBuilder`, compatible with it on the same paths):
+ * Delivery `at-least-once`, by Curator's protocol (`lockPath` of its `QueueBuilder`, compatible with it on the same
+ * paths):
  *
- *     <lockPath>/<name of the item>      ephemeral: somebody has the item in hand
+ *     <lockPath>/<name of the item>      ephemeral: the lock of the consumer that holds the item
  *
  * What must always hold:
  * - An item is delivered only after the server has shown our lock on it, created in this session. The transaction that

@@ -54,7 +54,7 @@ export interface ConsumerOptions {
   readonly onEnd: () => void;
 }
 
-/** How long to wait before looking again when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;
 /** Timers wait no longer than this. */
 const WAIT_MS_MAX = 3_600_000;

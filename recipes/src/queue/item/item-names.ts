@@ -4,7 +4,7 @@
  *     item     = "queue-" label sequence          ; sequence: 10 digits, or "-" and 9 or 10 digits
  *     label    = ""                               ; DistributedQueue
  *              | "|" id "|"                       ; DistributedIdQueue
- *              | ( "0" | "1" ) 8 hex digits       ; DistributedPriorityQueue: "1" from 0 on, then the 32 bits; low ones first
+ *              | ( "0" | "1" ) 8 hex digits       ; DistributedPriorityQueue: "0" if negative, then the 32 bits
  *              | "|" hex digits "|"               ; DistributedDelayQueue: when it is due, ms since 1970
  *
  * What must always hold: a requeued item keeps its label and gets a new sequence number in place of the old one

@@ -3,8 +3,8 @@
  * few round trips and a few syncs of the server's log.
  *
  * What must always hold:
- * - A put resolves when its item is stored, and not before; one that rejects with a refusal has stored nothing. An answer that was lost
- *   doesn't duplicate an item (`queue/item/exactly-once.ts`).
+ * - A put resolves when its item is stored, and not before; one that rejects with a refusal has stored nothing. An
+ *   answer that was lost doesn't duplicate an item (`queue/item/exactly-once.ts`).
  * - Items are stored in the order in which they were put, also over lost connections.
  * - A refused item does not make other puts fail.
  * - With a limit, puts wait while the queue has that many items (`capacity.ts`).
