@@ -2,13 +2,13 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   AcquireTimeoutError,
+  type FairLock,
   type Held,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
   InterProcessSemaphoreMutex,
   InterProcessSemaphoreV2,
-  type LineLock,
   type Ownership,
 } from 'zookeeper-recipes-ts';
 import { type Command, ExitCode, numberAt, required, type Setting, say, UsageError } from './conversation.ts';
@@ -44,7 +44,7 @@ async function takeTurns({ input, args }: Setting, taking: Taking): Promise<numb
   return ExitCode.done;
 }
 
-const lineLock = (lock: LineLock): Taking => ({
+const fairLock = (lock: FairLock): Taking => ({
   acquire: async (timeoutMs) => {
     const held = await lock.acquire({ timeoutMs });
     return { held, parts: [held] };
@@ -52,7 +52,7 @@ const lineLock = (lock: LineLock): Taking => ({
   participants: () => lock.getParticipantNodes(),
 });
 
-const sideOf = (client: CuratorFramework, side: string, path: string): LineLock => {
+const sideOf = (client: CuratorFramework, side: string, path: string): FairLock => {
   const { readLock, writeLock } = new InterProcessReadWriteLock(client, path);
   if (side !== 'read' && side !== 'write') throw new UsageError(`read or write, not ${side}`);
   return side === 'read' ? readLock : writeLock;
@@ -66,12 +66,12 @@ const isOwnership = (held: Held): held is Ownership => 'token' in held;
 export const locks: Readonly<Record<string, Command>> = {
   lock: (setting) => {
     const mutex = new InterProcessMutex(setting.client, required(setting.args, 0));
-    return takeTurns(without(setting, 1), lineLock(mutex));
+    return takeTurns(without(setting, 1), fairLock(mutex));
   },
 
   rwlock: (setting) => {
     const lock = sideOf(setting.client, required(setting.args, 0), required(setting.args, 1));
-    return takeTurns(without(setting, 2), lineLock(lock));
+    return takeTurns(without(setting, 2), fairLock(lock));
   },
 
   semmutex: (setting) => {

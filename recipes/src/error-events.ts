@@ -9,14 +9,14 @@ export interface ErrorEvents extends Record<string, readonly unknown[]> {
  * Reports a callback's error or a background error to the recipe's `error` listeners, or to the client's if there are
  * none. It never becomes an unhandled rejection. Errors caused by closing the client are ignored.
  */
-export function tellError(events: EventSource<ErrorEvents>, client: CuratorFramework, error: unknown): void {
+export function emitError(events: EventSource<ErrorEvents>, client: CuratorFramework, error: unknown): void {
   if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
   if (events.has('error')) events.emit('error', error);
   else client.reportError(error);
 }
 
 /**
- * The events of a recipe. {@link tellError} reports what their listeners throw.
+ * The events of a recipe. {@link emitError} reports what their listeners throw.
  * @param names the recipe's events besides `error`: a listener for any other name causes a warning
  */
 export function eventsOf<Events extends ErrorEvents>(
@@ -25,7 +25,7 @@ export function eventsOf<Events extends ErrorEvents>(
 ): EventSource<Events> {
   const events = new EventSource<Events>(
     undefined,
-    (error) => tellError(events, client, error),
+    (error) => emitError(events, client, error),
     names && new Set([...names, 'error']),
   );
   return events;

@@ -5,12 +5,12 @@
 import { type Clock, type Timer, warnOfMistake } from 'zookeeper-client-ts';
 import type { RecipeState } from './recipe-state.ts';
 
-const told = new WeakSet<object>();
+const warned = new WeakSet<object>();
 
 /** Call this from methods whose result needs a started recipe. */
 export function warnUnlessStarted(recipe: { readonly path: string; readonly state: RecipeState }, name: string): void {
-  if (recipe.state !== 'LATENT' || told.has(recipe)) return;
-  told.add(recipe);
+  if (recipe.state !== 'LATENT' || warned.has(recipe)) return;
+  warned.add(recipe);
   warnOfMistake(
     `the ${name} of ${recipe.path} is used, and nobody has started it: before that it knows and does nothing`,
     warnUnlessStarted,

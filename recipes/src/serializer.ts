@@ -42,7 +42,7 @@ export const string: Serializer<string> = {
  * @param parse validates and converts the parsed JSON, and throws if it is invalid (a schema's `parse`, for example).
  *   By default nothing is validated.
  */
-export function json<T>(parse: (value: unknown) => T = believe): Serializer<T> {
+export function json<T>(parse: (value: unknown) => T = unchecked): Serializer<T> {
   return {
     serialize(value) {
       const text: string | undefined = JSON.stringify(value);
@@ -54,7 +54,7 @@ export function json<T>(parse: (value: unknown) => T = believe): Serializer<T> {
 }
 
 /** Trusts the caller's type. */
-const believe = <T>(value: unknown): T => value as T;
+const unchecked = <T>(value: unknown): T => value as T;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

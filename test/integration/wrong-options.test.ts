@@ -34,7 +34,7 @@ const NOT_CALLED = [
   // Their argument is a record that the library has made.
   /\.(nextDelayMs|restore|onAppended)$/,
   // Interfaces and base classes: their implementations are called.
-  /\b(InterProcessLock|LineLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
+  /\b(InterProcessLock|FairLock|LineLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
   // They are checks themselves.
   /^(validatePath|checkSignalOption)$/,
 ];

@@ -4,12 +4,12 @@
  */
 import { describe, it } from 'vitest';
 import {
+  type FairLock,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
   InterProcessSemaphoreMutex,
   InterProcessSemaphoreV2,
-  type LineLock,
   type Ownership,
 } from 'zookeeper-recipes-ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
@@ -34,7 +34,7 @@ const inEachCall = (callers: number, call: () => Promise<void>): Promise<unknown
   Promise.all(Array.from({ length: callers }, call));
 
 /** R-RW: who owns it enters again at once, and the znode goes with the last handle, whichever that is. */
-async function enterTwice(run: RecipeWorld, actor: Actor, holdings: Holdings, lock: LineLock): Promise<void> {
+async function enterTwice(run: RecipeWorld, actor: Actor, holdings: Holdings, lock: FairLock): Promise<void> {
   const first = await acquired(run, actor, lock);
   if (first === undefined) return;
   const one = holdings.granted(actor, first);
@@ -108,7 +108,7 @@ async function runReadWriteLock(seed: number, callers = 1): Promise<Marks> {
   return run.marks;
 }
 
-const ownedBy = (lock: LineLock, owner: Ownership): Lock<Ownership> => ({
+const ownedBy = (lock: FairLock, owner: Ownership): Lock<Ownership> => ({
   acquire: (options) => lock.acquire({ ...options, owner }),
 });
 

@@ -50,7 +50,7 @@ export function waitAtBarrier(
 ): Promise<void> {
   checkAcquireOptions('wait', options);
   const { timeoutMs, signal } = options;
-  const isPatient = timeoutMs !== 0;
+  const mayWait = timeoutMs !== 0;
   // Passing a barrier acquires nothing, so there is nothing to undo.
   const limit = { client, path, signal, timeoutMs, undo: () => undefined };
   return withinTime(limit, async (signal) => {
@@ -74,7 +74,7 @@ export function waitAtBarrier(
         const seen = isOnline(client, path) ? await lookOnce() : 'wait';
         if (seen === 'pass') return;
         if (seen === 'again') continue;
-        if (!isPatient) throw new AcquireTimeoutError(path, 0);
+        if (!mayWait) throw new AcquireTimeoutError(path, 0);
         await wakeUp.sleep(seen === 'wait' ? {} : { timeoutMs: PAUSE_MS });
       }
     } finally {

@@ -29,7 +29,7 @@ import {
   type TreeSelector,
   type Znode,
 } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
@@ -457,7 +457,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   }
 
   readonly #report = (error: unknown): void => {
-    if (!this.#isClosed) tellError(this.#events, this.#client, error);
+    if (!this.#isClosed) emitError(this.#events, this.#client, error);
   };
 }
 

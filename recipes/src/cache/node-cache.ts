@@ -3,7 +3,7 @@
  * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
 import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
@@ -40,7 +40,7 @@ export class NodeCache<T = Uint8Array> extends CacheView {
     this.#cache.on('created', tell);
     this.#cache.on('changed', tell);
     this.#cache.on('deleted', tell);
-    this.#cache.on('error', (error) => tellError(this.#events, client, error));
+    this.#cache.on('error', (error) => emitError(this.#events, client, error));
   }
 
   /** The znode; undefined if there is none, and before the cache has started. */

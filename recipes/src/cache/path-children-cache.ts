@@ -6,7 +6,7 @@
  * does not block it (CURATOR-476).
  */
 import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
@@ -71,7 +71,7 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
       this.#events.emit('childRemoved', oldNode);
     });
     this.#cache.on('synced', () => this.#events.emit('initialized', this.getCurrentData()));
-    this.#cache.on('error', (error) => tellError(this.#events, client, error));
+    this.#cache.on('error', (error) => emitError(this.#events, client, error));
   }
 
   /** The children, sorted by their paths; or the one of that path, if there is one. */

@@ -20,7 +20,7 @@ import {
   type WatchedEvent,
 } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from '../closing.ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
@@ -147,7 +147,7 @@ export class PersistentWatcher implements AsyncDisposable {
     } catch (error) {
       this.#state = 'CLOSED';
       // Closing the client has removed the watch.
-      if (!hasCode(error, 'CLIENT_CLOSED')) tellError(this.#events, this.#client, error);
+      if (!hasCode(error, 'CLIENT_CLOSED')) emitError(this.#events, this.#client, error);
     } finally {
       for (const unsubscribe of unsubscribes) unsubscribe();
     }
@@ -165,7 +165,7 @@ export class PersistentWatcher implements AsyncDisposable {
       // A server without addWatch also closes the connection, and would do so at each retry.
       if (hasCode(error, 'CLIENT_CLOSED', 'UNIMPLEMENTED')) throw error;
       if (isRetryable(error)) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-      tellError(this.#events, this.#client, error);
+      emitError(this.#events, this.#client, error);
       await this.#wakeUp.sleep();
     }
   }

@@ -13,7 +13,7 @@ import {
   type TreeSelector,
   warnOfMistake,
 } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
@@ -86,7 +86,7 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
     this.#cache.on('changed', (oldNode, node) => this.#events.emit('nodeUpdated', node, oldNode));
     this.#cache.on('deleted', (oldNode) => this.#events.emit('nodeRemoved', oldNode));
     this.#cache.on('synced', () => this.#events.emit('initialized'));
-    this.#cache.on('error', (error) => tellError(this.#events, client, error));
+    this.#cache.on('error', (error) => emitError(this.#events, client, error));
   }
 
   get size(): number {

@@ -8,7 +8,7 @@
 import { type CuratorFramework, type EventSource, nameOf, parentOf, shareClasses } from 'zookeeper-client-ts';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import type { Serializer } from '../serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -61,7 +61,7 @@ export class ServiceCache<T = unknown> extends CacheView {
     };
     for (const cache of [this.#cache, this.#maintenance]) {
       for (const event of ['childAdded', 'childUpdated', 'childRemoved'] as const) cache.on(event, tell);
-      cache.on('error', (error) => tellError(this.#events, client, error));
+      cache.on('error', (error) => emitError(this.#events, client, error));
     }
   }
 

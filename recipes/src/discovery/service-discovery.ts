@@ -18,7 +18,7 @@ import {
   type SessionId,
   shareClasses,
 } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
@@ -373,7 +373,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     }
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
 
 shareClasses({ ServiceDiscovery });

@@ -95,7 +95,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
 
   /** Returns all available instances. A filter's error reaches the caller. */
   getAllInstances(): readonly ServiceInstance<T>[] {
-    return [...this.#givable()];
+    return [...this.#available()];
   }
 
   /** Returns the instance to use for the next call; undefined if there is none. Don't keep it: ask again. */
@@ -152,7 +152,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
   }
 
   #choose({ key }: GetInstanceOptions): ServiceInstance<T> | undefined {
-    const instances = this.#givable();
+    const instances = this.#available();
     if (instances.length === 0) return undefined;
     const instance =
       key === undefined
@@ -163,7 +163,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
   }
 
   /** Returns the same array until something changes, because this runs for every request of a service. */
-  #givable(): readonly ServiceInstance<T>[] {
+  #available(): readonly ServiceInstance<T>[] {
     const of = this.#cache.latest;
     const { revision } = this.#downInstances;
     if (of !== this.#usable.of || revision !== this.#usable.revision) {

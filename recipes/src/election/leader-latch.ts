@@ -21,7 +21,7 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { Contender } from '../ownership/contenders.ts';
 import { type Ownership, whenEnded } from '../ownership/ownership.ts';
@@ -91,8 +91,8 @@ export class LeaderLatch implements AsyncDisposable {
   #standing = new AbortController();
   /** Set while paused. Resolves when the latch has left the election. */
   #pause: Promise<void> | undefined;
-  #tellLeft: () => void = () => undefined;
-  #goOn: () => void = () => undefined;
+  #resolvePause: () => void = () => undefined;
+  #onResume: () => void = () => undefined;
   /** Pending calls of {@link leadership}. */
   readonly #waiters = new Set<Waiter>();
   readonly #expectedStart: ExpectedStart;
@@ -212,9 +212,9 @@ export class LeaderLatch implements AsyncDisposable {
     if (this.#state === 'CLOSED') return this.close();
     if (this.#pause === undefined) {
       this.#pause = new Promise((resolve) => {
-        this.#tellLeft = resolve;
+        this.#resolvePause = resolve;
       });
-      if (this.#state === 'LATENT') this.#tellLeft();
+      if (this.#state === 'LATENT') this.#resolvePause();
       this.#standing.abort(new RecipeStateError(`the latch at ${this.path} pauses`));
       this.#leadership?.end('RELEASED');
     }
@@ -226,8 +226,8 @@ export class LeaderLatch implements AsyncDisposable {
     if (this.#pause === undefined || this.#state === 'CLOSED') return;
     this.#pause = undefined;
     this.#standing = new AbortController();
-    this.#tellLeft();
-    this.#goOn();
+    this.#resolvePause();
+    this.#onResume();
   }
 
   /** Reads all participants, the leader first. */
@@ -278,7 +278,7 @@ export class LeaderLatch implements AsyncDisposable {
       for (;;) {
         const standing = this.#standing.signal;
         const askedAt = this.#client.clock.now();
-        const leadership = standing.aborted ? await this.#sitOut() : await this.#nextLeadership(standing);
+        const leadership = standing.aborted ? await this.#waitWhilePaused() : await this.#nextLeadership(standing);
         // Since the grant, the latch may have been closed, paused or disconnected.
         signal.throwIfAborted();
         if (standing.aborted || !leadership?.isHeld()) continue;
@@ -286,7 +286,7 @@ export class LeaderLatch implements AsyncDisposable {
         this.#lead(leadership);
         await whenEnded(leadership);
         this.#leadership = undefined;
-        if (!this.#isSilent) await this.#tellEnd(leadership);
+        if (!this.#isSilent) await this.#emitNotLeader(leadership);
       }
     } catch (error) {
       // Only closing the latch or its client ends the loop.
@@ -311,7 +311,7 @@ export class LeaderLatch implements AsyncDisposable {
   async #nextLeadership(signal: AbortSignal): Promise<Ownership | undefined> {
     try {
       return await traceWait(this.#recipe, signal, () =>
-        this.#contender.acquireAtLast({ signal, onRefusal: this.#onRefusal }),
+        this.#contender.acquireWithRetries({ signal, onRefusal: this.#onRefusal }),
       );
     } catch (error) {
       if (error === signal.reason) return undefined;
@@ -320,13 +320,13 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /** Leaves the election, and waits until the latch is resumed or closed. */
-  async #sitOut(): Promise<undefined> {
+  async #waitWhilePaused(): Promise<undefined> {
     await this.#contender.leave().catch(this.#report);
-    this.#tellLeft();
+    this.#resolvePause();
     if (this.#pause === undefined || this.#closing.signal.aborted) return;
     const stop: (() => void)[] = [];
     await new Promise<void>((resolve) => {
-      this.#goOn = resolve;
+      this.#onResume = resolve;
       stop.push(
         onAbort(this.#closing.signal, resolve),
         this.#client.on('lifecycle', () => resolve()),
@@ -337,7 +337,7 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /** Emits `notLeader` and waits for its listeners, so that their work stops before the next leader starts. */
-  async #tellEnd(leadership: Ownership): Promise<void> {
+  async #emitNotLeader(leadership: Ownership): Promise<void> {
     let unsubscribe: (() => void) | undefined;
     const interrupted = new Promise<void>((resolve) => {
       this.#stopWaitingForListeners = resolve;
@@ -382,7 +382,7 @@ export class LeaderLatch implements AsyncDisposable {
     for (const waiter of [...this.#waiters]) waiter.reject(this.#closing.signal.reason);
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
 
 shareClasses({ LeaderLatch });

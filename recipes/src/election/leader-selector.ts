@@ -19,7 +19,7 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { GrowingPause } from '../growing-pause.ts';
 import { Contender } from '../ownership/contenders.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
@@ -239,7 +239,7 @@ export class LeaderSelector implements AsyncDisposable {
   #acquire(signal: AbortSignal): Promise<Ownership> {
     return traceWait(this.#recipe, signal, () =>
       this.#isAutoRequeued
-        ? this.#contender.acquireAtLast({ signal, onRefusal: this.#report })
+        ? this.#contender.acquireWithRetries({ signal, onRefusal: this.#report })
         : this.#contender.acquire({ signal }),
     );
   }
@@ -279,7 +279,7 @@ export class LeaderSelector implements AsyncDisposable {
     }
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
 
 shareClasses({ LeaderSelector });

@@ -19,7 +19,7 @@ import {
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ContenderList } from '../ownership/contender-list.ts';
 import { childrenOf, type LineName, lineNameOf, lineUp } from '../ownership/contender-names.ts';
 import { Contender } from '../ownership/contenders.ts';
@@ -59,7 +59,7 @@ export interface LockEvents extends ErrorEvents {
   readonly revoke: readonly [held: Ownership];
 }
 
-interface LineLockOptions extends LockOptions, PlainNameOption {
+interface FairLockOptions extends LockOptions, PlainNameOption {
   /** Its name in logs and diagnostics. A lock without one is part of another recipe, and reports nothing. */
   readonly recipe?: string | undefined;
   readonly lineName: LineName;
@@ -72,7 +72,7 @@ interface LineLockOptions extends LockOptions, PlainNameOption {
 
 interface LockGrant {
   readonly znode: OwnedZnode;
-  readonly lock: LineLock;
+  readonly lock: FairLock;
   readonly log: OwnershipLog | undefined;
 }
 
@@ -85,16 +85,16 @@ export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
   return held === undefined || lock === undefined ? [] : [{ lock, held }];
 }
 
-export class LineLock implements InterProcessLock<Ownership> {
+export class FairLock implements InterProcessLock<Ownership> {
   readonly path: string;
   readonly #client: CuratorFramework;
-  readonly #options: LineLockOptions;
+  readonly #options: FairLockOptions;
   readonly #recipe: GrantingRecipe | undefined;
   readonly #events: EventSource<LockEvents>;
   /** The handles that have not ended. */
   readonly #held = new Set<Ownership>();
 
-  constructor(client: CuratorFramework, path: string, options: LineLockOptions) {
+  constructor(client: CuratorFramework, path: string, options: FairLockOptions) {
     checkRecipe(client, path);
     this.#events = eventsOf(client, ['revoke']);
     this.path = path;
@@ -159,7 +159,7 @@ export class LineLock implements InterProcessLock<Ownership> {
 
   /** Returns the caller's ownership of this lock, from `owner` or from the enclosing `using`. */
   holdOf(owner: Ownership | undefined): Ownership | undefined {
-    if (owner === undefined) return heldInScope(this, (other) => other instanceof LineLock && other.#admitsTo(this));
+    if (owner === undefined) return heldInScope(this, (other) => other instanceof FairLock && other.#admitsTo(this));
     const grant = grants.get(owner);
     if (grant === undefined) return undefined;
     return grant.lock.#admitsTo(this) ? owner : undefined;
@@ -169,7 +169,7 @@ export class LineLock implements InterProcessLock<Ownership> {
    * Whether holding this lock also grants `other`. Client and path decide, because programs may create an object per
    * call. A mutex and a read-write lock on one path are one lock, but a writer needs a separate znode to read.
    */
-  #admitsTo(other: LineLock): boolean {
+  #admitsTo(other: FairLock): boolean {
     if (this.#client !== other.#client || this.path !== other.path) return false;
     const [mine, wanted] = [this.#options.lineName, other.#options.lineName];
     return mine === wanted || mine === 'lock-' || (mine === '__WRIT__' && wanted === 'lock-');
@@ -258,5 +258,8 @@ export class LineLock implements InterProcessLock<Ownership> {
     return held;
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
+
+/** The former name, which programs may still import. */
+export { FairLock as LineLock };

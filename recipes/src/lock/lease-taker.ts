@@ -18,7 +18,7 @@ import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import { WakeUp } from '../wake-up.ts';
-import type { LineLock } from './fair-lock.ts';
+import type { FairLock } from './fair-lock.ts';
 
 /** A limit that may change: a `SharedCount`, say. */
 export interface SharedCountReader {
@@ -30,22 +30,22 @@ export interface LeaseTakerParts {
   readonly client: CuratorFramework;
   readonly path: string;
   readonly limit: SharedCountReader;
-  readonly exclusion: LineLock | undefined;
+  readonly exclusion: FairLock | undefined;
   readonly data: Uint8Array | string | undefined;
   readonly report: (error: unknown) => void;
 }
 
-export interface LeaseWish {
+export interface LeaseRequest {
   readonly quantity: number;
   readonly signal: AbortSignal;
   /** Whether the call may wait for leases, its turn and a connection. */
-  readonly isPatient: boolean;
+  readonly mayWait: boolean;
 }
 
 /** The state of one acquire. */
 export class LeaseTaker {
   readonly #parts: LeaseTakerParts;
-  readonly #wish: LeaseWish;
+  readonly #request: LeaseRequest;
   readonly #leasesPath: string;
   readonly #line: Contender;
   readonly #wakeUp: WakeUp;
@@ -55,15 +55,15 @@ export class LeaseTaker {
   /** The number of free leases in the latest list. */
   #room = 0;
   /** Whether the call is waiting for its turn. */
-  #isStanding = false;
+  #isWaitingForTurn = false;
   /** An attempt before our turn, started because another caller found free leases. */
   #early: Promise<readonly Ownership[] | undefined> | undefined;
   /** Ends the wait for our turn. */
   #enough = new AbortController();
 
-  constructor(parts: LeaseTakerParts, wish: LeaseWish) {
+  constructor(parts: LeaseTakerParts, request: LeaseRequest) {
     this.#parts = parts;
-    this.#wish = wish;
+    this.#request = request;
     this.#leasesPath = joinPath(parts.path, LEASES);
     this.#line = new Contender(parts.client, joinPath(parts.path, 'locks'), {
       lineName: 'lock-',
@@ -71,7 +71,7 @@ export class LeaseTaker {
       report: parts.report,
       beforeJoining: () => this.#giveBack(),
       onRoom: (room) => {
-        if (this.#isStanding && room >= this.#wish.quantity) this.#early ??= this.#takeEarly();
+        if (this.#isWaitingForTurn && room >= this.#request.quantity) this.#early ??= this.#takeEarly();
       },
     });
     this.#wakeUp = new WakeUp(parts.client.clock);
@@ -84,7 +84,7 @@ export class LeaseTaker {
       client.on('state', this.#wakeUp.call),
       client.on('lifecycle', this.#wakeUp.call),
       limit.on('change', this.#wakeUp.call),
-      onAbort(this.#wish.signal, this.#wakeUp.call),
+      onAbort(this.#request.signal, this.#wakeUp.call),
     ];
     try {
       for (;;) {
@@ -92,7 +92,7 @@ export class LeaseTaker {
         if (granted === undefined || granted.every((lease) => lease.isHeld())) return granted;
         // The leases were lost while we gave up our turn: start again.
         await this.#giveBack();
-        if (!this.#wish.isPatient) return undefined;
+        if (!this.#request.mayWait) return undefined;
       }
     } finally {
       for (const each of stop) each();
@@ -112,15 +112,15 @@ export class LeaseTaker {
   }
 
   async #takeInTurn(): Promise<readonly Ownership[] | undefined> {
-    const { signal, isPatient } = this.#wish;
+    const { signal, mayWait } = this.#request;
     for (;;) {
       this.#wakeUp.clear();
       signal.throwIfAborted();
       // A lost connection ends the turn too. Acquiring it again waits through the outage.
       if (!this.#turn?.isHeld()) {
-        const early = isPatient ? await this.#awaitTurn() : undefined;
+        const early = mayWait ? await this.#awaitTurn() : undefined;
         if (early !== undefined) return early;
-        if (!isPatient) this.#turn = await this.#line.tryAcquire({ signal });
+        if (!mayWait) this.#turn = await this.#line.tryAcquire({ signal });
         if (this.#turn === undefined) return undefined;
       }
       try {
@@ -128,17 +128,17 @@ export class LeaseTaker {
           const granted = this.#grant();
           if (granted !== undefined) {
             // Short leases end faster than turns pass, so offer the free ones to this client's waiters.
-            if (this.#room > 0) this.#line.callOthers(this.#room);
+            if (this.#room > 0) this.#line.offerLeases(this.#room);
             return granted;
           }
-        } else if (!isPatient) {
+        } else if (!mayWait) {
           return undefined;
         } else if (!(await this.#hasRoom({ watcher: this.#onReturned }))) {
           await this.#wakeUp.sleep();
         }
       } catch (error) {
         signal.throwIfAborted();
-        if (!isPatient || !isRetryable(error)) throw error;
+        if (!mayWait || !isRetryable(error)) throw error;
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       }
     }
@@ -150,28 +150,28 @@ export class LeaseTaker {
    */
   async #exclude(): Promise<boolean> {
     const { exclusion } = this.#parts;
-    const { signal, isPatient } = this.#wish;
+    const { signal, mayWait } = this.#request;
     const [lease] = this.#leases;
     if (exclusion === undefined || lease === undefined || lease.hasBase) return true;
-    const place = isPatient ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
-    if (place !== undefined) lease.standOn(place);
+    const place = mayWait ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
+    if (place !== undefined) lease.dependOn(place);
     return place !== undefined;
   }
 
   /** Waits until it is our turn. Resolves to leases if we got them before that. */
   async #awaitTurn(): Promise<readonly Ownership[] | undefined> {
-    const { signal } = this.#wish;
+    const { signal } = this.#request;
     const enough = new AbortController();
     this.#enough = enough;
     this.#early = undefined;
-    this.#isStanding = true;
+    this.#isWaitingForTurn = true;
     const stop = onAbort(signal, () => enough.abort(signal.reason));
     try {
       this.#turn = await this.#line.acquire({ signal: enough.signal });
-      this.#isStanding = false;
+      this.#isWaitingForTurn = false;
       return await this.#early;
     } catch (error) {
-      this.#isStanding = false;
+      this.#isWaitingForTurn = false;
       const granted = await this.#early;
       signal.throwIfAborted();
       if (granted === undefined) throw error;
@@ -204,7 +204,7 @@ export class LeaseTaker {
    */
   async #makeLeases(): Promise<boolean> {
     const { client, data } = this.#parts;
-    const { quantity, signal } = this.#wish;
+    const { quantity, signal } = this.#request;
     const making = Array.from({ length: quantity - this.#leases.length }, () =>
       client
         .create()
@@ -244,7 +244,7 @@ export class LeaseTaker {
     readonly watcher?: (event: WatchedEvent) => void;
   } = {}): Promise<readonly string[]> {
     const { client, report } = this.#parts;
-    const { signal } = this.#wish;
+    const { signal } = this.#request;
     const { names, strangers } = lineUp(await childrenOf(client, this.#leasesPath, { signal, watcher }), LEASE);
     reportUnknownChildren(report, UnknownContenderError, this.#leasesPath, strangers);
     return names;
@@ -263,7 +263,7 @@ export class LeaseTaker {
 
   /** Returns undefined if a lease is lost or uncertain. */
   #grant(): readonly Ownership[] | undefined {
-    if (this.#leases.length < this.#wish.quantity) return undefined;
+    if (this.#leases.length < this.#request.quantity) return undefined;
     const granted = this.#leases.map((lease) => lease.grant()).filter((ownership) => ownership !== undefined);
     return granted.length === this.#leases.length && granted.every((each) => each.isHeld()) ? granted : undefined;
   }

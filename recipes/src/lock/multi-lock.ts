@@ -25,7 +25,7 @@ import { runHoldingAll, type ScopeGrant } from '../ownership/reentrancy.ts';
 import { scopesOf } from './fair-lock.ts';
 import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from './lock.ts';
 import { InterProcessMutex } from './mutex.ts';
-import { HeldTogether, releaseAll } from './ownership-group.ts';
+import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 
 export interface MultiLockOptions {
   /**
@@ -43,7 +43,7 @@ const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag' });
  * await using held = await both.acquire({ timeoutMs: 5_000 });
  * ```
  */
-export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
+export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
   /** The paths of all locks, for error messages. */
   readonly path: string;
   readonly #client: CuratorFramework;
@@ -64,7 +64,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
   }
 
   /** Waits until all locks are granted. Rejects with the error of the lock that failed. */
-  async acquire(options: AcquireOptions = {}): Promise<HeldTogether> {
+  async acquire(options: AcquireOptions = {}): Promise<OwnershipGroup> {
     checkAcquireOptions('acquire', options);
     const { signal, timeoutMs } = options;
     return grantedInTime(
@@ -74,13 +74,13 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
   }
 
   /** Resolves to undefined, holding nothing, if any lock is not free. */
-  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<HeldTogether | undefined> {
+  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<OwnershipGroup | undefined> {
     const signal = checkSignalOption('tryAcquire(options)', options);
     return this.#wait('tryAcquire', { signal });
   }
 
   /** Acquires all, runs `work`, and releases; settles as `work` does. */
-  async using<T>(work: (held: HeldTogether) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
+  async using<T>(work: (held: OwnershipGroup) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
     return runAndRelease(held, {
       work: () => runHoldingAll(InterProcessMultiLock.#grantsOf(this, held), () => work(held)),
@@ -94,19 +94,21 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
 
   /** Returns the grants behind `held`, including those of nested multi locks. */
   static #grantsOf(this: void, lock: InterProcessLock, held: Held | undefined): ScopeGrant[] {
-    if (#locks in lock && held instanceof HeldTogether)
+    if (#locks in lock && held instanceof OwnershipGroup)
       return lock.#locks.flatMap((each, index) => InterProcessMultiLock.#grantsOf(each, held.parts[index]));
     return held instanceof Ownership ? [{ lock, held }, ...scopesOf(baseOf(held))] : [];
   }
 
-  #wait(method: 'acquire' | 'tryAcquire', limit: AcquireOptions): Promise<HeldTogether | undefined> {
-    const undo = (held: HeldTogether | undefined) => void held?.release().catch(this.#report);
+  #wait(method: 'acquire' | 'tryAcquire', limit: AcquireOptions): Promise<OwnershipGroup | undefined> {
+    const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
     return withinTime({ client: this.#client, path: this.path, ...limit, undo }, (signal) =>
       this.#acquireAll((lock) => lock[method]({ signal })),
     );
   }
 
-  async #acquireAll(acquire: (lock: InterProcessLock) => Promise<Held | undefined>): Promise<HeldTogether | undefined> {
+  async #acquireAll(
+    acquire: (lock: InterProcessLock) => Promise<Held | undefined>,
+  ): Promise<OwnershipGroup | undefined> {
     const granted: Held[] = [];
     const grants: ScopeGrant[] = [];
     const giveBack = () => releaseAll(granted).catch(this.#report);
@@ -124,7 +126,7 @@ export class InterProcessMultiLock implements InterProcessLock<HeldTogether> {
       await giveBack();
       throw error;
     }
-    return new HeldTogether(this.path, granted);
+    return new OwnershipGroup(this.path, granted);
   }
 
   readonly #report = (error: unknown): void => this.#client.reportError(error);

@@ -4,7 +4,7 @@
  */
 import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
-import { LineLock, type LockOptions } from './fair-lock.ts';
+import { FairLock, type LockOptions } from './fair-lock.ts';
 
 export interface MutexOptions extends LockOptions, PlainNameOption {}
 
@@ -20,7 +20,7 @@ const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true })
  * await store.write(row, { fencingToken: held.token });
  * ```
  */
-export class InterProcessMutex extends LineLock {
+export class InterProcessMutex extends FairLock {
   constructor(client: CuratorFramework, path: string, options: MutexOptions = {}) {
     checkOptions('new InterProcessMutex(client, path, options)', options, OPTIONS);
     checkPlainName(options.plainName);

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { OwnershipLostError } from '../ownership/ownership.ts';
-import { HeldTogether } from './ownership-group.ts';
+import { OwnershipGroup } from './ownership-group.ts';
 
 function makePart() {
   const controller = new AbortController();
@@ -26,7 +26,7 @@ describe('things held together', () => {
   ])('end once, with the first part that does, under %s', async (_, abortOfRuntime) => {
     AbortController.prototype.abort = abortOfRuntime;
     const parts = [makePart(), makePart()] as const;
-    const held = new HeldTogether('/both', parts);
+    const held = new OwnershipGroup('/both', parts);
     expect(held.isHeld()).toBe(true);
     parts[1].controller.abort(new OwnershipLostError('/second', 'LOST'));
     expect(held.isHeld()).toBe(false);
@@ -40,7 +40,7 @@ describe('things held together', () => {
     AbortController.prototype.abort = function (reason) {
       if (!this.signal.aborted) abort.call(this, reason);
     };
-    const held = new HeldTogether('/both', [makePart(), makePart()]);
+    const held = new OwnershipGroup('/both', [makePart(), makePart()]);
     await held.release();
     expect(held.signal.reason).toMatchObject({ path: '/both', reason: 'RELEASED' });
   });

@@ -8,7 +8,7 @@ import { shareClasses } from 'zookeeper-client-ts';
 import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 
-export class HeldTogether<Part extends Held = Held> implements Held {
+export class OwnershipGroup<Part extends Held = Held> implements Held {
   /** In the order in which they were granted. */
   readonly parts: readonly Part[];
   /** Fires with the reason of the first part that ends. */
@@ -48,7 +48,7 @@ export class HeldTogether<Part extends Held = Held> implements Held {
   }
 }
 
-shareClasses({ HeldTogether });
+shareClasses({ OwnershipGroup });
 
 /** Releases all, the last one first; rejects with the first failure when all have been tried. */
 export async function releaseAll(parts: readonly Held[]): Promise<void> {
@@ -56,3 +56,6 @@ export async function releaseAll(parts: readonly Held[]): Promise<void> {
   for (const part of parts.toReversed()) await part.release().catch((error) => failures.push(error));
   if (failures.length > 0) throw failures[0];
 }
+
+/** The former name, which programs may still import. */
+export { OwnershipGroup as HeldTogether };

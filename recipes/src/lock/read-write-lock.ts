@@ -23,7 +23,7 @@ import { ContenderList } from '../ownership/contender-list.ts';
 import { deleteNowOrLater, OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
-import { checkLockOptions, LineLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
+import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
 export class LockUpgradeError extends ZooKeeperError {
@@ -48,9 +48,9 @@ export class LockUpgradeError extends ZooKeeperError {
 export class InterProcessReadWriteLock {
   readonly path: string;
   /** The shared lock. The owner of the write lock acquires it at once. */
-  readonly readLock: LineLock;
+  readonly readLock: FairLock;
   /** The exclusive lock. It rejects the owner of the read lock with {@link LockUpgradeError}. */
-  readonly writeLock: LineLock;
+  readonly writeLock: FairLock;
   readonly #client: CuratorFramework;
   readonly #data: Uint8Array | string | undefined;
 
@@ -61,13 +61,13 @@ export class InterProcessReadWriteLock {
     this.path = path;
     this.#client = client;
     this.#data = typeof data === 'string' ? data : data?.slice();
-    this.readLock = new LineLock(client, path, {
+    this.readLock = new FairLock(client, path, {
       data: this.#data,
       lineName: READER,
       recipe: 'InterProcessReadWriteLock.readLock',
       placeFor: (options) => this.#placeForReader(options),
     });
-    this.writeLock = new LineLock(client, path, {
+    this.writeLock = new FairLock(client, path, {
       data: this.#data,
       lineName: WRITER,
       recipe: 'InterProcessReadWriteLock.writeLock',

@@ -10,18 +10,18 @@
  */
 import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
-import { LineLock } from './fair-lock.ts';
+import { FairLock } from './fair-lock.ts';
 import { InterProcessSemaphoreV2, type SemaphoreOptions } from './semaphore.ts';
 
 export class InterProcessSemaphoreMutex extends InterProcessSemaphoreV2 {
-  readonly #exclusion: LineLock;
+  readonly #exclusion: FairLock;
 
   constructor(client: CuratorFramework, path: string, options: SemaphoreOptions = {}) {
     super(client, path, 1, options);
-    this.#exclusion = new LineLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX });
+    this.#exclusion = new FairLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX });
   }
 
-  protected override get exclusion(): LineLock {
+  protected override get exclusion(): FairLock {
     return this.#exclusion;
   }
 }

@@ -30,7 +30,7 @@ import {
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
-import { type ErrorEvents, eventsOf, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ContenderList } from '../ownership/contender-list.ts';
 import { childrenOf, lineUp } from '../ownership/contender-names.ts';
 import { baseOf } from '../ownership/owned-znode.ts';
@@ -38,18 +38,18 @@ import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { runHoldingAll } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
-import { type LineLock, scopesOf } from './fair-lock.ts';
+import { type FairLock, scopesOf } from './fair-lock.ts';
 import {
   LEASE,
   LEASES,
+  type LeaseRequest,
   LeaseTaker,
   type LeaseTakerParts,
-  type LeaseWish,
   type SharedCountReader,
 } from './lease-taker.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
 import { readContender, waitForLock } from './lock-wait.ts';
-import { HeldTogether, releaseAll } from './ownership-group.ts';
+import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 
 export type { SharedCountReader };
 
@@ -98,7 +98,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   /**
    * A lock that a subclass holds with its lease, to exclude mutexes, read-write locks and elections on the same path.
    */
-  protected get exclusion(): LineLock | undefined {
+  protected get exclusion(): FairLock | undefined {
     return undefined;
   }
 
@@ -125,18 +125,18 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
    * @throws AcquireTimeoutError, ClientClosedError, server errors; InvalidArgumentError if `quantity` exceeds a fixed
    *   limit
    */
-  async acquireMany(quantity: number, options: AcquireOptions = {}): Promise<HeldTogether<Ownership>> {
+  async acquireMany(quantity: number, options: AcquireOptions = {}): Promise<OwnershipGroup<Ownership>> {
     if (!(Number.isSafeInteger(quantity) && quantity > 0))
       throw new InvalidArgumentError('quantity', `must be a whole number from 1 on, not ${quantity}`);
     if (this.#isFixed && quantity > this.#limit.getCount())
       throw new InvalidArgumentError('quantity', `${quantity} leases of ${this.#limit.getCount()} can't be granted`);
-    return new HeldTogether(this.path, await this.#acquire(quantity, options));
+    return new OwnershipGroup(this.path, await this.#acquire(quantity, options));
   }
 
   /** Resolves to undefined, leaving no znode, if no lease is free or another caller is taking one at that moment. */
   async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
-    return (await this.#take({ quantity: 1, isPatient: false }, { signal: options.signal }))?.[0];
+    return (await this.#take({ quantity: 1, mayWait: false }, { signal: options.signal }))?.[0];
   }
 
   /** Acquires a lease, runs `work`, and releases the lease; settles as `work` does. */
@@ -158,12 +158,12 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
     checkAcquireOptions('acquire', options);
     const { signal, timeoutMs } = options;
-    const leases = await this.#take({ quantity, isPatient: timeoutMs !== 0 }, { signal, timeoutMs });
+    const leases = await this.#take({ quantity, mayWait: timeoutMs !== 0 }, { signal, timeoutMs });
     return grantedInTime(leases, this.path);
   }
 
   #take(
-    wish: Omit<LeaseWish, 'signal'>,
+    request: Omit<LeaseRequest, 'signal'>,
     { signal, timeoutMs }: AcquireOptions,
   ): Promise<readonly Ownership[] | undefined> {
     const client = this.#client;
@@ -174,7 +174,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
     const findFirst = () => this.#findFirst();
     return waitForLock({ client, path, recipe, signal, timeoutMs, undo, findFirst }, async (signal) => {
-      const leases = await new LeaseTaker(this.#parts, { ...wish, signal }).take();
+      const leases = await new LeaseTaker(this.#parts, { ...request, signal }).take();
       for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
       return leases;
     });
@@ -200,7 +200,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     };
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
 
 shareClasses({ InterProcessSemaphoreV2 });

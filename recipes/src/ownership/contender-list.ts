@@ -31,7 +31,7 @@ export interface Waiter {
   behind: string | undefined;
   /** The waiter's predecessor from another client has left, so all earlier contenders may be gone too. */
   isNearFront: boolean;
-  /** See {@link ContenderList.callOurs}. */
+  /** See {@link ContenderList.offerLeases}. */
   readonly onRoom?: ((room: number) => void) | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface Ahead {
 
 /** One exists request costs about as many bytes as this many names in a list. */
 const NAMES_FOR_A_REQUEST = 3;
-/** Each call of {@link ContenderList.callOurs} may cost this many listed names, on average. */
+/** Each call of {@link ContenderList.offerLeases} may cost this many listed names, on average. */
 const NAMES_FOR_A_CALL = 10;
 
 const views = new WeakMap<CuratorFramework, Map<string, ContenderList>>();
@@ -67,7 +67,7 @@ export class ContenderList {
   #ours = new Map<string, Waiter>();
   #list: KnownList | undefined;
   #listing: Promise<KnownList> | undefined;
-  /** The calls of {@link callOurs} since it last listed the line. */
+  /** The calls of {@link offerLeases} since it last listed the line. */
   #calls = 0;
 
   private constructor(client: CuratorFramework, path: string, plainName: string | undefined) {
@@ -153,7 +153,7 @@ export class ContenderList {
    * one for each predecessor. A longer line is listed less often, so the cost per call stays constant.
    * @param leaving the contender that is about to leave the line
    */
-  async callOurs(room: number, leaving: string): Promise<void> {
+  async offerLeases(room: number, leaving: string): Promise<void> {
     if (++this.#calls * NAMES_FOR_A_CALL > (this.#list?.names.length ?? 0)) {
       await this.list();
       this.#calls = 0;

@@ -53,13 +53,13 @@ export interface ContenderOptions extends PlainNameOption {
   readonly report: (error: unknown) => void;
   /** See {@link OwnedZnodeOptions}. */
   readonly onData?: OwnedZnodeOptions['onData'];
-  /** See {@link ContenderList.callOurs}. */
+  /** See {@link ContenderList.offerLeases}. */
   readonly onRoom?: Waiter['onRoom'];
   /** Awaited each time before it joins the line, also when it has lost a place in it. */
   readonly beforeJoining?: (() => Promise<void>) | undefined;
 }
 
-export interface AtLastOptions {
+export interface RetryingOptions {
   readonly signal: AbortSignal;
   readonly onRefusal: (error: unknown) => void;
 }
@@ -149,7 +149,7 @@ export class Contender {
    * Repeats {@link acquire} until it succeeds, for long-lived participants. A non-retryable error, such as a missing
    * permission, goes to `onRefusal`. It is retried too, because an operator may fix its cause.
    */
-  async acquireAtLast({ signal, onRefusal }: AtLastOptions): Promise<Ownership> {
+  async acquireWithRetries({ signal, onRefusal }: RetryingOptions): Promise<Ownership> {
     for (;;) {
       try {
         return await this.acquire({ signal });
@@ -169,10 +169,10 @@ export class Contender {
     await znode?.delete();
   }
 
-  /** See {@link ContenderList.callOurs}. Harmless if it fails: every waiter still gets its turn. */
-  callOthers(room: number): void {
+  /** See {@link ContenderList.offerLeases}. Harmless if it fails: every waiter still gets its turn. */
+  offerLeases(room: number): void {
     ContenderList.of(this.#client, this.#path)
-      ?.callOurs(room, nameOf(this.#znode?.path ?? ''))
+      ?.offerLeases(room, nameOf(this.#znode?.path ?? ''))
       .catch(() => undefined);
   }
 
@@ -267,13 +267,13 @@ export class Contender {
 
   async #lookFrom(waiter: PresentWaiter, { view, signal, isSeen }: LookOptions): Promise<Look> {
     const { znode } = waiter;
-    if (znode.sessionId !== this.#client.sessionId) return this.#forsake();
+    if (znode.sessionId !== this.#client.sessionId) return this.#abandon();
     const ahead = await view.aheadOf(waiter, signal);
     // Our znode is not in the list, so it may be gone.
-    if (ahead === undefined) return this.#forsake();
+    if (ahead === undefined) return this.#abandon();
     this.#warnings.checkList(ahead.list);
     const isThere = isSeen || ahead.isSeen || ahead.nearest !== undefined || (await this.#isThere(znode, signal));
-    return isThere ? this.#conclude(znode, ahead.nearest) : this.#forsake();
+    return isThere ? this.#conclude(znode, ahead.nearest) : this.#abandon();
   }
 
   /** Whether our znode is there. Asks for it unless it is watched. */
@@ -283,10 +283,10 @@ export class Contender {
 
   /** Decides between granting and waiting, after the server has confirmed our znode and its predecessor. */
   #conclude(znode: OwnedZnode, nearest: string | undefined): Look | Promise<Look> {
-    if (znode.sessionId !== this.#client.sessionId) return this.#forsake();
+    if (znode.sessionId !== this.#client.sessionId) return this.#abandon();
     if (nearest !== undefined) return { kind: 'behind', znode, name: nearest };
     const ownership = znode.grant();
-    if (ownership === undefined) return this.#forsake();
+    if (ownership === undefined) return this.#abandon();
     // The ownership is already uncertain.
     if (!ownership.isHeld()) return { kind: 'nothing', timeoutMs: PAUSE_MS };
     this.#stopWaiting({ isGranted: true });
@@ -294,7 +294,7 @@ export class Contender {
   }
 
   /** Abandons a znode that is gone or belongs to an earlier session, and deletes it if it still exists. */
-  async #forsake(): Promise<Look> {
+  async #abandon(): Promise<Look> {
     await this.leave().catch(this.#options.report);
     return { kind: 'again' };
   }
@@ -317,7 +317,7 @@ export class Contender {
         this.#isThere(znode, signal),
         this.#watch(joinPath(this.#path, name), signal),
       ]);
-      if (!isThere) await this.#forsake();
+      if (!isThere) await this.#abandon();
       else if (isAheadThere) await this.#wakeUp.sleep();
       else this.#onGone(name);
     } catch (error) {

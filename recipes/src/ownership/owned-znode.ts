@@ -35,7 +35,7 @@ export interface OwnedZnodeOptions {
 
 const bases = new WeakMap<Ownership, Ownership>();
 
-/** Returns the ownership that `held` depends on, see {@link OwnedZnode.standOn}. */
+/** Returns the ownership that `held` depends on, see {@link OwnedZnode.dependOn}. */
 export const baseOf = (held: Ownership): Ownership | undefined => bases.get(held);
 
 /** An ephemeral znode of this process. It can grant ownership repeatedly while it exists. */
@@ -51,7 +51,7 @@ export class OwnedZnode {
   readonly #handles = new Set<Ownership>();
   /** One watch at a time: it outlives outages and claims, so asking for another each time would pile them up. */
   #isWatched = false;
-  /** See {@link standOn}. */
+  /** See {@link dependOn}. */
   #base: Ownership | undefined;
   /** Present from when we have given the znode up, although it may still be there. */
   #deletion: Promise<void> | undefined;
@@ -79,7 +79,7 @@ export class OwnedZnode {
   }
 
   /** Makes later grants depend on `base`: they use its token and end with it. Deleting the znode releases `base`. */
-  standOn(base: Ownership): void {
+  dependOn(base: Ownership): void {
     this.#base = base;
     const end = ({ reason }: AbortSignal) => {
       if (this.#base === base) this.#end(reason instanceof OwnershipLostError ? reason.reason : 'LOST');
@@ -87,7 +87,7 @@ export class OwnedZnode {
     base.signal.addEventListener('abort', () => end(base.signal), { once: true });
   }
 
-  /** Whether the base from {@link standOn} is held. */
+  /** Whether the base from {@link dependOn} is held. */
   get hasBase(): boolean {
     return this.#base?.isHeld() ?? false;
   }

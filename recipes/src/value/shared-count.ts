@@ -3,7 +3,7 @@
  * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
 import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';
 import type { RecipeState } from '../recipe-state.ts';
@@ -34,7 +34,7 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
     this.#events = eventsOf(client, ['change']);
     this.#value = new SharedValue(client, path, seed, { serializer: int32 });
     this.#value.on('change', ({ value }) => this.#events.emit('change', value));
-    this.#value.on('error', (error) => tellError(this.#events, client, error));
+    this.#value.on('error', (error) => emitError(this.#events, client, error));
   }
 
   get path(): string {

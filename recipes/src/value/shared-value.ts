@@ -31,7 +31,7 @@ import type { ChildData } from '../cache/curator-cache.ts';
 import { NodeCache } from '../cache/node-cache.ts';
 import { doneUnlessSlow } from '../closing.ts';
 import { Backoff } from '../conflict-backoff.ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { bytes, deserialize, type OptionsFor, type Serializer } from '../serializer.ts';
@@ -298,7 +298,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     if (this.#isStarted) this.#events.emit('change', this.#current);
   }
 
-  readonly #report = (error: unknown): void => tellError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 
   #assertStarted(): void {
     if (this.#isStarted && this.state === 'STARTED') return;

@@ -16,7 +16,7 @@ import {
 } from 'zookeeper-client-ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { doneUnlessSlow } from '../closing.ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer.ts';
@@ -83,7 +83,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     this.#cache.on('childAdded', tell);
     this.#cache.on('childUpdated', tell);
     this.#cache.on('childRemoved', tell);
-    for (const part of [this.#node, this.#cache]) part.on('error', (error) => tellError(this.#events, client, error));
+    for (const part of [this.#node, this.#cache]) part.on('error', (error) => emitError(this.#events, client, error));
   }
 
   get state(): RecipeState {

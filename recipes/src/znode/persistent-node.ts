@@ -38,7 +38,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from '../closing.ts';
-import { type ErrorEvents, eventsOf, mayBeIgnored, tellError } from '../error-events.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
@@ -210,7 +210,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   /** Lets a recipe that wraps this node emit an `error` event. */
   report(error: unknown): void {
-    tellError(this.#events, this.#client, error);
+    emitError(this.#events, this.#client, error);
   }
 
   /**

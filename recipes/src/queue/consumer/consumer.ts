@@ -26,7 +26,7 @@ import type { Ownership } from '../../ownership/ownership.ts';
 import { WakeUp } from '../../wake-up.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';
-import { type QueueMessage, TakenZnode } from '../item/message.ts';
+import { type QueueMessage, ZnodeInHand } from '../item/message.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
@@ -368,7 +368,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     slot.held = of.held;
     // The messages of a deleted znode can be settled independently.
     const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
-    slot.messages = znodes.flatMap((items) => new TakenZnode({ ...of, items, hasErrorPath }).messages);
+    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);

@@ -62,7 +62,7 @@ export interface ReadItem<T> {
   readonly trace?: TraceHeaders | undefined;
 }
 
-export interface TakenZnodeOptions<T> {
+export interface ZnodeInHandOptions<T> {
   readonly path: string;
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
@@ -72,14 +72,14 @@ export interface TakenZnodeOptions<T> {
 }
 
 /** A taken znode and the verdicts on its messages. */
-export class TakenZnode<T> {
+export class ZnodeInHand<T> {
   readonly messages: readonly QueueMessage<T>[];
-  readonly #options: TakenZnodeOptions<T>;
+  readonly #options: ZnodeInHandOptions<T>;
   /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
   #settling: Promise<void> | undefined;
 
-  constructor(options: TakenZnodeOptions<T>) {
+  constructor(options: ZnodeInHandOptions<T>) {
     const { items, path, held } = options;
     this.#options = options;
     this.messages = items.map(({ value, trace }, index) => ({
