@@ -376,7 +376,7 @@ export class QuorumPeer {
     return [{ kind: 'close', link, reason: NOT_LEADING }];
   }
 
-  // --- election -----------------------------------------------------------------------------------------------------
+  // --- election ------------------------------------------------------------------------------------------------------
 
   #onNotification(from: ServerId, notification: Notification, now: Millis): Output[] {
     const status = this.#status;
@@ -456,7 +456,7 @@ export class QuorumPeer {
     return [...closes, ...this.#follow(learner.start(), now)];
   }
 
-  // --- outputs of Leader and Learner ---
+  // --- outputs of Leader and Learner ---------------------------------------------------------------------------------
 
   #follow(outputs: ZabOutput[], now: Millis): Output[] {
     // Fast path: most outputs don't affect this state machine.

@@ -23,7 +23,7 @@ export async function listenLocally(address: string, greeting: string): Promise<
   const server = createServer((connection) => {
     connections.add(connection);
     connection.on('close', () => connections.delete(connection));
-    connection.on('error', () => undefined); // Who has gone needs no greeting.
+    connection.on('error', () => undefined); // A disconnected peer needs no greeting.
     connection.unref();
     connection.resume();
     connection.write(greeting);

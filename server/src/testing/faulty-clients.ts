@@ -74,7 +74,7 @@ class FaultyStream implements Stream, StreamHandler {
     this.#handler?.onClose(error);
   }
 
-  // --- requests -------------------------------------------------------------------------------------------------------
+  // --- requests ------------------------------------------------------------------------------------------------------
 
   onBytes(bytes: Uint8Array): void {
     this.#received = this.#received.length === 0 ? viewOf(bytes) : Buffer.concat([this.#received, bytes]);
@@ -116,7 +116,7 @@ class FaultyStream implements Stream, StreamHandler {
     return effect.kind === 'refused' ? harmless(xid) : frame;
   }
 
-  // --- answers --------------------------------------------------------------------------------------------------------
+  // --- answers -------------------------------------------------------------------------------------------------------
 
   /** The server writes whole frames. */
   write(bytes: Uint8Array): void {

@@ -184,7 +184,7 @@ export class TestingCluster implements AsyncDisposable {
    * await cluster.kill(old);
    * const leader = await cluster.newLeader({ not: old });
    * ```
-   * @returns its number, when the servers serve with it as {@link established} says
+   * @returns the new leader's id, once the cluster is {@link established}
    * @throws TestingClusterStateError after 30 s
    */
   async newLeader(options: { readonly not: number }): Promise<number> {

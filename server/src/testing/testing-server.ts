@@ -174,8 +174,8 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /**
-   * Replaces the tree with a fresh one that holds the given znodes. Use it between tests: `await server.reset({
-   * '/config/limit': '10' })`.
+   * Replaces the tree with a fresh one that holds the given znodes. Use it between tests:
+   * `await server.reset({ '/config/limit': '10' })`.
    *
    * Clients keep their connections and sessions. They see one transaction that deletes all znodes and creates the new
    * ones, so watches fire. Lock holders and leaders lose ownership (`NODE_DELETED`). Waiters and election participants
