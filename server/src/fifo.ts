@@ -7,7 +7,7 @@
  */
 export class Fifo<T> implements Iterable<T> {
   /** Its length is a power of two. Only the `length` slots from `#head` on hold items. */
-  #ring: (T | undefined)[] = new Array(LENGTH_AT_FIRST).fill(undefined);
+  #ring: (T | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
   #head = 0;
   #length = 0;
 
@@ -73,4 +73,4 @@ export class Fifo<T> implements Iterable<T> {
   }
 }
 
-const LENGTH_AT_FIRST = 64;
+const INITIAL_CAPACITY = 64;

@@ -49,12 +49,12 @@ export interface QuorumPeerOptions {
 }
 
 /** This many failed attempts are retried immediately. After that, a server backs off to spare its peers. */
-const FAILURES_AT_ONCE = 3;
+const IMMEDIATE_RETRIES = 3;
 /** The first back-off. It doubles each time, up to one tick. */
-const REST_MS_MIN = 50;
+const BACKOFF_MS_MIN = 50;
 
 /** Outputs that `QuorumPeer` must see before they are passed on. */
-const CONCERNS_PEER: ReadonlySet<ZabOutput['kind']> = new Set([
+const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
   ...(['saveEpoch', 'truncate', 'receiveSnapshot', 'established', 'abandoned'] as const),
 ]);
 
@@ -94,7 +94,7 @@ export class QuorumPeer {
    * Learners that connected before this server finished its own election; servers finish at different times. Cleared
    * when the election ends. Apache ZooKeeper listens only once it leads, so its learners must redial.
    */
-  readonly #early = new Map<LinkId, QuorumMessage>();
+  readonly #earlyLearners = new Map<LinkId, QuorumMessage>();
   /** The last notification that each member sent while this server was settling. The next election reads them. */
   readonly #unread = new Map<ServerId, Notification>();
   /** Outstanding epoch writes and history changes. The next election waits for them. */
@@ -268,19 +268,19 @@ export class QuorumPeer {
         return [];
       case 'logSearched':
         if (this.#status.kind !== 'leading') return [];
-        return this.#follow(this.#status.leader.onLogSearched(input.link, input.place, now), now);
+        return this.#intercept(this.#status.leader.onLogSearched(input.link, input.place, now), now);
       case 'historySent':
         if (this.#status.kind !== 'leading') return [];
-        return this.#follow(this.#status.leader.onHistorySent(input.link, now), now);
+        return this.#intercept(this.#status.leader.onHistorySent(input.link, now), now);
       case 'linkOpened':
         if (this.#status.kind === 'learning')
-          return this.#follow(this.#status.learner.onLinkOpened(input.link, now), now);
+          return this.#intercept(this.#status.learner.onLinkOpened(input.link, now), now);
         return [{ kind: 'close', link: input.link, reason: 'not needed any more' }];
       case 'linkClosed':
         if (this.#status.kind === 'learning')
-          return this.#follow(this.#status.learner.onLinkClosed(input.link, now), now);
-        this.#early.delete(input.link);
-        if (this.#status.kind === 'leading') return this.#follow(this.#status.leader.onLinkClosed(input.link), now);
+          return this.#intercept(this.#status.learner.onLinkClosed(input.link, now), now);
+        this.#earlyLearners.delete(input.link);
+        if (this.#status.kind === 'leading') return this.#intercept(this.#status.leader.onLinkClosed(input.link), now);
         return [];
       default:
         return assertNever(input);
@@ -304,7 +304,7 @@ export class QuorumPeer {
       return [{ kind: 'append', proposal }];
     }
     assert(status.kind === 'leading', 'ZAB-1: only a leader proposes');
-    return this.#follow(status.leader.propose(proposal), now);
+    return this.#intercept(status.leader.propose(proposal), now);
   }
 
   #sync(id: number, clockMs: Millis): Output[] {
@@ -320,9 +320,9 @@ export class QuorumPeer {
       case 'alone':
         return status.broadcast.onAck(this.#self, zxid);
       case 'leading':
-        return this.#follow(status.leader.onSynced(zxid), now);
+        return this.#intercept(status.leader.onSynced(zxid), now);
       case 'learning':
-        return this.#follow(status.learner.onSynced(), now);
+        return this.#intercept(status.learner.onSynced(), now);
       default:
         return this.#settle(now);
     }
@@ -330,8 +330,8 @@ export class QuorumPeer {
 
   #onEpochSaved(which: EpochKind, now: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'leading') return this.#follow(status.leader.onEpochSaved(which), now);
-    if (status.kind === 'learning') return this.#follow(status.learner.onEpochSaved(which), now);
+    if (status.kind === 'leading') return this.#intercept(status.leader.onEpochSaved(which), now);
+    if (status.kind === 'learning') return this.#intercept(status.learner.onEpochSaved(which), now);
     return this.#settle(now);
   }
 
@@ -351,9 +351,9 @@ export class QuorumPeer {
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
       case 'leading':
-        return this.#follow(status.leader.onTick(now, clockMs), now);
+        return this.#intercept(status.leader.onTick(now, clockMs), now);
       case 'learning':
-        return this.#follow(
+        return this.#intercept(
           status.learner.onTick(now, () => this.nextLink()),
           now,
         );
@@ -364,15 +364,15 @@ export class QuorumPeer {
 
   #onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'leading') return this.#follow(status.leader.onMessage(link, message, now, clockMs), now);
+    if (status.kind === 'leading') return this.#intercept(status.leader.onMessage(link, message, now, clockMs), now);
     if (status.kind === 'learning' && link === status.learner.link) {
-      return this.#follow(status.learner.onMessage(link, message, now, clockMs), now);
+      return this.#intercept(status.learner.onMessage(link, message, now, clockMs), now);
     }
-    if (status.kind === 'looking' && message.kind === 'learnerInfo' && !this.#early.has(link)) {
-      this.#early.set(link, message);
+    if (status.kind === 'looking' && message.kind === 'learnerInfo' && !this.#earlyLearners.has(link)) {
+      this.#earlyLearners.set(link, message);
       return [];
     }
-    this.#early.delete(link);
+    this.#earlyLearners.delete(link);
     return [{ kind: 'close', link, reason: NOT_LEADING }];
   }
 
@@ -382,7 +382,7 @@ export class QuorumPeer {
     const status = this.#status;
     if (status.kind === 'looking') {
       // A notification from a non-voter is only a query.
-      if (!this.#ensemble.isVoter(from)) return [this.#election.tell(from)] as Output[];
+      if (!this.#ensemble.isVoter(from)) return [this.#election.notify(from)] as Output[];
       return this.#elect(this.#election.onNotification(from, notification, now), now);
     }
     if (status.kind === 'settling' && this.#ensemble.member(from) !== undefined) this.#unread.set(from, notification);
@@ -407,8 +407,9 @@ export class QuorumPeer {
 
   /** Starts an election once disk writes have finished and the back-off has passed. */
   #look(now: Millis): Output[] {
-    const restMs = this.#failures <= FAILURES_AT_ONCE ? 0 : REST_MS_MIN * 2 ** (this.#failures - FAILURES_AT_ONCE - 1);
-    this.#status = { kind: 'settling', until: now + Math.min(restMs, this.#timing.tickTimeMs) };
+    const backoffMs =
+      this.#failures <= IMMEDIATE_RETRIES ? 0 : BACKOFF_MS_MIN * 2 ** (this.#failures - IMMEDIATE_RETRIES - 1);
+    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs) };
     return this.#settle(now);
   }
 
@@ -441,26 +442,26 @@ export class QuorumPeer {
       version: this.#version,
       now,
     };
-    const early = [...this.#early];
-    this.#early.clear();
+    const early = [...this.#earlyLearners];
+    this.#earlyLearners.clear();
     if (vote.leader === this.#self) {
       const leader = new Leader({ ...options, counterMax: this.#counterMax });
       this.#status = { kind: 'leading', leader, vote };
       const outputs = [...leader.start(), ...early.flatMap(([from, message]) => leader.onMessage(from, message, now))];
-      return this.#follow(outputs, now);
+      return this.#intercept(outputs, now);
     }
     const link = this.nextLink();
     const learner = new Learner({ ...options, isVoter: this.#isVoter, leader: vote.leader, link });
     this.#status = { kind: 'learning', learner, vote };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
-    return [...closes, ...this.#follow(learner.start(), now)];
+    return [...closes, ...this.#intercept(learner.start(), now)];
   }
 
   // --- outputs of Leader and Learner ---------------------------------------------------------------------------------
 
-  #follow(outputs: ZabOutput[], now: Millis): Output[] {
+  #intercept(outputs: ZabOutput[], now: Millis): Output[] {
     // Fast path: most outputs don't affect this state machine.
-    if (!outputs.some(({ kind }) => CONCERNS_PEER.has(kind))) return outputs as Output[];
+    if (!outputs.some(({ kind }) => INTERCEPTED.has(kind))) return outputs as Output[];
     return outputs.flatMap((output): Output[] => {
       switch (output.kind) {
         case 'saveEpoch':

@@ -121,7 +121,7 @@ export class FastLeaderElection {
     if (now < this.#repeatAt) return [];
     this.#repeatMs = Math.min(this.#repeatMs * 2, this.#timing.repeatMsMax);
     this.#repeatAt = now + this.#repeatMs;
-    return this.#tellAll();
+    return this.#notifyAll();
   }
 
   /** Marks `server` as unreachable, so that the election doesn't wait for its vote. */
@@ -150,7 +150,7 @@ export class FastLeaderElection {
   }
 
   /** Builds a notification with the current vote. */
-  tell(to: ServerId): ElectionOutput {
+  notify(to: ServerId): ElectionOutput {
     const { leader, zxid, peerEpoch } = this.#proposal;
     const configuration = this.#ensemble.text;
     return {
@@ -175,7 +175,7 @@ export class FastLeaderElection {
       this.#received.clear();
       outputs.push(...this.#propose(this.#better(notification, this.#initial)));
     } else if (notification.round < this.#round) {
-      return [this.tell(from)];
+      return [this.notify(from)];
     } else if (isBetter(notification, this.#proposal, this.#weightOf)) {
       outputs.push(...this.#propose(notification));
     }
@@ -186,7 +186,7 @@ export class FastLeaderElection {
   /** Ends the election if a quorum agrees: now if no better vote can come, otherwise after the final wait. */
   #decide(now: Millis): ElectionOutput[] {
     const isAgreed = this.#ensemble.hasQuorum((voter) => this.#proposes(voter));
-    if (isAgreed && !this.#ensemble.voters.some((voter) => this.#mayKnowBetter(voter))) {
+    if (isAgreed && !this.#ensemble.voters.some((voter) => this.#mayStillVote(voter))) {
       return this.#elect(this.#proposal);
     }
     this.#finalAt = isAgreed ? Math.min(this.#finalAt, now + this.#timing.finalWaitMs) : Number.POSITIVE_INFINITY;
@@ -194,7 +194,7 @@ export class FastLeaderElection {
   }
 
   /** Whether the voter seems reachable and has not voted in this round. */
-  #mayKnowBetter(voter: ServerId): boolean {
+  #mayStillVote(voter: ServerId): boolean {
     if (voter === this.#self || this.#unreachable.has(voter)) return false;
     return this.#received.get(voter)?.round !== this.#round;
   }
@@ -236,11 +236,11 @@ export class FastLeaderElection {
   #propose({ leader, zxid, peerEpoch }: Vote): ElectionOutput[] {
     this.#proposal = { leader, zxid, peerEpoch };
     this.#finalAt = Number.POSITIVE_INFINITY;
-    return this.#tellAll();
+    return this.#notifyAll();
   }
 
-  #tellAll(): ElectionOutput[] {
-    return this.#ensemble.voters.filter((voter) => voter !== this.#self).map((voter) => this.tell(voter));
+  #notifyAll(): ElectionOutput[] {
+    return this.#ensemble.voters.filter((voter) => voter !== this.#self).map((voter) => this.notify(voter));
   }
 
   #elect({ leader, zxid, peerEpoch }: Vote): ElectionOutput[] {

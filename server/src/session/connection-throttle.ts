@@ -89,7 +89,7 @@ export class ConnectionThrottle {
   take(which: keyof SessionWeights, now: Millis): boolean {
     if (this.#tokensMax === 0) return true;
     this.#fill(now);
-    if (this.#isOutOfLuck(now)) return false;
+    if (this.#dropsAtRandom(now)) return false;
     const needed = this.#limits.weights?.[which] ?? 1;
     if (this.#tokens < needed) return false;
     this.#tokens -= needed;
@@ -104,7 +104,7 @@ export class ConnectionThrottle {
     this.#filledAt = now;
   }
 
-  #isOutOfLuck(now: Millis): boolean {
+  #dropsAtRandom(now: Millis): boolean {
     const { freezeTimeMs, dropIncrease, dropDecrease, decreaseRatio } = this.#limits;
     if (freezeTimeMs === -1) return false;
     if (now - this.#chanceChangedAt > freezeTimeMs) {

@@ -56,7 +56,7 @@ const OPTIONS = new Set<keyof TestingClusterOptions>(['observers', 'dataDir', 't
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 const CHECK_EVERY_MS = 5;
 
-const aMoment = (): Promise<void> =>
+const nextPoll = (): Promise<void> =>
   new Promise((resolve) => {
     const clock = new SystemClock();
     clock.setAlarm(clock.now() + CHECK_EVERY_MS, resolve);
@@ -208,7 +208,7 @@ export class TestingCluster implements AsyncDisposable {
         const wanted = not === undefined ? 'not all servers serve' : `no other server than ${not} leads`;
         throw new TestingClusterStateError(`${wanted} within ${ESTABLISHED_MS_MAX} ms (${roles})`);
       }
-      await aMoment();
+      await nextPoll();
     }
   }
 
@@ -345,13 +345,13 @@ export class TestingCluster implements AsyncDisposable {
   }
 
   /** Waits until the condition holds on all serving members. */
-  async #everywhere(isSo: (database: Database) => boolean): Promise<void> {
+  async #everywhere(condition: (database: Database) => boolean): Promise<void> {
     const isBehind = ({ id, running }: ClusterServer): boolean =>
       running !== undefined &&
       !running.machine.isPaused &&
       this.roleOf(id) !== undefined &&
-      !isSo(running.server.database);
-    while (this.#servers.some(isBehind)) await aMoment();
+      !condition(running.server.database);
+    while (this.#servers.some(isBehind)) await nextPoll();
   }
 
   /** Stops all servers permanently. In-memory data is lost, and a `dataDir` stays. May be called twice. */

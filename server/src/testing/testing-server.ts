@@ -216,8 +216,8 @@ export class TestingServer implements AsyncDisposable {
   }
 
   /** Waits until the condition holds or the server has stopped. */
-  async #until(isSo: () => boolean): Promise<void> {
-    while (!isSo() && this.#state.kind === 'running') {
+  async #until(condition: () => boolean): Promise<void> {
+    while (!condition() && this.#state.kind === 'running') {
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
     }
   }

@@ -77,19 +77,19 @@ export class WatchTable<W> {
   trigger({ type, path }: WatchedChange, deliver: (watcher: W, type: EventType, path: string) => void): void {
     if (this.#watches === 0) return;
     const here = this.#watchersAt.get(path);
-    const mayMeetTwice = this.#recursive > 0 || (type === EventType.NodeDeleted && here !== undefined);
-    const told = mayMeetTwice ? new Set<W>() : undefined;
-    if (here !== undefined) this.#fire(path, here, { type, of: DATA_EVENT, told }, deliver);
-    if (told !== undefined && this.#recursive > 0) this.#fireAbove(path, type, told, deliver);
+    const mayMatchTwice = this.#recursive > 0 || (type === EventType.NodeDeleted && here !== undefined);
+    const notified = mayMatchTwice ? new Set<W>() : undefined;
+    if (here !== undefined) this.#fire(path, here, { type, of: DATA_EVENT, notified }, deliver);
+    if (notified !== undefined && this.#recursive > 0) this.#fireAbove(path, type, notified, deliver);
     if (type === EventType.NodeDataChanged) return;
     // Child watchers of a deleted znode also get NodeDeleted, unless a data watch has already sent it.
     if (type === EventType.NodeDeleted && here !== undefined) {
-      this.#fire(path, here, { type, of: Bit.child, told }, deliver);
+      this.#fire(path, here, { type, of: Bit.child, notified }, deliver);
     }
     if (path === '/') return;
     const parent = parentOf(path);
     const above = this.#watchersAt.get(parent);
-    const childEvent = { type: EventType.NodeChildrenChanged, of: CHILD_EVENT, told: undefined };
+    const childEvent = { type: EventType.NodeChildrenChanged, of: CHILD_EVENT, notified: undefined };
     if (above !== undefined) this.#fire(parent, above, childEvent, deliver);
   }
 
@@ -218,15 +218,15 @@ export class WatchTable<W> {
   #fire(
     path: string,
     watchers: Map<W, number>,
-    { type, of, told }: { type: EventType; of: number; told: Set<W> | undefined },
+    { type, of, notified }: { type: EventType; of: number; notified: Set<W> | undefined },
     deliver: (watcher: W, type: EventType, path: string) => void,
   ): void {
     for (const [watcher, bits] of watchers) {
-      const met = bits & of;
-      if (met === 0) continue;
-      if (met & ONE_SHOT) this.#reduce(path, watchers, watcher, bits, met & ONE_SHOT);
-      if (told?.has(watcher)) continue;
-      told?.add(watcher);
+      const matched = bits & of;
+      if (matched === 0) continue;
+      if (matched & ONE_SHOT) this.#reduce(path, watchers, watcher, bits, matched & ONE_SHOT);
+      if (notified?.has(watcher)) continue;
+      notified?.add(watcher);
       deliver(watcher, type, path);
     }
   }
@@ -235,13 +235,13 @@ export class WatchTable<W> {
   #fireAbove(
     path: string,
     type: EventType,
-    told: Set<W>,
+    notified: Set<W>,
     deliver: (watcher: W, type: EventType, path: string) => void,
   ): void {
     for (const at of this.#recursivePaths.candidatesAbove(path)) {
       for (const [watcher, bits] of this.#watchersAt.get(at) ?? []) {
-        if ((bits & Bit.recursive) === 0 || told.has(watcher)) continue;
-        told.add(watcher);
+        if ((bits & Bit.recursive) === 0 || notified.has(watcher)) continue;
+        notified.add(watcher);
         deliver(watcher, type, path);
       }
     }

@@ -91,7 +91,7 @@ export class Leader {
   /** Voters that have accepted the new epoch and whose history was checked. */
   readonly #acceptors = new Set<ServerId>();
   /** Voters that have durably stored the epoch's initial history. */
-  readonly #beginners = new Set<ServerId>();
+  readonly #syncedVoters = new Set<ServerId>();
   #epoch: Epoch;
   #phase: Phase = { kind: 'discovery' };
   /** The deadline for reaching broadcast. */
@@ -217,14 +217,14 @@ export class Leader {
     const learner = this.#learners.get(link);
     if (learner?.phase !== 'searching') return [];
     learner.heardAt = now;
-    return this.#keepUp(learner, this.#sync.onLogSearched(learner, place));
+    return this.#finishSync(learner, this.#sync.onLogSearched(learner, place));
   }
 
   onHistorySent(link: LinkId, now: Millis): Output[] {
     const learner = this.#learners.get(link);
     if (learner?.phase !== 'behind') return [];
     learner.heardAt = now;
-    return this.#keepUp(learner, this.#sync.onHistorySent(learner));
+    return this.#finishSync(learner, this.#sync.onHistorySent(learner));
   }
 
   onLinkClosed(link: LinkId): Output[] {
@@ -243,7 +243,7 @@ export class Leader {
         if (which !== 'accepted') return [];
         this.#phase = { kind: 'acceptance' };
         this.#acceptors.add(this.#self);
-        const outputs = [...this.#learners.values()].flatMap((learner) => this.#tellEpoch(learner));
+        const outputs = [...this.#learners.values()].flatMap((learner) => this.#sendEpoch(learner));
         return [...outputs, ...this.#accept()];
       }
       case 'savingCurrent':
@@ -357,7 +357,7 @@ export class Leader {
       if (isVoter && this.#ensemble.isVoter(id)) this.#acceptedEpochs.set(id, acceptedEpoch);
       return [...outputs, ...this.#discover()];
     }
-    if (this.#phase.kind !== 'savingAccepted') outputs.push(...this.#tellEpoch(learner));
+    if (this.#phase.kind !== 'savingAccepted') outputs.push(...this.#sendEpoch(learner));
     return outputs;
   }
 
@@ -368,7 +368,7 @@ export class Leader {
     return [{ kind: 'saveEpoch', which: 'accepted', epoch: this.#epoch }];
   }
 
-  #tellEpoch(learner: LearnerProgress): Output[] {
+  #sendEpoch(learner: LearnerProgress): Output[] {
     learner.phase = 'epoch';
     return [send(learner.link, { kind: 'leaderInfo', epoch: this.#epoch, version: this.#version })];
   }
@@ -383,7 +383,7 @@ export class Leader {
     }
     learner.phase = 'accepted';
     learner.lastZxid = lastZxid;
-    if (this.#phase.kind === 'synchronization' || this.#phase.kind === 'broadcast') return this.#bring(learner);
+    if (this.#phase.kind === 'synchronization' || this.#phase.kind === 'broadcast') return this.#startSync(learner);
     if (this.#phase.kind !== 'acceptance' || !learner.isVoter || currentEpoch === undefined) return [];
     this.#acceptors.add(learner.id);
     return this.#accept();
@@ -409,16 +409,16 @@ export class Leader {
       .deliverUpTo(this.#history.lastLogged)
       .map((proposal) => ({ kind: 'deliver', proposal }));
     for (const learner of this.#learners.values())
-      if (learner.phase === 'accepted') outputs.push(...this.#bring(learner));
+      if (learner.phase === 'accepted') outputs.push(...this.#startSync(learner));
     return [...outputs, ...this.#countSelf()];
   }
 
-  #bring(learner: LearnerProgress): Output[] {
-    return this.#keepUp(learner, this.#sync.begin(learner));
+  #startSync(learner: LearnerProgress): Output[] {
+    return this.#finishSync(learner, this.#sync.begin(learner));
   }
 
   /** Once `sent` completes the learner's history, adds the uncommitted proposals and NEWLEADER. */
-  #keepUp(learner: LearnerProgress, sent: Output[]): Output[] {
+  #finishSync(learner: LearnerProgress, sent: Output[]): Output[] {
     const { link, isVoter, phase } = learner;
     if (phase !== 'syncing') return sent;
     const outputs = [...sent];
@@ -432,7 +432,7 @@ export class Leader {
 
   #countSelf(): Output[] {
     if (this.#history.lastSynced < this.#history.lastDelivered) return [];
-    this.#beginners.add(this.#self);
+    this.#syncedVoters.add(this.#self);
     return this.#establish();
   }
 
@@ -442,7 +442,7 @@ export class Leader {
       if (zxid !== makeZxid(this.#epoch, 0)) return [];
       learner.phase = 'synced';
       if (this.#phase.kind === 'broadcast') return this.#serve(learner);
-      if (learner.isVoter) this.#beginners.add(learner.id);
+      if (learner.isVoter) this.#syncedVoters.add(learner.id);
       return this.#establish();
     }
     // Ignore acks before synchronization, because the rest of the learner's log is unknown.
@@ -457,7 +457,7 @@ export class Leader {
 
   #establish(): Output[] {
     if (this.#phase.kind !== 'synchronization') return [];
-    if (!this.#ensemble.hasQuorum((voter) => this.#beginners.has(voter))) return [];
+    if (!this.#ensemble.hasQuorum((voter) => this.#syncedVoters.has(voter))) return [];
     const broadcast = new Broadcast({
       ensemble: this.#ensemble,
       history: this.#history,
@@ -484,13 +484,13 @@ export class Leader {
   #commit(committed: ReturnType<Broadcast['onAck']>): Output[] {
     const outputs: Output[] = [];
     for (const output of committed) {
-      if (output.kind === 'deliver') this.#tell(output.proposal, outputs);
+      if (output.kind === 'deliver') this.#sendCommit(output.proposal, outputs);
       outputs.push(output);
     }
     return outputs;
   }
 
-  #tell(proposal: Proposal, outputs: Output[]): void {
+  #sendCommit(proposal: Proposal, outputs: Output[]): void {
     for (const { link, phase, isVoter, heldCommits } of this.#learners.values()) {
       if (!isForwarded(phase)) continue;
       if (!isVoter) outputs.push(send(link, { kind: 'inform', proposal }));

@@ -18,7 +18,7 @@ import type { Proposal } from './proposal.ts';
 export class LearnerSync {
   readonly #history: History;
   /** The last zxid of each learner at the time it was sent TRUNC. */
-  readonly #cut = new Map<ServerId, Zxid>();
+  readonly #zxidsAtTrunc = new Map<ServerId, Zxid>();
 
   constructor(history: History) {
     this.#history = history;
@@ -32,7 +32,7 @@ export class LearnerSync {
       case 'snap':
         return this.#sendSnapshot(learner);
       case 'trunc':
-        if (this.#hasCutInVain(learner)) return this.#sendSnapshot(learner);
+        if (this.#hasTruncFailed(learner)) return this.#sendSnapshot(learner);
         break;
       case 'older':
         learner.phase = 'searching';
@@ -46,9 +46,9 @@ export class LearnerSync {
    * Whether the learner returned with the same zxid after TRUNC. Its snapshot may hold the transactions to drop, so
    * another TRUNC won't help.
    */
-  #hasCutInVain({ id, lastZxid }: LearnerProgress): boolean {
-    const isAgain = this.#cut.get(id) === lastZxid;
-    this.#cut.set(id, lastZxid);
+  #hasTruncFailed({ id, lastZxid }: LearnerProgress): boolean {
+    const isAgain = this.#zxidsAtTrunc.get(id) === lastZxid;
+    this.#zxidsAtTrunc.set(id, lastZxid);
     return isAgain;
   }
 
@@ -57,7 +57,7 @@ export class LearnerSync {
     const { link, lastZxid } = learner;
     const isCut = place.last !== lastZxid && counterOf(lastZxid) !== 0;
     // Truncate only within an epoch. At the end of an epoch, it is unknown how much of it was committed.
-    if (isCut && (epochOf(place.next) !== epochOf(lastZxid) || this.#hasCutInVain(learner)))
+    if (isCut && (epochOf(place.next) !== epochOf(lastZxid) || this.#hasTruncFailed(learner)))
       return this.#sendSnapshot(learner);
     learner.phase = 'behind';
     learner.lastZxid = place.last;
