@@ -106,6 +106,6 @@ describe('every write', () => {
 
 it('refuses faults that make no sense, and says what there is', () => {
   expect(() => server.next('exists' as never)).toThrow(/no operation exists, but create, delete, .*checkExists/);
-  expect(() => server.every().refuse('NOAUTH' as never)).toThrow('refuses nothing with NOAUTH');
+  expect(() => server.every().refuse('NOAUTH' as never)).toThrow('NOAUTH is not a server error code');
   expect(() => server.every().delayAnswer(-1)).toThrow("can't be delayed by -1 ms");
 });

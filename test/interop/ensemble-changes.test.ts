@@ -73,7 +73,7 @@ describe.skipIf(missing !== undefined)('an ensemble of both kinds', () => {
   );
 
   it.each([
-    { leads: 'ours', learns: 'Java', runners: [java, ours, ours], says: /is sent the log behind zxid/ },
+    { leads: 'ours', learns: 'Java', runners: [java, ours, ours], says: /is sent the log after zxid/ },
     {
       leads: 'Java',
       learns: 'ours',

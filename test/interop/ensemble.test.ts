@@ -182,7 +182,7 @@ describe.skipIf(missing !== undefined).each([
       snap: 'Getting a snapshot from leader',
       trunc: 'Truncating log to get in sync with the leader',
     },
-    ours: { snap: 'the leader sends a snapshot', trunc: 'the history is cut behind' },
+    ours: { snap: 'the leader sends a snapshot', trunc: 'the history is truncated to' },
   } as const;
 
   it(`brings the third, ${third}, to the history of the others by DIFF`, async () => {

@@ -30,7 +30,7 @@ describe('a setting counts where the original reads it', () => {
   test('but a server alone goes on following jute.maxbuffer of zoo.cfg, and a member of an ensemble does not', () => {
     const alone = parse(`${ALONE}jute.maxbuffer=2000\n`, { 'jute.maxbuffer': '3000' });
     expect(alone.config.frameBytesMax).toBe(2000);
-    expect(alone.warnings).toEqual([expect.stringContaining('followed here, but not by the original')]);
+    expect(alone.warnings).toEqual([expect.stringContaining('is used here, but Apache ZooKeeper ignores it')]);
     const member = parse(`${MEMBER}jute.maxbuffer=2000\n`, { 'jute.maxbuffer': '3000' });
     expect(member.config.frameBytesMax).toBe(3000);
     expect(member.warnings).toEqual([expect.stringContaining('has no effect in zoo.cfg')]);
@@ -149,10 +149,10 @@ describe('a list of servers in a file of its own', () => {
   });
 
   test.each([
-    ['server.1=a:1:2\nversion=1', '', 'zoo.cfg.dynamic.1f:2: version: belongs into the name'],
-    ['server.1=a:1:2\ntickTime=1', '', 'zoo.cfg.dynamic.1f:2: tickTime: does not belong into a list of servers'],
+    ['server.1=a:1:2\nversion=1', '', 'zoo.cfg.dynamic.1f:2: version: belongs in the name'],
+    ['server.1=a:1:2\ntickTime=1', '', 'zoo.cfg.dynamic.1f:2: tickTime: does not belong in a list of servers'],
     ['server.1=a:1', '', 'zoo.cfg.dynamic.1f:1: "a:1" is not host:port:port'],
-    ['', 'server.1=a:1:2', 'zoo.cfg:3: server.1: belongs into zoo.cfg.dynamic.1f'],
+    ['', 'server.1=a:1:2', 'zoo.cfg:3: server.1: belongs in zoo.cfg.dynamic.1f'],
   ])('is refused as %j beside %j', (list, more, why) => {
     expect(() => withList(list, more)).toThrow(why);
   });

@@ -108,7 +108,11 @@ function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
   const read: ConfigDraft = {};
   const ifAlone = JAVA_PROPERTIES.get(key)?.(value, read);
   if (read.frameBytesMax !== undefined) draft.frameBytesMaxIfAlone = read.frameBytesMax;
-  return { setting, what, ifAlone: ifAlone ?? `is followed here, but not by the original: it belongs into JVMFLAGS` };
+  return {
+    setting,
+    what,
+    ifAlone: ifAlone ?? `is used here, but Apache ZooKeeper ignores it in zoo.cfg: set it in JVMFLAGS`,
+  };
 }
 
 export const badSetting = ({ place, key }: Pick<Setting, 'place' | 'key'>, problem: string): ConfigError =>
@@ -123,10 +127,10 @@ function whyUnread({ key, value, isInFile }: Setting): string {
   }
   const short = key.startsWith(PROPERTY_PREFIX) ? key.slice(PROPERTY_PREFIX.length) : undefined;
   if (short !== undefined && isPlainProperty(short, value)) return atCommandLine(short, value);
-  if (short !== undefined) return `has no effect, as in the original: in zoo.cfg it is called ${short}`;
+  if (short !== undefined) return `has no effect, as in Apache ZooKeeper: in zoo.cfg it is called ${short}`;
   if (isPlainProperty(key, value)) return atCommandLine(key, value);
   return 'has no effect: this version does not know this setting';
 }
 
 const atCommandLine = (name: string, value: string): string =>
-  `has no effect in zoo.cfg, as in the original: set it in JVMFLAGS, as -D${name}=${maskedValue(name, value)}`;
+  `has no effect in zoo.cfg, as in Apache ZooKeeper: set it in JVMFLAGS, as -D${name}=${maskedValue(name, value)}`;

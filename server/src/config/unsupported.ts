@@ -49,7 +49,7 @@ const LETS_IN = 'SASL comes later: the server would let in clients that it shoul
 const ONE_THREAD = 'has no effect: one thread does all the work, and there are no queues between threads';
 
 const REFUSED: readonly Unsupported[] = [
-  { from: 'zoo.cfg', keys: /^electionAlg$/, inOrder: /^\+?0*3$/, why: 'only 3 is supported, as in the original' },
+  { from: 'zoo.cfg', keys: /^electionAlg$/, inOrder: /^\+?0*3$/, why: 'only 3 is supported, as in Apache ZooKeeper' },
   {
     from: 'zoo.cfg',
     keys: /^secureClientPort(Address)?$/,
@@ -182,7 +182,7 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   {
     from: 'property',
     keys: /^requireClientAuthScheme$/,
-    why: 'has no effect, as in the original: what requires authentication is sessionRequireClientSASLAuth',
+    why: 'has no effect, as in Apache ZooKeeper: to require authentication, use sessionRequireClientSASLAuth',
   },
   { from: 'property', keys: /^(client|admin)\.portUnification$/, asksFor: TRUE, why: NO_TLS },
   { from: 'property', keys: /^(ssl\.|client\.certReload$|fips-mode$|X509AuthenticationProvider\.)/, why: NO_TLS },
@@ -222,7 +222,7 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   {
     from: 'property',
     keys: /^request_throttle(_stall_time|r\.shutdownTimeout)$/,
-    why: 'has no effect: what waits goes on as soon as there is room, not after a time',
+    why: 'has no effect: a throttled request continues as soon as there is room',
   },
   {
     from: 'property',
@@ -232,7 +232,7 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   {
     from: 'property',
     keys: /^(messageTracker\.|bitHashCacheSize$|intBufferStartingSizeBytes$|maxInProcessingDeadWatchers$)/,
-    why: 'has no effect: it is about the inside of the original',
+    why: 'has no effect: it tunes internals of Apache ZooKeeper',
   },
   {
     from: 'property',

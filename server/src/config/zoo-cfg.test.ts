@@ -320,7 +320,7 @@ describe('parseZooCfg', () => {
   test.each([
     ['group.1=1:2:3', 'groups and weights'],
     ['weight.1=1', 'groups and weights'],
-    ['dynamicConfigFile=/conf/zoo.cfg.dynamic', 'there is nothing to read it with'],
+    ['dynamicConfigFile=/conf/zoo.cfg.dynamic', 'reading it needs the option readDynamicConfig'],
     ['standaloneEnabled=false', 'no server lines'],
   ])('refuses %s: it never starts alone what should be a member', (line, why) => {
     expect(() => configOf(line)).toThrow(ConfigError);

@@ -119,7 +119,7 @@ function splitOffEnsemble(
   if (dynamic === undefined) return { lines, others };
   const misplaced = settings.find((setting) => !others.includes(setting));
   if (misplaced !== undefined) {
-    throw badSetting(misplaced, `belongs into ${dynamic.value}, the file that dynamicConfigFile names`);
+    throw badSetting(misplaced, `belongs in ${dynamic.value}, the file that dynamicConfigFile names`);
   }
   return { lines: linesOfDynamicConfig(dynamic, options), others };
 }
@@ -131,11 +131,11 @@ function takeLine(lines: EnsembleLines, { key, value, place }: Setting): boolean
 /** A list of servers in a file of its own, whose name may end in its version: `zoo.cfg.dynamic.100000000`. */
 function linesOfDynamicConfig(setting: Setting, { readDynamicConfig }: ZooCfgOptions): EnsembleLines {
   const { value: file } = setting;
-  if (readDynamicConfig === undefined) throw badSetting(setting, 'there is nothing to read it with');
+  if (readDynamicConfig === undefined) throw badSetting(setting, 'reading it needs the option readDynamicConfig');
   const lines = new EnsembleLines();
   for (const line of settingsOfFile(readDynamicConfig(file), file)) {
-    if (line.key === 'version') throw badSetting(line, 'belongs into the name of the file, at its end');
-    if (!takeLine(lines, line)) throw badSetting(line, 'does not belong into a list of servers');
+    if (line.key === 'version') throw badSetting(line, 'belongs in the name of the file, at its end');
+    if (!takeLine(lines, line)) throw badSetting(line, 'does not belong in a list of servers');
   }
   lines.take('version', /\.([^.]*)$/.exec(file)?.[1] ?? '');
   return lines;

@@ -164,8 +164,8 @@ export class ClientSessions {
     const limit = this.#limitInTheWay(isNew, now);
     if (limit !== undefined) {
       metrics.counters.connection_rejected++;
-      refusals.refused(limit, `too many sessions are asked for, ${connection.remote} is refused (${limit})`, now);
-      connection.close(`too many sessions are asked for (${limit})`);
+      refusals.refused(limit, `too many session requests, ${connection.remote} is refused (${limit})`, now);
+      connection.close(`too many session requests (${limit})`);
       return;
     }
     metrics.summaries.connection_token_deficit.record(this.#throttle.deficit);
@@ -323,10 +323,15 @@ export class ClientSessions {
   }
 
   #refuse(connection: ClientConnection, sessionId: SessionId): void {
-    log(this.#runLog, 'info', `${connection.remote} asked for session ${toHex(sessionId)}, which it can't have`, {
-      session: toHex(sessionId),
-      client: connection.remote,
-    });
+    log(
+      this.#runLog,
+      'info',
+      `${connection.remote} asked for session ${toHex(sessionId)}, but it has ended or the password is wrong`,
+      {
+        session: toHex(sessionId),
+        client: connection.remote,
+      },
+    );
     connection.refuse();
   }
 

@@ -192,7 +192,7 @@ export class Pipeline {
     }
     this.#metrics.counters.stale_requests_dropped++;
     this.#dropped.add(origin);
-    origin.close('a request of it waited for too long (request_throttle_drop_stale)');
+    origin.close('one of its requests waited too long (request_throttle_drop_stale)');
     return true;
   }
 

@@ -129,7 +129,7 @@ export class Proposals<R extends Request> implements Writes<R> {
     const { sessionId, xid: cxid, type } = request;
     const line =
       `session ${toHex(sessionId)}: ${opCodeName(type)} is refused, because the transaction would have more than ${txnBytesMax} bytes: ` +
-      'an ACL with the scheme auth takes in all identities of the client';
+      'an ACL with the scheme auth expands to all identities of the client';
     refusals.refused('txnBytesMax', line, clock.now());
     this.#propose(sessionId, cxid, { type: OpCode.error, err: ErrorCode.BAD_ARGUMENTS }, request);
   }

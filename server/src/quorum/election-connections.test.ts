@@ -180,7 +180,9 @@ describe('a server that is dialled on the election port', () => {
     expect([silent.end, slow.end]).toEqual([undefined, undefined]);
     connections.wake(now);
     expect([silent.end, slow.end]).toEqual(['closed', 'closed']);
-    expect(runLog.lines.filter((line) => line.includes('has not said on the election port'))).toHaveLength(2);
+    expect(runLog.lines.filter((line) => line.includes('did not identify itself on the election port'))).toHaveLength(
+      2,
+    );
     expect(connections.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
   });
 
@@ -289,8 +291,8 @@ describe('a server that is dialled on the election port', () => {
 
   it.each([
     ['an unknown version of the protocol', introduction(3n, 'zk3:3003', -65534n), 'version -65534'],
-    ['an address of no length', introduction(3n, ''), 'no length'],
-    ['an address that is too long', introduction(3n, 'z'.repeat(2049)), 'no length'],
+    ['an invalid address length', introduction(3n, ''), 'invalid address length'],
+    ['an address that is too long', introduction(3n, 'z'.repeat(2049)), 'invalid address length'],
     ['something else altogether', Buffer.from('\xff\xff\xff\xffGET / HTTP/1.1', 'latin1'), 'version'],
   ])('hangs up on %s', (_, bytes, problem) => {
     const stream = network.connect(PORT);

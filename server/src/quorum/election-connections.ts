@@ -71,7 +71,7 @@ export class ElectionConnections {
   wake(now: Millis): void {
     this.#reachability.wake(now);
     for (const stream of this.#handshakes.takeOverdue(now)) {
-      this.#options.runLog.warn(`${stream.remote} has not said on the election port which server it is`);
+      this.#options.runLog.warn(`${stream.remote} did not identify itself on the election port in time`);
       stream.close();
     }
   }

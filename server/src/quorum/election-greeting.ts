@@ -45,7 +45,7 @@ export function readGreeting(frames: FrameReader): ElectionGreeting | undefined 
   }
   const addressBytes = frames.peek(20)?.readInt32BE(16);
   if (addressBytes === undefined) return undefined;
-  if (addressBytes < 1 || addressBytes > ADDRESS_BYTES_MAX) throw new MarshallingError('an address of no length');
+  if (addressBytes < 1 || addressBytes > ADDRESS_BYTES_MAX) throw new MarshallingError('an invalid address length');
   const whole = frames.peek(20 + addressBytes);
   if (whole === undefined) return undefined;
   const reader = new JuteReader(whole.subarray(8));

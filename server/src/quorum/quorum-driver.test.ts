@@ -192,7 +192,9 @@ describe('a leader on its machine', () => {
     stage.clock.at += 5 * TICK_MS;
     stage.agreement.wake(stage.clock.at);
     expect(stranger.end).toBe('closed');
-    expect(stage.runLog.lines.filter((line) => line.includes('not said'))).toHaveLength(1);
+    expect(
+      stage.runLog.lines.filter((line) => line.includes('did not identify itself on the election port')),
+    ).toHaveLength(1);
   });
 
   it('is not impressed by what it can not read on the election port', () => {
@@ -357,7 +359,7 @@ describe('a learner on its machine', () => {
     stage.refuses = ({ kind, name }) => kind === 'open' && name.startsWith('unfinished');
     leader.receive(wire({ kind: 'snap', zxid: toZxid(9n) }));
     expect(leader.end).toBe('closed');
-    expect(stage.runLog.lines.at(-1)).toContain('the snapshot of the leader can not be taken in');
+    expect(stage.runLog.lines.at(-1)).toContain('storing the snapshot from the leader failed');
     stage.flush();
     expect(stage.events.at(-1)).toBe('nobody: the connection to server 3, the leader, is gone');
     for (const stream of votes) expect(stream.take().length).toBeGreaterThan(0);

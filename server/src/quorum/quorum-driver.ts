@@ -466,7 +466,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   #sendLog({ link, after, upTo }: Extract<Output, { kind: 'sendLog' }>): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
-    this.#logLink(stream, (name) => `${name} is sent the log behind zxid ${toHex(after)} up to ${toHex(upTo)}`);
+    this.#logLink(stream, (name) => `${name} is sent the log after zxid ${toHex(after)} up to ${toHex(upTo)}`);
     this.#feed(link).log(after, upTo, (slices) => this.#sendHistory(link, slices));
   }
 
@@ -490,7 +490,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       // Reconnect rather than lose all data. Next time the leader may send a snapshot, or have a longer history.
       this.step({ kind: 'snapshotLost' });
       return this.#toLeader?.close(
-        `the history can't be cut behind ${toHex(after)}: that is not a part of it, or only of a snapshot`,
+        `the history can't be truncated to ${toHex(after)}: the stored logs do not contain that zxid`,
       );
     }
     this.#history.truncate(after, () => this.step({ kind: 'truncated', zxid: after }));
@@ -503,7 +503,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (snapshot === undefined || stream === undefined) {
       snapshot?.abandon();
       this.step({ kind: 'snapshotLost' });
-      stream?.close('the snapshot of the leader can not be taken in');
+      stream?.close('storing the snapshot from the leader failed');
       return;
     }
     this.#receiving = { link, snapshot };

@@ -172,6 +172,6 @@ test('a file is closed before it is removed or renamed, which Windows demands', 
   history.snapshots.purge();
   machine.settle();
   expect(machine.snapshotDisk.list()).toEqual(['snapshot.5', 'snapshot.6', 'snapshot.7']);
-  expect(machine.warnings).toEqual([expect.stringContaining('the history is cut behind zxid 0x3')]);
+  expect(machine.warnings).toEqual([expect.stringContaining('the history is truncated to zxid 0x3')]);
   expect(machine.failures).toEqual([]);
 });

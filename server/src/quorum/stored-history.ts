@@ -167,7 +167,9 @@ export class StoredHistory {
 
   /** Drops all transactions after `after`, which must pass `goesBackTo`. Calls `done` after syncing and recovering. */
   truncate(after: Zxid, done: () => void): void {
-    this.#options.runLog.warn(`the history is cut behind zxid ${toHex(after)}: the leader does not have what follows`);
+    this.#options.runLog.warn(
+      `the history is truncated to zxid ${toHex(after)}: the leader does not have what follows`,
+    );
     this.#change((changed) => truncateHistory(this.#folders, after, changed), after, done);
   }
 
@@ -181,7 +183,7 @@ export class StoredHistory {
     try {
       return new ReceivedSnapshot(this.#folders, zxid, onWritten);
     } catch (error) {
-      runLog.error(`it can't be taken in: ${toError(error).message}`);
+      runLog.error(`the snapshot can't be stored: ${toError(error).message}`);
       return undefined;
     }
   }

@@ -117,9 +117,7 @@ export class FaultyRequests {
   refuse(code: ErrorCodeName): TestingFault {
     const error: ErrorCode | undefined = ErrorCode[code];
     if (error === undefined || error === ErrorCode.OK) {
-      throw new TypeError(
-        `a server refuses nothing with ${String(code)}, but with NO_AUTH, QUOTA_EXCEEDED, NO_NODE and the like`,
-      );
+      throw new TypeError(`${String(code)} is not a server error code such as NO_AUTH, QUOTA_EXCEEDED or NO_NODE`);
     }
     return this.#add({ kind: 'refused', code: error });
   }

@@ -481,7 +481,7 @@ describe('an established leader', () => {
     expect(kindsOf(started.leader.onLinkClosed(link(3)))).toEqual(['abandoned']);
   });
 
-  it('keeps the new stream of a follower that has come again, and drops the old one', () => {
+  it('keeps the new stream of a follower that has reconnected, and drops the old one', () => {
     const { hear, leader } = established();
     const again = { kind: 'learnerInfo', learner: server(3), isVoter: true, acceptedEpoch: toEpoch(2) } as const;
     hear(3, again);

@@ -336,7 +336,7 @@ export class Leader {
   ): Output[] {
     const outputs: Output[] = [];
     for (const other of this.#learners.values()) {
-      if (other.id === id && isVoter) outputs.push(...this.#refuse(other.link, `server ${id} has come again`));
+      if (other.id === id && isVoter) outputs.push(...this.#refuse(other.link, `server ${id} has reconnected`));
     }
     if (this.#phase.kind === 'ended') return outputs;
     const learner: LearnerProgress = {

@@ -86,7 +86,7 @@ export class LearnerSync {
       return committed(link, missing);
     }
     const upTo = this.#history.lastReadable;
-    assert(upTo > after, 'LOG-7: what is delivered is at hand, or in the log');
+    assert(upTo > after, 'LOG-7: a delivered proposal is in memory or in the log');
     learner.lastZxid = upTo;
     return [{ kind: 'sendLog', link, after, upTo }];
   }

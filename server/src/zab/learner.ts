@@ -265,7 +265,7 @@ export class Learner {
   }
 
   #onLeaderInfo(epoch: Epoch, version: AnnouncedVersion): Output[] {
-    if (this.#phase.kind !== 'discovery') return this.#abandon('the leader has told its epoch before');
+    if (this.#phase.kind !== 'discovery') return this.#abandon('the leader sent LEADERINFO twice');
     if (epoch < this.#epochs.accepted) {
       return this.#abandon(
         `the leader's epoch ${epoch} is older than ${this.#epochs.accepted}, which was accepted before`,
@@ -286,7 +286,7 @@ export class Learner {
 
   #onSync(message: Extract<QuorumMessage, { kind: 'diff' | 'trunc' | 'snap' }>): Output[] {
     if (this.#phase.kind !== 'accepted')
-      return this.#abandon(`${message.kind} comes after the leader's epoch was accepted, once`);
+      return this.#abandon(`${message.kind} is unexpected: it must follow ACKEPOCH, once`);
     switch (message.kind) {
       case 'diff':
         // All of this history is in the leader's.
@@ -321,7 +321,7 @@ export class Learner {
   }
 
   #onNewLeader(epoch: Epoch): Output[] {
-    if (this.#phase.kind !== 'synchronization') return this.#abandon('NEWLEADER comes after synchronization, once');
+    if (this.#phase.kind !== 'synchronization') return this.#abandon('unexpected NEWLEADER outside synchronization');
     if (epoch !== this.#epoch) return this.#abandon(`NEWLEADER of epoch ${epoch}; ${this.#epoch} was accepted`);
     // The ACK of NEWLEADER covers all proposals that are committed by now.
     if (this.#committed > this.#acked) this.#acked = this.#committed;
@@ -341,7 +341,7 @@ export class Learner {
 
   #onUpToDate(): Output[] {
     if (this.#phase.kind !== 'acknowledged')
-      return this.#abandon('UPTODATE comes after NEWLEADER was acknowledged, once');
+      return this.#abandon('unexpected UPTODATE: it must follow NEWLEADER, once');
     this.#phase = { kind: 'broadcast' };
     const again = this.#send({ kind: 'ack', zxid: makeZxid(this.#epoch, 0) });
     return [again, ...this.#deliver(), { kind: 'established', epoch: this.#epoch }];

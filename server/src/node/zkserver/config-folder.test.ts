@@ -31,7 +31,7 @@ test('a name outside of ASCII means the folder that the original opens, which is
 test.each(['version-2', 'myid'])('it means the other folder where only that has a %s', (file) => {
   const [name] = names();
   mkdirSync(join(name, file), { recursive: true });
-  expect(choose()).toEqual({ folder: name, warning: expect.stringContaining('the original reads ISO-8859-1') });
+  expect(choose()).toEqual({ folder: name, warning: expect.stringContaining('Apache ZooKeeper reads ISO-8859-1') });
 });
 
 test('it means neither where both hold data', () => {

@@ -25,14 +25,14 @@ export class FolderChoice {
     const remedy = `write it as ${escaped(name)}, which means the same in any encoding`;
     if (!isUsed(name)) {
       if (isUsed(ofOriginal) || canBeMade(ofOriginal)) {
-        const warning = `${ofOriginal} is opened, as by the original, which reads ISO-8859-1; if ${name} is meant, ${remedy}`;
+        const warning = `${ofOriginal} is opened, as by Apache ZooKeeper, which reads ISO-8859-1; if ${name} is meant, ${remedy}`;
         return { folder: ofOriginal, warning };
       }
     } else if (isUsed(ofOriginal)) {
-      const both = `both ${name} and ${ofOriginal} hold data; the name is in UTF-8, and the original reads ISO-8859-1`;
+      const both = `both ${name} and ${ofOriginal} hold data; the name is in UTF-8, and Apache ZooKeeper reads ISO-8859-1`;
       throw new ConfigError(`${this.#file}: ${key}: ${both}: ${escaped(name)} or ${escaped(ofOriginal)} says which`);
     }
-    return { folder: name, warning: `the original reads ISO-8859-1, and would open ${ofOriginal}: ${remedy}` };
+    return { folder: name, warning: `Apache ZooKeeper reads ISO-8859-1, and would open ${ofOriginal}: ${remedy}` };
   }
 }
 

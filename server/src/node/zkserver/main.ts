@@ -18,7 +18,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   stop, restart     ask the server of this file to end, and wait for it
   status            asks the server for its mode
   print-cmd         prints what start runs
-  Java properties of the original may stand in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
+  Java properties can be set in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
   to the working folder; ZOOPIDFILE names another pid file.`;
 
 const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version', '-v', '-V']);

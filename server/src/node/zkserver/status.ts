@@ -23,7 +23,7 @@ export async function status(file: string): Promise<number> {
   const server = await findServer(file, { dataDir, pidFile: pidFileIn(dataDir) });
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
-    console.error(`Nobody is known to use ${dataDir}: this may be the answer of another server.`);
+    console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);
   }
   return mode === undefined ? ExitCode.FAILED : ExitCode.OK;
 }

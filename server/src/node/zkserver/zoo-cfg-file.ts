@@ -36,7 +36,7 @@ function readDynamicConfig(list: string, zooCfg: string): string {
   const next = `${zooCfg}.dynamic.next`;
   if (existsSync(next)) {
     throw new ConfigError(
-      `${next}: a change of the ensemble was under way when the original stopped: let that finish it`,
+      `${next}: a change of the ensemble was under way when Apache ZooKeeper stopped: start it again to finish the change`,
     );
   }
   return read(list).text;
