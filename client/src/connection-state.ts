@@ -2,7 +2,7 @@
  * The five connection states of a client (Curator's `ConnectionState` and `ConnectionStateManager`). This state machine
  * has no clock or socket. It takes an input and returns the states to deliver, in order.
  *
- * What must always hold:
+ * Invariants:
  * - A new session is always announced by LOST, then RECONNECTED (CURATOR-367). Code that keeps ephemeral znodes or
  *   watches can rely on seeing LOST.
  * - No state is delivered twice in a row.

@@ -2,7 +2,7 @@
  * For the unit tests of the framework: a clock that the test moves, and one server in memory that speaks the protocol over
  * the client's own ports. The client above them is the real one, down to the bytes. The server does only what the tests
  * need, never expires a session by itself, accepts no credentials, and fails the way the test says. Not part of the package's
- * door.
+ * public API.
  */
 import {
   AddWatchMode,

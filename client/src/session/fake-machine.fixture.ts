@@ -1,6 +1,6 @@
 /**
  * For the tests of the session layer: a machine whose time and network move by the test's hand, and the words of a server.
- * Not part of the package's door.
+ * Not part of the package's public API.
  */
 import {
   type Codec,

@@ -3,7 +3,7 @@
  * again. Without one, each znode has its own one-shot watches. The whole tree is read in the beginning, and again
  * whenever events may have been missed (Curator's `CuratorCache` and `TreeCache`).
  *
- * What must always hold:
+ * Invariants:
  * - A znode is known only while its parent is. Parents are read and reported before their children. Deletions report
  *   children first.
  * - At most one change is pending for each reported or known path. Changes of one path are merged. A znode that came

@@ -2,7 +2,7 @@
  * A subscription to the changes of a znode, its children or its tree (Curator's `PersistentWatcher`, and what its
  * caches do with it). It sets a watch, reads the state, and rereads whatever an event names until it is closed.
  *
- * What must always hold:
+ * Invariants:
  * - The watch is in place before the read that relies on it. On servers without persistent watches
  *   (`PersistentWatchSupport`) each read leaves a one-shot one.
  * - Servers restore persistent watches after an outage, but do not report missed changes. Everything is therefore

@@ -20,7 +20,7 @@ export const LOG_NOTE_NAME = 'txnlog-location';
  * Records where the transaction log is, to detect a log disk that is not mounted. Without the note an empty folder
  * would pass for the log of a server that has never written one, and everything since the last snapshot would be lost.
  *
- * What must hold: the note is durable before the first record of the log, and gone before the last log file is removed.
+ * Invariant: the note is durable before the first record of the log, and gone before the last log file is removed.
  */
 export class LogNote {
   readonly #options: LogNoteOptions;

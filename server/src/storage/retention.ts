@@ -26,7 +26,7 @@ export interface Obsolete {
  * Finds the snapshots beyond the retention count, and the logs that no retained snapshot needs (Apache ZooKeeper's
  * `PurgeTxnLog`). Only snapshots that look complete count as retained (ZOOKEEPER-3231).
  *
- * What must hold: a good snapshot stays, and all logs from it on (SNAP-3).
+ * Invariant: a good snapshot stays, and all logs from it on (SNAP-3).
  */
 export function obsoleteFiles({ logDisk, snapshotDisk, snapshots, good }: RetentionOptions): Obsolete {
   const all = snapshotsIn(snapshotDisk.list());

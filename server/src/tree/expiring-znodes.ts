@@ -3,7 +3,7 @@ import { ttlOf } from './owner.ts';
 import type { Znode } from './znode.ts';
 
 /**
- * Containers and TTL znodes that the server should delete (the original's `ContainerManager`). The leader checks
+ * Containers and TTL znodes that the server should delete (ZooKeeper's `ContainerManager`). The leader checks
  * periodically and proposes a deleteContainer for each. That is refused if a child has appeared meanwhile, so this
  * check need not be exact.
  */

@@ -3,7 +3,7 @@ import { AclIndex, isWorld } from './acl-index.ts';
 import { parseNetwork } from './ip-network.ts';
 
 /**
- * Checks permissions and validates ACLs (the original's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper
+ * Checks permissions and validates ACLs (ZooKeeper's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper
  * access control using ACLs"). A connection has identities: its address under the scheme `ip`, and one for each
  * successful authentication. An ACL entry gives permission bits to one identity, or to a range of addresses, or to the
  * world.

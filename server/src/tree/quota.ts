@@ -13,7 +13,7 @@ import type { Znode } from './znode.ts';
  * a line in the run log; a hard one refuses the write, if the server enforces quotas. Only the nearest quota at or
  * above a path counts.
  *
- * What must hold: `#limited` has exactly the paths with a `zookeeper_limits` znode.
+ * Invariant: `#limited` has exactly the paths with a `zookeeper_limits` znode.
  */
 export class Quotas {
   readonly #tree: DataTree;

@@ -8,7 +8,7 @@ import { ROOT, StatField, type Znode, type ZnodeColumns } from './znode.ts';
  *
  * The form of a znode: `path string, data buffer, acl long, StatPersisted` (60 bytes); the path of the root is empty.
  *
- * What must hold: a slot is marked exactly if there was no znode in it at the beginning, or if that znode has been
+ * Invariant: a slot is marked exactly if there was no znode in it at the beginning, or if that znode has been
  * written; the parent of a marked znode is marked.
  */
 export class TreeImage {
