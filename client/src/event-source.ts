@@ -92,7 +92,7 @@ export function callListener<Args extends readonly unknown[]>(
   listener: (...args: Args) => void,
   ...args: Args
 ): Promise<void> | undefined {
-  const tell = (what: string, error: unknown): void => {
+  const reportFailure = (what: string, error: unknown): void => {
     if (report === undefined) logger.error(`a listener ${what}: ${describeError(error, { stack: true })}`);
     else report(error);
   };
@@ -101,10 +101,10 @@ export function callListener<Args extends readonly unknown[]>(
     if (!isPromise(result)) return undefined;
     return Promise.resolve(result).then(
       () => undefined,
-      (error: unknown) => tell('rejected', error),
+      (error: unknown) => reportFailure('rejected', error),
     );
   } catch (error) {
-    tell('threw', error);
+    reportFailure('threw', error);
     return undefined;
   }
 }

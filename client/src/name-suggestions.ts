@@ -4,7 +4,7 @@ import { areSimilar } from 'zookeeper-protocol-ts';
  * The names that other clients use for our options and events: Curator's builders, `node-zookeeper-client`, `zookeeper`
  * and kazoo. The warning about an unknown name uses them to suggest ours.
  */
-const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
+const FOREIGN_NAMES: ReadonlyMap<string, readonly string[]> = new Map([
   // Options of a client.
   ['timeout', ['sessionTimeoutMs', 'timeoutMs']],
   ['retries', ['retry']],
@@ -44,7 +44,7 @@ const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** Suggests a known name for an unknown one. */
-export function findMeant(name: string, names: ReadonlySet<string>): string | undefined {
-  const meant = OTHER_WORDS.get(name)?.find((each) => names.has(each));
-  return meant ?? [...names].find((known) => areSimilar(known, name));
+export function suggestName(name: string, names: ReadonlySet<string>): string | undefined {
+  const suggestion = FOREIGN_NAMES.get(name)?.find((each) => names.has(each));
+  return suggestion ?? [...names].find((known) => areSimilar(known, name));
 }

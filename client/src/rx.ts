@@ -128,7 +128,7 @@ function toValues<T>(
 function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Change>): Observable<Change> {
   return new Observable((subscriber) => {
     const subscription = new WatchSubscription(scope, makeView(), {
-      onNews: () => {
+      onUpdate: () => {
         for (let change = subscription.take(); change !== undefined; change = subscription.take()) {
           subscriber.next(change);
         }

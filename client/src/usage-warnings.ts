@@ -4,11 +4,11 @@
  */
 import { isMisreadFlag } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
-import { findMeant } from './name-suggestions.ts';
+import { suggestName } from './name-suggestions.ts';
 
-const told = new Set<string>();
+const warned = new Set<string>();
 /** Warnings that name a path are unbounded in number. Beyond this count, a warning may be repeated. */
-const TOLD_COUNT_MAX = 1000;
+const WARNED_COUNT_MAX = 1000;
 
 type AnyFunction = (...args: never[]) => unknown;
 
@@ -26,9 +26,9 @@ export function toWarning(message: string, above: AnyFunction): Error {
 /** @param above the function whose callers the stack begins with */
 export function warnOfMistake(mistake: string | Error, above: AnyFunction = warnOfMistake): void {
   const warning = typeof mistake === 'string' ? toWarning(mistake, above) : mistake;
-  if (told.has(warning.message)) return;
-  if (told.size === TOLD_COUNT_MAX) told.clear();
-  told.add(warning.message);
+  if (warned.has(warning.message)) return;
+  if (warned.size === WARNED_COUNT_MAX) warned.clear();
+  warned.add(warning.message);
   process.emitWarning(warning);
 }
 
@@ -100,8 +100,8 @@ export function checkEventName(name: unknown, names: ReadonlySet<string>, above:
 }
 
 function adviceFor(name: string, names: ReadonlySet<string>): string {
-  const meant = findMeant(name, names);
-  return meant === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${meant}?`;
+  const suggestion = suggestName(name, names);
+  return suggestion === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${suggestion}?`;
 }
 
 /** Describes the type of an unexpected value for a message. */

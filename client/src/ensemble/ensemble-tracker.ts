@@ -21,7 +21,7 @@ export class EnsembleTracker {
   readonly #provider: EnsembleProvider;
   readonly #logger: Logger;
   /** The connect string that was last passed to the provider. */
-  #told: string | undefined;
+  #lastSet: string | undefined;
   #named: string | undefined;
   /** The current session and its watcher. */
   #watched: { readonly zk: ZooKeeper; readonly watcher: (event: WatchedEvent) => void } | undefined;
@@ -62,8 +62,8 @@ export class EnsembleTracker {
     const slash = before.indexOf('/');
     const connectString = slash === -1 ? hosts : hosts + before.slice(slash);
     if (connectString === before) return;
-    if (before !== this.#told) this.#named = before;
-    this.#told = connectString;
+    if (before !== this.#lastSet) this.#named = before;
+    this.#lastSet = connectString;
     try {
       this.#provider.setConnectionString(connectString);
     } catch (error) {

@@ -6,7 +6,7 @@ import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
 /** One watch, with the server's path and the wrapped watcher that the session received. */
-export interface LeftWatch {
+export interface PendingWatch {
   readonly path: string;
   readonly type: typeof WatcherType.Data | typeof WatcherType.Children;
   readonly watcher: Watcher;
@@ -14,7 +14,7 @@ export interface LeftWatch {
 
 export class WatcherRecord {
   /** Watcher → its pending watches. */
-  readonly #left = new Map<Watcher, LeftWatch[]>();
+  readonly #pending = new Map<Watcher, PendingWatch[]>();
   readonly #recorded = new WeakMap<Watcher, Watcher>();
 
   /**
@@ -33,28 +33,28 @@ export class WatcherRecord {
   }
 
   /** To be called when the server has the watch, before its event can come. */
-  add(watch: LeftWatch): void {
-    const left = this.#left.get(watch.watcher) ?? [];
-    if (left.some(({ path, type }) => path === watch.path && type === watch.type)) return;
-    this.#left.set(watch.watcher, [...left, watch]);
+  add(watch: PendingWatch): void {
+    const pending = this.#pending.get(watch.watcher) ?? [];
+    if (pending.some(({ path, type }) => path === watch.path && type === watch.type)) return;
+    this.#pending.set(watch.watcher, [...pending, watch]);
   }
 
   /** Returns all recorded watches and clears the record. */
-  take(): LeftWatch[] {
-    const left = [...this.#left.values()].flat();
-    this.#left.clear();
-    return left;
+  take(): PendingWatch[] {
+    const pending = [...this.#pending.values()].flat();
+    this.#pending.clear();
+    return pending;
   }
 
   #forget(watcher: Watcher, event: WatchedEvent): void {
-    const left = (this.#left.get(watcher) ?? []).filter((watch) => !isUsedUp(watch, event));
-    if (left.length === 0) this.#left.delete(watcher);
-    else this.#left.set(watcher, left);
+    const pending = (this.#pending.get(watcher) ?? []).filter((watch) => !isUsedUp(watch, event));
+    if (pending.length === 0) this.#pending.delete(watcher);
+    else this.#pending.set(watcher, pending);
   }
 }
 
 /** Whether the event ends the watch. */
-function isUsedUp({ path, type }: LeftWatch, event: WatchedEvent): boolean {
+function isUsedUp({ path, type }: PendingWatch, event: WatchedEvent): boolean {
   switch (event.type) {
     case EventType.None:
       // Either a new session reports the watch as lost, or the session has ended.

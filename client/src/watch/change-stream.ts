@@ -106,7 +106,7 @@ class ChangeIterator<Change> implements AsyncIterator<Change, undefined> {
     if (signal?.aborted) return this.#fail(signal.reason);
     if (signal !== undefined) this.#forgetSignal = onAbort(signal, () => this.#fail(signal.reason));
     this.#subscription = new WatchSubscription(this.#scope, this.#makeView(), {
-      onNews: () => this.#answer(),
+      onUpdate: () => this.#answer(),
       onFailure: (error) => this.#fail(error),
     });
   }

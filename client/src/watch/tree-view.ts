@@ -112,7 +112,7 @@ export class TreeView implements WatchView<TreeChange> {
   #isSynced = false;
   /** Whether a `synced` follows the pending changes. */
   #isSyncedDue = false;
-  #wasToldSynced = false;
+  #hasReportedSynced = false;
 
   constructor(
     scope: WatchScope,
@@ -187,7 +187,7 @@ export class TreeView implements WatchView<TreeChange> {
       if (now === old || (now !== undefined && old !== undefined && !isOtherData(old.stat, now.stat))) continue;
       const isProven =
         now !== undefined && old !== undefined ? isNextData(old.stat, now.stat) : isContinuous && events === 1;
-      const isFirst = old === undefined && !this.#wasToldSynced;
+      const isFirst = old === undefined && !this.#hasReportedSynced;
       return toZnodeChange({ path: this.#toUser(path), old, now, isFirst, gap: !isFirst && !isProven });
     }
     return this.#takeSynced();
@@ -199,9 +199,9 @@ export class TreeView implements WatchView<TreeChange> {
 
   #takeSynced(): TreeChange | undefined {
     if (!this.#isSyncedDue) return undefined;
-    const gap = this.#wasToldSynced;
+    const gap = this.#hasReportedSynced;
     this.#isSyncedDue = false;
-    this.#wasToldSynced = true;
+    this.#hasReportedSynced = true;
     return { kind: 'synced', path: this.#toUser(this.path), gap };
   }
 

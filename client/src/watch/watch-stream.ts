@@ -57,7 +57,7 @@ export function toWatchedPath({ namespace, schemaSet }: WatchScope, path: string
 /** The consumer of a subscription. Neither method is called after `close`. */
 export interface WatchObserver {
   /** There may be something to {@link WatchSubscription.take}. */
-  onNews(): void;
+  onUpdate(): void;
   /** The subscription has failed. Called once. */
   onFailure(error: unknown): void;
 }
@@ -78,7 +78,7 @@ export class WatchSubscription<Change> {
   /** Events may have been missed since the last read. */
   #contactLost = false;
   /** Whether anything has happened since this round began. */
-  #hasNews = false;
+  #hasUpdate = false;
   #wake: () => void = () => undefined;
 
   /** Calls nothing back before it has returned. */
@@ -109,7 +109,7 @@ export class WatchSubscription<Change> {
     const { connection } = this.#scope;
     const subscriptions = [
       connection.on('state', () => this.#onState()),
-      connection.on('lifecycle', () => this.#onNews()),
+      connection.on('lifecycle', () => this.#onUpdate()),
     ];
     try {
       await this.#follow();
@@ -138,16 +138,16 @@ export class WatchSubscription<Change> {
         else await connection.awaitConnection({ signal });
         await this.#watch(connection.zookeeper);
       } catch (error) {
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
         this.#contactLost = true;
-        await this.#untilNews(PAUSE_MS);
+        await this.#untilUpdate(PAUSE_MS);
       }
     }
   }
 
   /** Sets the watch, unless it is set; reads what is stale; waits for more. Returns when something has changed. */
   async #watch(zk: ZooKeeper): Promise<void> {
-    this.#hasNews = false;
+    this.#hasUpdate = false;
     const isOtherSession = this.#watchedIn !== zk;
     if (this.#contactLost || isOtherSession) this.#view.onContactLost();
     this.#contactLost = false;
@@ -156,9 +156,9 @@ export class WatchSubscription<Change> {
     if (this.#view.isStale) {
       const watcher = this.#isPersistent ? undefined : this.#onEvent;
       await this.#view.read({ zk, watcher, decode: this.#scope.decode });
-      if (!this.#isClosed) this.#observer.onNews();
+      if (!this.#isClosed) this.#observer.onUpdate();
     } else {
-      await this.#untilNews();
+      await this.#untilUpdate();
     }
   }
 
@@ -198,24 +198,24 @@ export class WatchSubscription<Change> {
     // Somebody has removed all watches of the path, or the client has come to a server without persistent ones.
     if (removedTypes.has(event.type)) this.#watchedIn = undefined;
     else this.#view.onEvent(event);
-    this.#onNews();
+    this.#onUpdate();
   };
 
   /** Every state change starts or ends a period without contact. */
   #onState(): void {
     this.#contactLost = true;
-    this.#onNews();
+    this.#onUpdate();
   }
 
-  #onNews(): void {
-    this.#hasNews = true;
+  #onUpdate(): void {
+    this.#hasUpdate = true;
     this.#wake();
   }
 
   /**
    * Resolves when something has happened since this round began, or the subscription is closed, or the time is over.
    */
-  #untilNews(timeoutMs?: number): Promise<void> {
+  #untilUpdate(timeoutMs?: number): Promise<void> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;
       this.#wake = () => {
@@ -223,7 +223,7 @@ export class WatchSubscription<Change> {
         this.#wake = () => undefined;
         resolve();
       };
-      if (this.#isClosed || (this.#hasNews && timeoutMs === undefined)) this.#wake();
+      if (this.#isClosed || (this.#hasUpdate && timeoutMs === undefined)) this.#wake();
       else if (timeoutMs !== undefined) timer = this.#scope.connection.clock.after(timeoutMs, () => this.#wake());
     });
   }
@@ -236,4 +236,4 @@ const removedTypes: ReadonlySet<EventType> = new Set([
 ]);
 
 /** Whether the error is transient. */
-const isPassing = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'THROTTLED_OP');
+const isTransient = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'THROTTLED_OP');

@@ -5,7 +5,7 @@
 import type { Stat } from 'zookeeper-protocol-ts';
 import type { Znode } from './znode.ts';
 
-interface Told {
+interface ChangeBase {
   readonly path: string;
   /**
    * False guarantees that only this change happened between the old and the new value. True if the stats show more
@@ -22,18 +22,18 @@ interface Told {
  * - `missed`: there was no znode, and there is none; it may have come and gone.
  */
 export type ZnodeChange =
-  | (Told & { readonly kind: 'current'; readonly node: Znode; readonly oldNode: undefined })
-  | (Told & { readonly kind: 'current'; readonly node: undefined; readonly oldNode: undefined })
-  | (Told & { readonly kind: 'created'; readonly node: Znode; readonly oldNode: undefined })
-  | (Told & { readonly kind: 'changed' | 'recreated'; readonly node: Znode; readonly oldNode: Znode })
-  | (Told & { readonly kind: 'deleted'; readonly node: undefined; readonly oldNode: Znode })
-  | (Told & { readonly kind: 'missed'; readonly node: undefined; readonly oldNode: undefined });
+  | (ChangeBase & { readonly kind: 'current'; readonly node: Znode; readonly oldNode: undefined })
+  | (ChangeBase & { readonly kind: 'current'; readonly node: undefined; readonly oldNode: undefined })
+  | (ChangeBase & { readonly kind: 'created'; readonly node: Znode; readonly oldNode: undefined })
+  | (ChangeBase & { readonly kind: 'changed' | 'recreated'; readonly node: Znode; readonly oldNode: Znode })
+  | (ChangeBase & { readonly kind: 'deleted'; readonly node: undefined; readonly oldNode: Znode })
+  | (ChangeBase & { readonly kind: 'missed'; readonly node: undefined; readonly oldNode: undefined });
 
 /**
  * The whole tree has been read and reported, for the first time, or again after an outage. `path` is that of the root.
  * With `gap`, znodes below it may have come and gone unseen since the last `synced`, without a change of their own.
  */
-export type TreeSynced = Told & { readonly kind: 'synced' };
+export type TreeSynced = ChangeBase & { readonly kind: 'synced' };
 
 /** A change of one znode in a tree. Parents come before their children on creation, and after them on deletion. */
 export type TreeChange = ZnodeChange | TreeSynced;
@@ -41,14 +41,14 @@ export type TreeChange = ZnodeChange | TreeSynced;
 /**
  * A change in the existence of a znode. A znode that was deleted and created again is reported once, with both stats.
  */
-export interface ExistenceChange extends Told {
+export interface ExistenceChange extends ChangeBase {
   readonly exists: boolean;
   readonly stat: Stat | undefined;
   readonly oldStat: Stat | undefined;
 }
 
 /** The children of a znode, when the list changed. All names are sorted. */
-export interface ChildrenChange extends Told {
+export interface ChildrenChange extends ChangeBase {
   /** Empty also if there is no such znode. */
   readonly children: readonly string[];
   readonly oldChildren: readonly string[];

@@ -57,7 +57,7 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
   /** The last read has left a one-shot watch. */
   #isOneShot = false;
   /** The last reported value. Undefined before the first change. */
-  #told: { readonly value: Value | undefined } | undefined;
+  #reported: { readonly value: Value | undefined } | undefined;
   /** The last value that was read. */
   #latest: { readonly value: Value | undefined } | undefined;
   /** The events read since the last reported change, and whether every change had an event. */
@@ -102,13 +102,13 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
 
   take(): Change | undefined {
     if (this.#latest === undefined) return undefined;
-    const isFirst = this.#told === undefined;
-    const old = this.#told?.value;
+    const isFirst = this.#reported === undefined;
+    const old = this.#reported?.value;
     const now = this.#latest.value;
     const step = { path: this.#watched.user, old, now, isFirst, gap: !isFirst && !this.#isProven(old, now) };
     const changed = isFirst || this.#mayDiffer(old, now);
     // If nothing changed, keep the reported value as the old value of the next change.
-    if (changed) this.#told = this.#latest;
+    if (changed) this.#reported = this.#latest;
     this.#latest = undefined;
     this.#eventsRead = 0;
     this.#isContinuous = true;

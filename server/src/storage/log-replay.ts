@@ -262,13 +262,13 @@ class History {
 
   /** Reports an impossible transaction as file damage, and not as a violated invariant. */
   #apply(decoded: Txn, bytes: Uint8Array, place: Place): void {
-    const problem = nonsenseIn(decoded.body);
-    if (problem !== undefined) throw senseless(decoded, problem, place);
+    const problem = corruptionIn(decoded.body);
+    if (problem !== undefined) throw invalidTxnError(decoded, problem, place);
     try {
       this.#database.apply(decoded, bytes);
     } catch (cause) {
       if (!(cause instanceof InvariantError)) throw cause;
-      throw senseless(decoded, cause.message, { ...place, cause });
+      throw invalidTxnError(decoded, cause.message, { ...place, cause });
     }
   }
 
@@ -312,7 +312,7 @@ function decode(entry: TxnLogEntry, place: Place): Txn {
 }
 
 /** Describes a transaction that would corrupt the tree. Other invalid changes find no znode and do no harm. */
-function nonsenseIn(body: TxnBody): string | undefined {
+function corruptionIn(body: TxnBody): string | undefined {
   switch (body.type) {
     case OpCode.create:
     case OpCode.create2:
@@ -328,7 +328,7 @@ function nonsenseIn(body: TxnBody): string | undefined {
       return body.paths?.includes('/') === true ? 'it deletes the root' : undefined;
     case OpCode.multi:
       for (const part of body.txns) {
-        const problem = nonsenseIn(part);
+        const problem = corruptionIn(part);
         if (problem !== undefined) return problem;
       }
       return undefined;
@@ -337,7 +337,11 @@ function nonsenseIn(body: TxnBody): string | undefined {
   }
 }
 
-const senseless = ({ header }: Txn, problem: string, place: Place & { readonly cause?: unknown }): StorageError => {
+const invalidTxnError = (
+  { header }: Txn,
+  problem: string,
+  place: Place & { readonly cause?: unknown },
+): StorageError => {
   const what = `transaction ${toHex(header.zxid)} makes no sense, although its checksum is right: ${problem}`;
   return new StorageError('LOG_UNREADABLE', what, place);
 };

@@ -37,7 +37,7 @@ export function openStorage(
       const reason = `${old} has a time to live as 3.5.3 wrote it (emulate353TTLNodes), which can't be read: delete such znodes first`;
       return opened({ error: new Error(reason) });
     }
-    tell(recovered, database, options.runLog);
+    finishRecovery(recovered, database, options.runLog);
     const { compression, gzip, ...rest } = options;
     const snapshots = new Snapshots({
       ...rest,
@@ -67,7 +67,7 @@ export function oldTtlZnode({ tree, sessions }: Database): string | undefined {
 }
 
 /** Logs what recovery found and repaired, and deletes orphaned ephemerals. */
-function tell(recovered: Recovered, database: Database, runLog: RunLog): void {
+function finishRecovery(recovered: Recovered, database: Database, runLog: RunLog): void {
   const { snapshot, unusableSnapshots, unfinishedSnapshots, transactions, files, tornTails, emptyFiles, lastZxid } =
     recovered;
   for (const { file, problem } of unusableSnapshots) runLog.warn(`${file} can't be used: ${problem}`);

@@ -38,12 +38,12 @@ export class SnapshotSchedule {
     const { transactions, bytes, random } = this.#options;
     this.#transactions = 0;
     this.#bytes = 0;
-    this.#transactionsMax = halfAndMore(transactions, random);
-    this.#bytesMax = bytes === undefined ? Number.POSITIVE_INFINITY : halfAndMore(bytes, random);
+    this.#transactionsMax = randomThreshold(transactions, random);
+    this.#bytesMax = bytes === undefined ? Number.POSITIVE_INFINITY : randomThreshold(bytes, random);
   }
 }
 
-const halfAndMore = (most: number, random: Pick<Random, 'next'>): number => {
+const randomThreshold = (most: number, random: Pick<Random, 'next'>): number => {
   const half = Math.floor(most / 2);
   return half + Math.floor(random.next() * half);
 };

@@ -27,7 +27,7 @@ export class TreeImage {
   /** Called before a znode is deleted, or any of its serialized fields changes. */
   beforeChange(node: Znode): void {
     // A slot beyond the end reads as undefined, and is skipped.
-    if (this.#marked[node] === 0) this.#writeBelowParents(node);
+    if (this.#marked[node] === 0) this.#writeWithAncestors(node);
   }
 
   /**
@@ -38,7 +38,7 @@ export class TreeImage {
     while (this.#next < this.#marked.length) {
       if (this.#writer.length >= bytes) return false;
       const node = this.#next++ as Znode;
-      if (this.#marked[node] === 0) this.#writeBelowParents(node);
+      if (this.#marked[node] === 0) this.#writeWithAncestors(node);
     }
     return true;
   }
@@ -48,7 +48,7 @@ export class TreeImage {
     return this.#writer.take();
   }
 
-  #writeBelowParents(node: Znode): void {
+  #writeWithAncestors(node: Znode): void {
     let top = node;
     const above: Znode[] = [];
     while (top !== ROOT) {

@@ -42,7 +42,7 @@ export async function recoverLog(
     const { record, offset, endOffset, problem } = part;
     if (record === undefined) throw new ToolError(`${problem}. It can't be mended`);
     output.print(`${isForced ? 'CRC FIXED' : 'CRC ERROR'} - ${lineOf(record)}`);
-    const isMended = isForced || (await isWanted(output));
+    const isMended = isForced || (await confirmRepair(output));
     if (isMended) mended++;
     copy.add(isMended ? entryOf(record) : input.file.readAt(offset, endOffset - offset));
     if (isVerbose) output.print(lineOf(record));
@@ -53,7 +53,7 @@ export async function recoverLog(
   return ToolExit.OK;
 }
 
-async function isWanted({ ask }: ToolOutput): Promise<boolean> {
+async function confirmRepair({ ask }: ToolOutput): Promise<boolean> {
   for (;;) {
     const answer = await ask?.('Would you like to fix it (Yes/No/Abort) ? ');
     if (answer === undefined || /^a/i.test(answer)) throw new ToolError('Recovery aborted.');

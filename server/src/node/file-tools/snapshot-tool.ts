@@ -11,7 +11,7 @@ import { summaryLines } from './snapshot-summary.ts';
 import { walk } from './snapshot-tree.ts';
 import { parseTool } from './tool-arguments.ts';
 import { filesIn, openInput } from './tool-input.ts';
-import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './tool-output.ts';
+import { printAll, ToolError, ToolExit, type ToolOutput, toErrorMessage } from './tool-output.ts';
 
 /**
  * The command `zksnapshot`: shows what is in a snapshot, of this server or of Apache ZooKeeper, or compares two of
@@ -58,11 +58,11 @@ export async function snapshotTool(words: readonly string[], output: ToolOutput)
     try {
       return await work(output);
     } catch (error) {
-      output.complain(toComplaint(error));
+      output.complain(toErrorMessage(error));
       return ToolExit.FAILED;
     }
   } catch (error) {
-    output.complain(`${toComplaint(error)}\n${USAGE}`);
+    output.complain(`${toErrorMessage(error)}\n${USAGE}`);
     return ToolExit.BAD_INVOCATION;
   }
 }
@@ -103,7 +103,7 @@ function toWork({ values: flags, positionals: paths }: Parsed): Work | undefined
           output,
         );
       } catch (error) {
-        output.complain(toComplaint(error));
+        output.complain(toErrorMessage(error));
         exitCode = ToolExit.FAILED;
       }
     }

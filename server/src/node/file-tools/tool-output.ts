@@ -39,7 +39,7 @@ export async function printAll(lines: Iterable<string>, { print, drain }: ToolOu
 }
 
 /** The message of an error about a file. Rethrows other errors, which are bugs in the tool. */
-export function toComplaint(error: unknown): string {
+export function toErrorMessage(error: unknown): string {
   const isAboutFile =
     error instanceof ToolError ||
     error instanceof StorageError ||

@@ -11,7 +11,7 @@ import { chopLog, gapBetween, LOG_TITLE, recoverLog } from './log-copy.ts';
 import { OpenedFile } from './readable-file.ts';
 import { parseTool } from './tool-arguments.ts';
 import { filesIn, openInput, type ToolInput } from './tool-input.ts';
-import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './tool-output.ts';
+import { printAll, ToolError, ToolExit, type ToolOutput, toErrorMessage } from './tool-output.ts';
 import { txnLine } from './txn-line.ts';
 
 /**
@@ -53,7 +53,7 @@ export async function txnlogTool(words: readonly string[], output: ToolOutput): 
   try {
     parsed = parseTool(words, FLAGS);
   } catch (error) {
-    return refuse(output, toComplaint(error));
+    return refuse(output, toErrorMessage(error));
   }
   const { values: flags, positionals: paths } = parsed;
   const [path, ...others] = paths;
@@ -85,7 +85,7 @@ async function attempt(output: ToolOutput, work: () => Promise<number>): Promise
   try {
     return await work();
   } catch (error) {
-    output.complain(toComplaint(error));
+    output.complain(toErrorMessage(error));
     return ToolExit.FAILED;
   }
 }
@@ -177,7 +177,7 @@ function decoded(record: Uint8Array, zxid: Zxid): Lines {
   try {
     return { lines: [txnLine(txn.read(new JuteReader(record)))] };
   } catch (error) {
-    const problem = `transaction ${toHex(zxid)} can't be decoded: ${toComplaint(error)}`;
+    const problem = `transaction ${toHex(zxid)} can't be decoded: ${toErrorMessage(error)}`;
     return { lines: [problem], problem };
   }
 }
