@@ -67,7 +67,7 @@ export class EnsembleTracker {
     try {
       this.#provider.setConnectionString(connectString);
     } catch (error) {
-      this.#logger.warn(`the ensemble names servers that make no connect string: ${describeError(error)}`);
+      this.#logger.warn(`the ensemble's servers do not form a valid connect string: ${describeError(error)}`);
     }
   }
 }

@@ -217,7 +217,7 @@ const lost = (mark: Synced, last: Zxid, folder: string): StorageError =>
   new StorageError(
     'LOG_DAMAGED',
     `the logs end at zxid ${toHex(last)}, but transactions up to ${toHex(mark.zxid)} were durable: a log is cut, or missing ` +
-      `(without the file ${SYNCED_MARK_NAME} nobody would know)`,
+      `(according to the file ${SYNCED_MARK_NAME})`,
     { file: folder, zxid: last },
   );
 

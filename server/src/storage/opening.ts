@@ -80,7 +80,7 @@ function finishRecovery(recovered: Recovered, database: Database, runLog: RunLog
     runLog.warn(`${database.digestMismatches} transactions have the digest of another tree than this one`);
   }
   for (const sessionId of database.deleteOrphans()) {
-    runLog.warn(`session ${toHex(sessionId)} is long over: its ephemerals are deleted`);
+    runLog.warn(`session ${toHex(sessionId)} no longer exists: its ephemerals are deleted`);
   }
   if (snapshot === undefined && files.length === 0) return;
   const from = snapshot === undefined ? '' : `${snapshot.name} and `;

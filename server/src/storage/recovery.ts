@@ -188,7 +188,7 @@ class RecentEntries {
 function requireDigest({ tree }: Database, { zxid, digest }: SnapshotDigest, file: string): void {
   if (tree.digest === digest) return;
   const what = `the tree at zxid ${toHex(zxid)} has the digest ${toHex(tree.digest)}, and should have ${toHex(digest)}`;
-  throw new StorageError('DIGEST_MISMATCH', `${what} (digest.enabled=false takes it as it is)`, { file });
+  throw new StorageError('DIGEST_MISMATCH', `${what} (digest.enabled=false skips this check)`, { file });
 }
 
 const halfReplayed = ({ name }: SnapshotName, digest: SnapshotDigest, last: Zxid): StorageError =>

@@ -36,7 +36,7 @@ const GROWTH_MAX = 22;
 export function decompressSnappy(stream: Uint8Array): Uint8Array {
   const bytes = Buffer.from(stream.buffer, stream.byteOffset, stream.length);
   const isSnappy = bytes.subarray(0, MAGIC_BYTES).equals(SNAPPY_HEADER.subarray(0, MAGIC_BYTES));
-  if (!isSnappy || bytes.length < SNAPPY_HEADER.length) throw new SnappyError('no snappy stream begins like this');
+  if (!isSnappy || bytes.length < SNAPPY_HEADER.length) throw new SnappyError('the snappy header is invalid');
   const blocks: Block[] = [];
   let length = 0;
   for (let at = SNAPPY_HEADER.length; at < bytes.length; ) {
@@ -72,7 +72,7 @@ function openBlock(bytes: Buffer, start: number, end: number): Block {
     if (length > (end - at) * GROWTH_MAX) throw new SnappyError(`a block of ${end - at} bytes can't become ${length}`);
     return { start: at, end, length };
   }
-  throw new SnappyError('a block does not say what length it becomes');
+  throw new SnappyError('a block has no valid uncompressed length');
 }
 
 /** @returns where it ends in `out` */

@@ -129,7 +129,7 @@ function readTree(reader: SealedReader): DataTree {
       pzxid: toZxid(reader.readLong()),
     };
     if (!tree.restore({ path: path === '' ? '/' : path, data, aclId, stat })) {
-      throw reader.problem(`the parent of ${path} does not stand before it`);
+      throw reader.problem(`the parent of ${path} does not precede it`);
     }
   }
   tree.finishRestore();

@@ -40,7 +40,7 @@ export async function recoverLog(
       continue;
     }
     const { record, offset, endOffset, problem } = part;
-    if (record === undefined) throw new ToolError(`${problem}. It can't be mended`);
+    if (record === undefined) throw new ToolError(`${problem}. It can't be repaired`);
     output.print(`${isForced ? 'CRC FIXED' : 'CRC ERROR'} - ${lineOf(record)}`);
     const isMended = isForced || (await confirmRepair(output));
     if (isMended) mended++;
@@ -85,7 +85,7 @@ export async function chopLog(path: string, upTo: bigint, output: ToolOutput): P
     count++;
   }
   print(`EOF reached after ${count} txns.`);
-  throw new ToolError(`${path}: nothing stands behind zxid ${toHex(upTo)}, so there is nothing to cut off`);
+  throw new ToolError(`${path}: no transaction follows zxid ${toHex(upTo)}, so there is nothing to cut off`);
 }
 
 /** Within an epoch each transaction has the next number, and an epoch begins with 1. */

@@ -26,9 +26,10 @@ const USAGE = `usage: zksnapshot [--data | --json] FILE...
   Prints the znodes and sessions of a snapshot (version-2/snapshot.*). FILE may be compressed, a folder, or - for standard input.
   -d, --data  with the data, in base64, instead of its length
   --json      the sizes of the znodes, for ncdu
-  --compare   what the second one has more, less, and otherwise than the first; exits with 1 if there is something
-  With a znode and a depth: how much is below it, and below the znodes of so many levels (0: of all).
-  --left, --right (-l, -r)  where the trees differ by more than so many bytes (-b) or znodes (-n); -d and -i as in the original
+  --compare   lists what the second snapshot adds, removes and changes; exits with 1 if they differ
+  With ZNODE and DEPTH: prints the subtree sizes down to DEPTH levels below ZNODE (0: all levels).
+  --left, --right (-l, -r)  where the trees differ by more than N bytes (-b) or N znodes (-n)
+  --debug, --interactive (-d, -i)  with --left and --right: shows every znode; asks what to show next
   -h, --help, --version`;
 
 const FLAGS = {

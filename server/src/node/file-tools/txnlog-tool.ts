@@ -24,11 +24,11 @@ const USAGE = `usage: zktxnlog [--verify | --follow] FILE...
        zktxnlog --chop --zxid ZXID FILE
   Prints the transactions of logs (version-2/log.*), one a line. FILE may be compressed, a folder, or - for standard input.
   --verify       prints one line a file: how many transactions there are, and whether the file is sound
-  --follow       goes on as the server writes, into the files behind this one, until it is interrupted
-  -r, --recover  writes FILE.fixed, with the right checksums for the transactions that you say; -y for all of them
-  -v, --verbose  prints all transactions then, and not only those
+  --follow       keeps printing as the server writes, also from later logs, until it is interrupted
+  -r, --recover  writes FILE.fixed, and asks before it corrects each checksum; -y corrects all of them
+  -v, --verbose  with --recover, prints all transactions, not only the damaged ones
   -c, --chop     writes FILE.choppedZXID, with the transactions up to -z ZXID
-  -d, --dump     what is done without an option
+  -d, --dump     prints the transactions (the default)
   -h, --help, --version`;
 
 const FLAGS = {
