@@ -52,7 +52,7 @@ describe('a client', () => {
     const { client } = await started();
     client.on(name, () => undefined);
     expect(told()).toEqual([`there is no event "${name}" to listen for: ${advice}`]);
-    expect(warnings.mock.calls[0][0].stack).toContain('mistakes.test.ts');
+    expect(warnings.mock.calls[0][0].stack).toContain('usage-warnings.test.ts');
   });
 
   it('asks the retry policy that it was given as retryPolicy', async () => {
@@ -92,7 +92,7 @@ describe('a client', () => {
     await server.clock.settle();
     await Promise.all(writing);
     expect(told()).toEqual([`setData(path, undefined) empties the znode /a; pass '' if that is meant`]);
-    expect(warnings.mock.calls[0][0].stack.split('\n')[1]).toContain('mistakes.test.ts');
+    expect(warnings.mock.calls[0][0].stack.split('\n')[1]).toContain('usage-warnings.test.ts');
   });
 
   it.each([
