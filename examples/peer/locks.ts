@@ -1,14 +1,14 @@
-/** Locks and semaphores of a peer: taken, held for a while, given back, so many times. */
+/** The peer's commands for locks and semaphores: acquire, hold, release, repeat. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   AcquireTimeoutError,
+  type FairLock,
   type Held,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
   InterProcessSemaphoreMutex,
   InterProcessSemaphoreV2,
-  type LineLock,
   type Ownership,
 } from 'zookeeper-recipes-ts';
 import { type Command, ExitCode, numberAt, required, type Setting, say, UsageError } from './conversation.ts';
@@ -16,7 +16,7 @@ import { type Command, ExitCode, numberAt, required, type Setting, say, UsageErr
 /** A lock of whatever kind. */
 interface Taking {
   readonly acquire: (timeoutMs: number) => Promise<{ readonly held: Held; readonly parts: readonly Ownership[] }>;
-  /** What is told of what was granted. */
+  /** The details to print about a grant. */
   readonly details?: (parts: readonly Ownership[]) => readonly string[];
   readonly participants?: () => Promise<readonly string[]>;
 }
@@ -44,7 +44,7 @@ async function takeTurns({ input, args }: Setting, taking: Taking): Promise<numb
   return ExitCode.done;
 }
 
-const lineLock = (lock: LineLock): Taking => ({
+const fairLock = (lock: FairLock): Taking => ({
   acquire: async (timeoutMs) => {
     const held = await lock.acquire({ timeoutMs });
     return { held, parts: [held] };
@@ -52,7 +52,7 @@ const lineLock = (lock: LineLock): Taking => ({
   participants: () => lock.getParticipantNodes(),
 });
 
-const sideOf = (client: CuratorFramework, side: string, path: string): LineLock => {
+const sideOf = (client: CuratorFramework, side: string, path: string): FairLock => {
   const { readLock, writeLock } = new InterProcessReadWriteLock(client, path);
   if (side !== 'read' && side !== 'write') throw new UsageError(`read or write, not ${side}`);
   return side === 'read' ? readLock : writeLock;
@@ -60,18 +60,18 @@ const sideOf = (client: CuratorFramework, side: string, path: string): LineLock 
 
 const without = (setting: Setting, count: number): Setting => ({ ...setting, args: setting.args.slice(count) });
 
-/** A lock whose handle has other handles in it, for all that can be seen from here. */
+/** The parts of a multi lock are typed as `Held`. Only an `Ownership` has a token. */
 const isOwnership = (held: Held): held is Ownership => 'token' in held;
 
 export const locks: Readonly<Record<string, Command>> = {
   lock: (setting) => {
     const mutex = new InterProcessMutex(setting.client, required(setting.args, 0));
-    return takeTurns(without(setting, 1), lineLock(mutex));
+    return takeTurns(without(setting, 1), fairLock(mutex));
   },
 
   rwlock: (setting) => {
     const lock = sideOf(setting.client, required(setting.args, 0), required(setting.args, 1));
-    return takeTurns(without(setting, 2), lineLock(lock));
+    return takeTurns(without(setting, 2), fairLock(lock));
   },
 
   semmutex: (setting) => {

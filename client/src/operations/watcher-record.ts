@@ -1,24 +1,26 @@
 /**
- * The one-shot watches that a view of a client has left and that have not fired (Curator's `WatcherRemovalManager`), so that
- * whoever made the view can take them away when it is done: a watch that nobody waits for costs the server memory until it
- * fires, which may be never.
+ * Records the pending one-shot watches of a client view, so that its owner can remove them (Curator's
+ * `WatcherRemovalManager`). An abandoned watch uses server memory until it fires, which may be never.
  */
 import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
-/** One watch: who waits for what, where. The path is the server's, the watcher what the session was given. */
-export interface LeftWatch {
+/** One watch, with the server's path and the wrapped watcher that the session received. */
+export interface PendingWatch {
   readonly path: string;
   readonly type: typeof WatcherType.Data | typeof WatcherType.Children;
   readonly watcher: Watcher;
 }
 
 export class WatcherRecord {
-  /** Watcher → what it waits for. No longer than what the view watches. */
-  readonly #left = new Map<Watcher, LeftWatch[]>();
+  /** Watcher → its pending watches. */
+  readonly #pending = new Map<Watcher, PendingWatch[]>();
   readonly #recorded = new WeakMap<Watcher, Watcher>();
 
-  /** A watcher that takes note of what it hears; the same one each time, so that two watches of one function stay one. */
+  /**
+   * Wraps a watcher so that its events update this record. Returns the same wrapper each time, so that duplicate
+   * watches merge.
+   */
   toRecorded(watcher: Watcher): Watcher {
     const known = this.#recorded.get(watcher);
     if (known !== undefined) return known;
@@ -31,31 +33,31 @@ export class WatcherRecord {
   }
 
   /** To be called when the server has the watch, before its event can come. */
-  add(watch: LeftWatch): void {
-    const left = this.#left.get(watch.watcher) ?? [];
-    if (left.some(({ path, type }) => path === watch.path && type === watch.type)) return;
-    this.#left.set(watch.watcher, [...left, watch]);
+  add(watch: PendingWatch): void {
+    const pending = this.#pending.get(watch.watcher) ?? [];
+    if (pending.some(({ path, type }) => path === watch.path && type === watch.type)) return;
+    this.#pending.set(watch.watcher, [...pending, watch]);
   }
 
-  /** All of them, and forgets them. */
-  take(): LeftWatch[] {
-    const left = [...this.#left.values()].flat();
-    this.#left.clear();
-    return left;
+  /** Returns all recorded watches and clears the record. */
+  take(): PendingWatch[] {
+    const pending = [...this.#pending.values()].flat();
+    this.#pending.clear();
+    return pending;
   }
 
   #forget(watcher: Watcher, event: WatchedEvent): void {
-    const left = (this.#left.get(watcher) ?? []).filter((watch) => !isUsedUp(watch, event));
-    if (left.length === 0) this.#left.delete(watcher);
-    else this.#left.set(watcher, left);
+    const pending = (this.#pending.get(watcher) ?? []).filter((watch) => !isUsedUp(watch, event));
+    if (pending.length === 0) this.#pending.delete(watcher);
+    else this.#pending.set(watcher, pending);
   }
 }
 
-/** Whether the event was the last that the watch hears. */
-function isUsedUp({ path, type }: LeftWatch, event: WatchedEvent): boolean {
+/** Whether the event ends the watch. */
+function isUsedUp({ path, type }: PendingWatch, event: WatchedEvent): boolean {
   switch (event.type) {
     case EventType.None:
-      // The session is over, and its watches with it; or it was another one, and this is the watcher's call.
+      // Either a new session reports the watch as lost, or the session has ended.
       return (
         event.path === path ||
         event.state === KeeperState.Expired ||

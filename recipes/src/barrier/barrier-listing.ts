@@ -1,6 +1,6 @@
 /**
- * The members of a double barrier that share a client share its lists of children. A caller only gets a list that was requested after
- * its call, so the list is as current as one of its own.
+ * The members of a double barrier that share a client share its lists of children. A caller only gets a list that was
+ * requested after its call, so the list is as current as one of its own.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { childrenOf } from '../ownership/contender-names.ts';
@@ -11,7 +11,7 @@ interface NextList {
   children: readonly string[];
 }
 
-/** By path, while a request is under way: the list for those who have asked since. */
+/** By path, while a request is under way: the list for the callers that arrived after it was sent. */
 const nextLists = new WeakMap<CuratorFramework, Map<string, NextList>>();
 const newList = (): NextList => ({ waiters: new Waiters(), children: [] });
 

@@ -1,13 +1,13 @@
 /**
- * The queue of ZooKeeper's own recipes: raw bytes, in the order in which the servers got them, taken one at a time (Curator's
- * `SimpleDistributedQueue`, compatible with it on the same path):
+ * The queue of ZooKeeper's own recipes: raw bytes, in the order in which the servers got them, taken one at a time
+ * (Curator's `SimpleDistributedQueue`, compatible with it on the same path):
  *
  *     <path>/qn-<sequence>       persistent: the items
- *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`; nobody else has to know of it
+ *     <path>-producers/<uuid>    ephemeral: see `queue/item/exactly-once.ts`
  *
- * What must always hold: an item is handed to one taker, who has deleted it. If nobody can say who has, the take rejects, and the item may
- * be lost: whoever needs more takes a {@link DistributedQueue}. Waiting for an item survives that the server deletes the empty container
- * (CURATOR-308).
+ * What must always hold: only the caller that deleted an item receives it. If the outcome of the deletion is unknown,
+ * the call rejects and the item may be lost. {@link DistributedQueue} has stronger guarantees. A waiting call survives
+ * the server's deletion of the empty container (CURATOR-308).
  */
 import {
   ConnectionLossError,
@@ -45,7 +45,9 @@ interface Taker {
   readonly reject: (error: unknown) => void;
 }
 
-/** Java's `element` and `remove` are {@link peek} and {@link poll} that throw: here undefined says that there is nothing. */
+/**
+ * Curator's `element` and `remove` throw on an empty queue. Use {@link peek} and {@link poll}, which return undefined.
+ */
 export class SimpleDistributedQueue implements AsyncDisposable {
   readonly path: string;
   readonly #client: CuratorFramework;
@@ -117,7 +119,10 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     }
   }
 
-  /** Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as {@link take} does. */
+  /**
+   * Takes the first item. Undefined if there is none, or with `timeoutMs` if none comes within that time. Rejects as
+   * {@link take} does.
+   */
   async poll(options: AcquireOptions = {}): Promise<Buffer | undefined> {
     checkAcquireOptions('poll', options);
     const { timeoutMs = 0, signal } = options;
@@ -133,8 +138,9 @@ export class SimpleDistributedQueue implements AsyncDisposable {
 
   /**
    * Takes the first item, as soon as there is one.
-   * @throws AcquireTimeoutError when the time is up; ConnectionLossError if nobody can say who has taken an item, or there was no connection
-   *   within the client's retry policy; ClientClosedError; RecipeStateError if the queue is closed
+   * @throws AcquireTimeoutError when the time is up; ConnectionLossError if the outcome of a deletion is unknown, or
+   *   there was no connection within the client's retry policy; ClientClosedError; RecipeStateError if the queue is
+   *   closed
    */
   async take(options: AcquireOptions = {}): Promise<Buffer> {
     checkAcquireOptions('take', options);
@@ -144,7 +150,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     return (await withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, wait)) as Buffer;
   }
 
-  /** Refuses what waits. Resolves when what is under way has settled; without a connection at once. May be called again. */
+  /** Rejects waiting calls. While connected, waits for requests in progress. May be called again. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#gauge.close();

@@ -9,8 +9,9 @@ export interface SnapshotScheduleOptions {
 }
 
 /**
- * When the next snapshot is due: after so many transactions, or bytes of log. Half of either is drawn anew each time, so that
- * the servers of an ensemble don't write theirs at the same moment (the original's `SyncRequestProcessor.shouldSnapshot`).
+ * Decides when the next snapshot is due, by transaction count or log size (Apache ZooKeeper's
+ * `SyncRequestProcessor.shouldSnapshot`). Each threshold is random between half the limit and the limit, so that
+ * servers do not write snapshots simultaneously.
  */
 export class SnapshotSchedule {
   readonly #options: SnapshotScheduleOptions;
@@ -24,7 +25,7 @@ export class SnapshotSchedule {
     this.#draw();
   }
 
-  /** A transaction was appended. @returns whether a snapshot is due; then counting starts anew */
+  /** Counts a transaction. @returns whether a snapshot is due, which resets the counts */
   isDueAfter(bytes: number): boolean {
     this.#transactions++;
     this.#bytes += bytes;
@@ -37,12 +38,12 @@ export class SnapshotSchedule {
     const { transactions, bytes, random } = this.#options;
     this.#transactions = 0;
     this.#bytes = 0;
-    this.#transactionsMax = halfAndMore(transactions, random);
-    this.#bytesMax = bytes === undefined ? Number.POSITIVE_INFINITY : halfAndMore(bytes, random);
+    this.#transactionsMax = randomThreshold(transactions, random);
+    this.#bytesMax = bytes === undefined ? Number.POSITIVE_INFINITY : randomThreshold(bytes, random);
   }
 }
 
-const halfAndMore = (most: number, random: Pick<Random, 'next'>): number => {
+const randomThreshold = (most: number, random: Pick<Random, 'next'>): number => {
   const half = Math.floor(most / 2);
   return half + Math.floor(random.next() * half);
 };

@@ -9,7 +9,7 @@
  *   because those that are taken in one turn share a transaction.
  * - With `at-least-once`, no item is handed out whose lock is uncertain.
  * - With `at-most-once`, an item is deleted only for a caller that waits for it.
- * - A consumer that ends gives back what it has not handed out. No claim outlives the consumer or its session.
+ * - A consumer that ends returns its undelivered items to the queue. No claim outlives the consumer or its session.
  */
 import {
   ClientClosedError,
@@ -38,11 +38,11 @@ export interface ConsumedQueue<T>
   extends Pick<DeliveryScope<T>, 'path' | 'lockPath' | 'errorPath' | 'read' | 'requeue' | 'report'> {
   readonly client: CuratorFramework;
   readonly order: QueueOrder;
-  /** After so many items the children are listed again, if there are others. */
+  /** The consumer lists a changed queue again after this many items. */
   readonly itemsBeforeRefresh: number;
-  /** So long after the last list as well, ms. */
+  /** The consumer also lists a changed queue this long after the last list, in ms. */
   readonly msBeforeRefresh: number;
-  readonly reportStrangers: (names: readonly string[]) => void;
+  readonly reportUnknownChildren: (names: readonly string[]) => void;
 }
 
 export interface ConsumerOptions {
@@ -50,11 +50,11 @@ export interface ConsumerOptions {
   readonly prefetch: number;
   readonly limit?: AttemptLimit | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Called when it has ended, and nothing is in hand. */
+  /** Called when the consumer has ended and holds no item. */
   readonly onEnd: () => void;
 }
 
-/** How long to wait before looking again when nothing is certain to wake us. */
+/** The pause before a retry when no event is certain to arrive, in ms. */
 const PAUSE_MS = 1_000;
 /** Timers wait no longer than this. */
 const WAIT_MS_MAX = 3_600_000;
@@ -77,11 +77,11 @@ interface Slot<T> {
   isGone: boolean;
   /** Set when the taker holds the item no more. */
   left: { readonly retryAt: number | undefined } | undefined;
-  /** What keeps others from it, if anything does. */
+  /** The item's lock, with `at-least-once`. */
   held: Ownership | undefined;
-  /** Not handed out yet. Undefined until the servers have said what comes of it. */
+  /** Messages not delivered yet. Undefined until the server has replied. */
   messages: QueueMessage<T>[] | undefined;
-  /** Stores the last so many again, where the znode is deleted already. */
+  /** Stores the last `count` messages again. Used when the znode is already deleted. */
   storeAgain: (count: number) => Promise<void>[];
 }
 
@@ -90,10 +90,10 @@ interface Waiter<T> {
   readonly reject: (error: unknown) => void;
 }
 
-/** How it has ended: by its user, or by what can't be cured. */
+/** Why the consumer ended: its user closed it, or a permanent error occurred. */
 type End = { readonly kind: 'closed' } | { readonly kind: 'failed'; readonly error: unknown };
 
-/** Begins with the first call of `next`. */
+/** The consumer starts with the first call of `next`. */
 export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefined> {
   readonly #queue: ConsumedQueue<T>;
   readonly #options: ConsumerOptions;
@@ -101,7 +101,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   readonly #ending = new AbortController();
   #end: End | undefined;
   #stopListening: (() => void)[] = [];
-  /** What `return` waits for. None of it rejects. */
+  /** Background work that `return` waits for. These promises never reject. */
   readonly #work = new Set<Promise<void>>();
   #isStarted = false;
   #takenSinceList = 0;
@@ -112,10 +112,10 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   /** Items that this consumer can't read, and has reported. */
   readonly #unusable = new WeakSet<ItemName>();
   readonly #unreadable: UnreadableItems;
-  /** From when half of what we may have in hand was handed out, until all hands are full. */
+  /** True from when half of `prefetch` is delivered until `prefetch` is reached again. */
   #isFilling = true;
-  /** Wanted or there, and not handed out, in their order. */
-  readonly #line: Slot<T>[] = [];
+  /** Items that are requested or taken but not delivered, in delivery order. */
+  readonly #pending: Slot<T>[] = [];
   readonly #waiters: Waiter<T>[] = [];
 
   constructor(queue: ConsumedQueue<T>, options: ConsumerOptions) {
@@ -125,7 +125,10 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#wakeUp = new WakeUp(queue.client.clock);
   }
 
-  /** Rejects, once, with the signal's reason, with ClientClosedError, or with what the servers refuse. Then it is done. */
+  /**
+   * Rejects, once, with the signal's reason, with ClientClosedError, or with a server error. After that the iterator is
+   * done.
+   */
   next(): Promise<IteratorResult<QueueMessage<T>, undefined>> {
     this.#start();
     return new Promise((resolve, reject) => {
@@ -135,7 +138,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     });
   }
 
-  /** Ends it, and gives back all that is not settled. Resolves when that is done; without a connection at once. */
+  /** Ends the consumer and returns all unsettled items to the queue. Waits for that only while connected. */
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.stop();
     for (const { held } of this.#slots.values()) this.#release(held);
@@ -146,7 +149,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     return { done: true, value: undefined };
   }
 
-  /** Ends it. What was handed out stays with those who have it, until it is settled. */
+  /** Ends the consumer. Delivered messages stay with their receivers until they are settled. */
   stop(): void {
     this.#finish({ kind: 'closed' });
   }
@@ -170,7 +173,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#end = end;
     for (const stop of this.#stopListening) stop();
     this.#ending.abort(new ClientClosedError(`nothing is consumed any more: ${this.#queue.path}`));
-    for (const slot of this.#line.splice(0)) this.#giveBack(slot);
+    for (const slot of this.#pending.splice(0)) this.#giveBack(slot);
     this.#wakeUp.call();
     this.#handOut();
     this.#tellIfOver();
@@ -186,7 +189,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       onChange: () => {
         if (this.#hasRoom) this.#wakeUp.call();
       },
-      onStrangers: this.#queue.reportStrangers,
+      onUnknownChildren: this.#queue.reportUnknownChildren,
     };
     const lockPath = this.#options.delivery === 'at-least-once' ? this.#queue.lockPath : undefined;
     const view = QueueView.enter(client, { path, order, lockPath }, user);
@@ -252,7 +255,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#wakeUp.clear();
     // A request would wait for the connection, and might be sent after the consumer has ended.
     if (!client.connected) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-    this.#isFilling ||= this.#line.length <= prefetch / 2;
+    this.#isFilling ||= this.#pending.length <= prefetch / 2;
     while (this.#hasRoom) {
       const [item] = this.#nextItems(session, 1);
       if (this.#isRefreshDue(view, item)) {
@@ -263,7 +266,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       }
       const waitMs = view.waitMsFor(item);
       // After a collision one attempt goes first: a whole batch would probably collide again.
-      const isProbing = view.hasJustCollided && this.#line.some(({ messages }) => messages === undefined);
+      const isProbing = view.hasJustCollided && this.#pending.some(({ messages }) => messages === undefined);
       if (item === undefined || isProbing) return this.#wakeUp.sleep();
       if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
       this.#take(session, taker, item);
@@ -279,7 +282,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   get #hasRoom(): boolean {
     const { delivery, prefetch } = this.#options;
     if (this.#end !== undefined || this.#slots.size >= prefetch) return false;
-    const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#line.length < this.#waiters.length;
+    const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#pending.length < this.#waiters.length;
     return isWanted && this.#queue.client.state !== 'READ_ONLY';
   }
 
@@ -317,14 +320,14 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     };
     session.view.items.claim(item, session);
     session.slots.set(item.name, slot);
-    this.#line.push(slot);
+    this.#pending.push(slot);
     this.#takenSinceList++;
     const startedAt = this.#queue.client.clock.now();
     const taking = async () => {
       try {
         this.#onTaken(slot, await taker.take(item), startedAt);
       } catch (error) {
-        this.#leaveLine(slot);
+        this.#removePending(slot);
         this.#onFailed(item, error);
         this.#vacate(slot);
       }
@@ -337,7 +340,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #onTaken(slot: Slot<T>, taken: Taken<T>, startedAt: number): void {
     const { item, session } = slot;
     const { view } = session;
-    if (taken.kind !== 'taken') this.#leaveLine(slot);
+    if (taken.kind !== 'taken') this.#removePending(slot);
     switch (taken.kind) {
       case 'taken':
         view.onSuccess(startedAt);
@@ -363,22 +366,22 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #onOurs(slot: Slot<T>, { items, ...of }: TakenItem<T>): void {
     const hasErrorPath = this.#queue.errorPath !== undefined;
     slot.held = of.held;
-    // What is deleted already needs no common end.
+    // The messages of a deleted znode can be settled independently.
     const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
     slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
     if (items.length > 0) return;
-    // A znode without items, which nobody waits for.
-    this.#leaveLine(slot);
+    // The znode holds no messages, so no caller would settle it.
+    this.#removePending(slot);
     const settling = of.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
     this.#track(settling.then(() => this.#vacate(slot)));
   }
 
   #onFailed(item: ItemName, error: unknown): void {
     if (isRetryable(error) || hasCode(error, 'NOT_READ_ONLY', 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
-    // Anything else would be said of every item.
+    // Any other error would occur for every item.
     const isItsOwn = hasCode(error, 'DATA_INCONSISTENCY', 'FRAME_TOO_LARGE');
     if (!isItsOwn) return this.#finish({ kind: 'failed', error });
     this.#unusable.add(item);
@@ -408,38 +411,38 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     this.#tellIfOver();
   }
 
-  #leaveLine(slot: Slot<T>): void {
-    const index = this.#line.indexOf(slot);
-    if (index >= 0) this.#line.splice(index, 1);
+  #removePending(slot: Slot<T>): void {
+    const index = this.#pending.indexOf(slot);
+    if (index >= 0) this.#pending.splice(index, 1);
   }
 
   #handOut(): void {
     while (this.#waiters.length > 0) {
-      const [slot] = this.#line;
+      const [slot] = this.#pending;
       if (slot === undefined || slot.messages === undefined) break;
       if (slot.held?.signal.aborted) {
-        // In doubt, or lost, before anybody has seen it.
-        this.#shiftLine();
+        // The lock became uncertain or was lost before delivery.
+        this.#shiftPending();
         this.#giveBack(slot);
         continue;
       }
       const value = slot.messages.shift();
       if (slot.messages.length === 0) {
-        this.#shiftLine();
+        this.#shiftPending();
         if (slot.held === undefined) this.#vacate(slot);
       }
       if (value !== undefined) this.#waiters.shift()?.resolve({ done: false, value });
     }
-    if (this.#end !== undefined) this.#tellEnd(this.#end);
+    if (this.#end !== undefined) this.#settleWaiters(this.#end);
   }
 
-  /** There may be room for others then. */
-  #shiftLine(): void {
-    this.#line.shift();
+  /** Removes the first pending item, which may make room for others. */
+  #shiftPending(): void {
+    this.#pending.shift();
     this.#wakeUp.call();
   }
 
-  #tellEnd(end: End): void {
+  #settleWaiters(end: End): void {
     if (end.kind === 'failed' && this.#waiters.length > 0) {
       this.#end = { kind: 'closed' };
       this.#waiters.shift()?.reject(end.error);
@@ -449,7 +452,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
 
   // Giving back.
 
-  /** What was not handed out. Of what was deleted already, another one is stored. */
+  /** Returns undelivered messages to the queue. If their znode is already deleted, stores them again. */
   #giveBack(slot: Slot<T>): void {
     const { item, held, messages = [], storeAgain } = slot;
     this.#release(held);

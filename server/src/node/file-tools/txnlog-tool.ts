@@ -11,12 +11,12 @@ import { chopLog, gapBetween, LOG_TITLE, recoverLog } from './log-copy.ts';
 import { OpenedFile } from './readable-file.ts';
 import { parseTool } from './tool-arguments.ts';
 import { filesIn, openInput, type ToolInput } from './tool-input.ts';
-import { printAll, ToolError, ToolExit, type ToolOutput, toComplaint } from './tool-output.ts';
+import { printAll, ToolError, ToolExit, type ToolOutput, toErrorMessage } from './tool-output.ts';
 import { txnLine } from './txn-line.ts';
 
 /**
- * The command `zktxnlog`: shows what is in transaction logs, of this server or of the original, in the lines of the original's
- * `TxnLogToolkit`, and takes its flags. It changes no log: what it cuts or mends is a copy.
+ * The `zktxnlog` command prints transaction logs of this server or of Apache ZooKeeper. It has the flags and output
+ * format of `TxnLogToolkit`. It never changes a log: it truncates and repairs copies.
  */
 
 const USAGE = `usage: zktxnlog [--verify | --follow] FILE...
@@ -24,11 +24,11 @@ const USAGE = `usage: zktxnlog [--verify | --follow] FILE...
        zktxnlog --chop --zxid ZXID FILE
   Prints the transactions of logs (version-2/log.*), one a line. FILE may be compressed, a folder, or - for standard input.
   --verify       prints one line a file: how many transactions there are, and whether the file is sound
-  --follow       goes on as the server writes, into the files behind this one, until it is interrupted
-  -r, --recover  writes FILE.fixed, with the right checksums for the transactions that you say; -y for all of them
-  -v, --verbose  prints all transactions then, and not only those
+  --follow       keeps printing as the server writes, also from later logs, until it is interrupted
+  -r, --recover  writes FILE.fixed, and asks before it corrects each checksum; -y corrects all of them
+  -v, --verbose  with --recover, prints all transactions, not only the damaged ones
   -c, --chop     writes FILE.choppedZXID, with the transactions up to -z ZXID
-  -d, --dump     what is done without an option
+  -d, --dump     prints the transactions (the default)
   -h, --help, --version`;
 
 const FLAGS = {
@@ -44,7 +44,7 @@ const FLAGS = {
   version: { type: 'boolean' },
 } as const;
 
-/** How often a file is looked at that is followed. */
+/** The polling interval of `--follow`. */
 const FOLLOW_EVERY_MS = 200;
 
 /** Runs the command. @returns the exit code */
@@ -53,7 +53,7 @@ export async function txnlogTool(words: readonly string[], output: ToolOutput): 
   try {
     parsed = parseTool(words, FLAGS);
   } catch (error) {
-    return refuse(output, toComplaint(error));
+    return refuse(output, toErrorMessage(error));
   }
   const { values: flags, positionals: paths } = parsed;
   const [path, ...others] = paths;
@@ -85,14 +85,14 @@ async function attempt(output: ToolOutput, work: () => Promise<number>): Promise
   try {
     return await work();
   } catch (error) {
-    output.complain(toComplaint(error));
+    output.complain(toErrorMessage(error));
     return ToolExit.FAILED;
   }
 }
 
 type Reading = (input: ToolInput, output: ToolOutput) => Promise<number>;
 
-/** One file after the other: what is wrong with one is no reason to hide the next. */
+/** Reads the files in order, and continues after a file fails. */
 async function readAll(paths: readonly string[], reading: Reading, output: ToolOutput): Promise<number> {
   let exitCode: number = ToolExit.OK;
   for (const path of paths) {
@@ -113,7 +113,10 @@ async function readAll(paths: readonly string[], reading: Reading, output: ToolO
   return exitCode;
 }
 
-/** The logs of a folder, oldest first, or the file itself. A server may just be beginning the last one. */
+/**
+ * The logs of a folder, oldest first, or the file itself. Skips an empty last log, which a server may have just
+ * created.
+ */
 function logsAt(path: string): string[] {
   const found = filesIn(path);
   if (found === undefined) return [path];
@@ -134,7 +137,7 @@ async function dump({ file, name }: ToolInput, output: ToolOutput): Promise<numb
 
 interface Printed {
   readonly end: TxnLogEnd;
-  /** Of transactions, damaged ones included. */
+  /** The number of transactions, damaged ones included. */
   readonly count: number;
   readonly isSound: boolean;
 }
@@ -159,7 +162,7 @@ interface Lines {
   readonly problem?: string;
 }
 
-/** As the original prints a transaction with a wrong checksum: marked, and once more. */
+/** A transaction with a wrong checksum is printed twice, first with a mark, as Apache ZooKeeper does. */
 function toLines(part: LogPart): Lines {
   if (part.kind === undefined) return decoded(part.bytes, part.zxid);
   const { record, offset, endOffset, problem } = part;
@@ -169,12 +172,12 @@ function toLines(part: LogPart): Lines {
   return { lines: lines.flatMap((line) => [`CRC ERROR - ${line}`, line]), problem };
 }
 
-/** A transaction that can't be decoded is shown as such: others follow. */
+/** Reports a transaction that cannot be decoded, so that reading can continue. */
 function decoded(record: Uint8Array, zxid: Zxid): Lines {
   try {
     return { lines: [txnLine(txn.read(new JuteReader(record)))] };
   } catch (error) {
-    const problem = `transaction ${toHex(zxid)} can't be decoded: ${toComplaint(error)}`;
+    const problem = `transaction ${toHex(zxid)} can't be decoded: ${toErrorMessage(error)}`;
     return { lines: [problem], problem };
   }
 }
@@ -213,13 +216,13 @@ async function verify({ file, name }: ToolInput, { print, complain }: ToolOutput
   return problems.length === 0 ? ToolExit.OK : ToolExit.FAILED;
 }
 
-/** The end of a file that is being written may look torn: it is looked at again, from there. */
+/** Follows a growing log. Its end may look torn during a write, so the next poll resumes there. */
 async function follow(path: string, output: ToolOutput): Promise<number> {
   let file = logsAt(path).at(-1) ?? path;
   let from = 0;
   while (output.signal?.aborted !== true) {
     const next = nextLog(file);
-    // The next file was there already, so this one is complete.
+    // If the next file existed before this read, this file is complete.
     from = await followTo(file, from, output);
     if (next === undefined) {
       await sleep(FOLLOW_EVERY_MS);

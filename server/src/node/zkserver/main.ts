@@ -8,8 +8,8 @@ import { status } from './status.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
 /**
- * The command `zkserver`, with the words of the original's `zkServer.sh`. What can't be done is told in one line on stderr,
- * and ends with an exit code other than 0.
+ * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
+ * and gives a non-zero exit code.
  */
 
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
@@ -18,7 +18,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   stop, restart     ask the server of this file to end, and wait for it
   status            asks the server for its mode
   print-cmd         prints what start runs
-  Java properties of the original may stand in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
+  Java properties can be set in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
   to the working folder; ZOOPIDFILE names another pid file.`;
 
 const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version', '-v', '-V']);
@@ -52,7 +52,7 @@ export async function main(words: readonly string[]): Promise<number> {
   return ExitCode.BAD_INVOCATION;
 }
 
-/** A file that a server can't be started with stops none. */
+/** Validates the file first, so that a broken configuration doesn't stop the running server. */
 async function restart(file: string): Promise<number> {
   await readZooCfg(file);
   const stopped = await stop(file);

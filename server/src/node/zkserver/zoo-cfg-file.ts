@@ -45,15 +45,15 @@ function readDynamicConfig(list: string, zooCfg: string): string {
   const next = `${zooCfg}.dynamic.next`;
   if (existsSync(next)) {
     throw new ConfigError(
-      `${next}: a change of the ensemble was under way when the original stopped: let that finish it`,
+      `${next}: a change of the ensemble was under way when Apache ZooKeeper stopped: start it again to finish the change`,
     );
   }
   return read(list).text;
 }
 
 /**
- * Only the data folder: a server has to be found, too, when its file has become wrong since it was started.
- * @throws ConfigError if the file doesn't even say that
+ * Reads only `dataDir`, so that a running server can be found even if its file has become invalid.
+ * @throws ConfigError if the file has no `dataDir`
  */
 export async function readDataDir(file: string): Promise<string> {
   try {
