@@ -9,9 +9,9 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpEndpoint } from '../../server/src/node/admin-http.ts';
 import { Others } from '../../server/src/node/folder-lock.ts';
 import { addressesOf } from '../../server/src/node/name-lookup.ts';
-import { setTimeout } from '../../server/src/node/real-timers.ts';
-import { SystemClock } from '../../server/src/node/system-clock.ts';
 import { TcpNetwork } from '../../server/src/node/tcp.ts';
+import { setTimeout } from '../../server/src/node/time/real-timers.ts';
+import { SystemClock } from '../../server/src/node/time/system-clock.ts';
 import { startForeground } from '../../server/src/node/zkserver/foreground.ts';
 import { readZooCfg } from '../../server/src/node/zkserver/zoo-cfg-file.ts';
 import { ZooKeeperServer } from '../../server/src/node/zookeeper-server.ts';
@@ -19,7 +19,7 @@ import { limit, stated } from '../server-manual.fixture.ts';
 import { freePorts } from './free-ports.fixture.ts';
 
 vi.mock(import('../../server/src/node/name-lookup.ts'), { spy: true });
-vi.mock(import('../../server/src/node/real-timers.ts'), { spy: true });
+vi.mock(import('../../server/src/node/time/real-timers.ts'), { spy: true });
 
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
 const host = '127.0.0.1';

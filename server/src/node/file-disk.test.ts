@@ -10,7 +10,7 @@ import { StorageError } from '../storage/storage-error.ts';
 import { recordOf } from '../storage/txn-log.fixture.ts';
 import { TxnLog } from '../storage/txn-log.ts';
 import { FileDisk } from './file-disk.ts';
-import { SystemClock } from './system-clock.ts';
+import { SystemClock } from './time/system-clock.ts';
 
 let folder: string;
 beforeEach(() => {

@@ -5,7 +5,7 @@ import type { Disk, DiskFile, Done } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { whenNotHeld } from './held-files.ts';
-import { nextTick, setImmediate } from './real-timers.ts';
+import { nextTick, setImmediate } from './time/real-timers.ts';
 
 /**
  * The {@link Disk} of a real machine: a folder of the file system. Syncs, truncations and large writes run on Node's

@@ -6,7 +6,7 @@ import { StorageError } from '../storage/storage-error.ts';
 import { FolderSockets, type OtherSocket } from './folder-sockets.ts';
 import { describeFolderUser, isOfThisHost, newFolderUserName, parseFolderUser } from './folder-user.ts';
 import { connectLocally, listenLocally } from './local-socket.ts';
-import { SystemClock } from './system-clock.ts';
+import { SystemClock } from './time/system-clock.ts';
 
 /**
  * Keeps a second server out of a data folder. The holder listens on a socket there, whose name identifies the process.

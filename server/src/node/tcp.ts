@@ -13,7 +13,7 @@ import type {
   StreamHandler,
 } from '../ports.ts';
 import { addressesOf } from './name-lookup.ts';
-import { clearTimeout, nextTick, setTimeout } from './real-timers.ts';
+import { clearTimeout, nextTick, setTimeout } from './time/real-timers.ts';
 
 export interface TcpNetworkOptions {
   /** Connections that the system keeps until they are accepted (`clientPortListenBacklog`). Default, and -1: Node's. */

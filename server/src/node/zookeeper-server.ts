@@ -6,11 +6,11 @@ import { AdminServerError, type HttpEndpoint, startAdminServer, startPrometheus 
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
 import { withoutFailures } from './run-log.ts';
-import { SystemClock } from './system-clock.ts';
 import { systemHash } from './system-hash.ts';
 import { SystemMachine } from './system-machine.ts';
 import { SystemRandom } from './system-random.ts';
 import { TcpNetwork } from './tcp.ts';
+import { SystemClock } from './time/system-clock.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** The options of a server. Only `dataDir` is required. `clientPort` defaults to 2181, and 0 picks a free port. */

@@ -1,6 +1,6 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../config/config.ts';
-import { SystemClock } from '../node/system-clock.ts';
+import { SystemClock } from '../node/time/system-clock.ts';
 import type { Clock, Millis } from '../ports.ts';
 
 interface Timer {

@@ -1,5 +1,5 @@
 import { holdProcess, letGo } from 'zookeeper-protocol-ts';
-import type { Clock, Millis } from '../ports.ts';
+import type { Clock, Millis } from '../../ports.ts';
 import * as realTimers from './real-timers.ts';
 
 /** The longest delay that a timer of Node takes; beyond it, it would fire at once. */
