@@ -93,7 +93,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'config',
     'admin',
     'connection',
-    'quorum',
+    'quorum tls',
     'pipeline',
     'server',
     'node',

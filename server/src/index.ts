@@ -1,5 +1,6 @@
 export { type AdminServerConfig, ConfigError, type PrometheusConfig, type ServerConfig } from './config/config.ts';
 export type { AuthenticationConfig, ClientSaslConfig, QuorumSaslConfig } from './config/sasl-config.ts';
+export type { ServerTlsOptions, TlsConfig, TlsStore } from './config/tls-options.ts';
 export { InvariantError } from './invariant.ts';
 export { AdminServerError } from './node/admin-http.ts';
 export { parseZooCfg } from './node/parse-zoo-cfg.ts';
@@ -17,12 +18,16 @@ export type {
   Machine,
   Millis,
   Network,
+  PeerCertificate,
   Random,
   RunLog,
   RunLogFields,
   RunLogLevel,
   Stream,
   StreamHandler,
+  TlsAcceptor,
+  TlsContextName,
+  TlsReport,
 } from './ports.ts';
 export { Server, type ServerOptions } from './server.ts';
 export { MemoryDisk } from './storage/memory-disk.ts';

@@ -44,13 +44,49 @@ export interface Network {
   dial(address: Address, handler: DialHandler): void;
 }
 
+/** Which certificates a connection uses: those of `tls`, or those of `quorumTls`. */
+export type TlsContextName = 'client' | 'quorum';
+
+/** Makes a listener detect TLS by the first byte. It passes on plain streams too: the handler decides. */
+export interface TlsAcceptor {
+  readonly context: TlsContextName;
+  /**
+   * A connection has arrived.
+   * @returns undefined to close it; or a function to call once, when the handshake ends or turns out to be plain text
+   */
+  onHandshake(remote: Address): ((failure?: string) => void) | undefined;
+}
+
+/** The result of a finished TLS handshake. The network admits nobody by it; the server does. */
+export interface TlsReport {
+  /** Undefined if the peer showed none. */
+  readonly certificate: PeerCertificate | undefined;
+}
+
+/** A certificate whose private key the peer holds. */
+export interface PeerCertificate {
+  /** As Java writes it: `CN=alice,O=Acme`. */
+  readonly subject: string;
+  readonly issuer: string;
+  /** The DNS names and addresses among its alternative names. Without any, its last common name. */
+  readonly hosts: readonly string[];
+  /** For messages. */
+  readonly validFrom: string;
+  readonly validTo: string;
+  /** OpenSSL's code for why the chain is not trusted, such as `CERT_HAS_EXPIRED`. Undefined if it is trusted. */
+  readonly problem: string | undefined;
+}
+
 export interface DialHandler {
+  /** Asks for a TLS handshake before `onOpened`. */
+  readonly tls?: TlsContextName | undefined;
   /** The handler for the stream, or undefined if the stream was, or is to be, closed. */
   onOpened(stream: Stream): StreamHandler | undefined;
   onFailure(error: Error): void;
 }
 
 export interface ListenHandler {
+  readonly tls?: TlsAcceptor | undefined;
   onListening(bound: Address): void;
   onFailure(error: Error): void;
   /** The handler for the new stream, or undefined to close it at once. */
@@ -64,6 +100,8 @@ export interface Closeable {
 
 /** An ordered byte stream in both directions, like TCP. Chunks may be split and joined anywhere. */
 export interface Stream {
+  /** Undefined for plain text. */
+  readonly tls?: TlsReport | undefined;
   readonly remote: Address;
   /** Bytes written that have not left this process. */
   readonly queuedBytes: number;

@@ -15,7 +15,7 @@ import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
 import type { ServerView } from './admin/server-view.ts';
 import { OWN_VERSION } from './admin/version.ts';
-import { completeConfig, NO_CLIENT_PORT, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
+import { completeConfig, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
 import { ClientConnection, type ConnectionOwner } from './connection/client-connection.ts';
 import { ConnectionMemory } from './connection/connection-memory.ts';
 import { Connections } from './connection/connections.ts';
@@ -48,6 +48,8 @@ import type { ClientRequest } from './request/request.ts';
 import { epochsOf, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
 import { SecretFile } from './storage/secret-file.ts';
 import type { Gzip } from './storage/snapshot-format.ts';
+import { ClientPorts } from './tls/client-ports.ts';
+import { withQuorumTls } from './tls/quorum-tls.ts';
 import { WatchTable } from './watch/watch-table.ts';
 import type { LinkId } from './zab/contract.ts';
 import type { ForwardedRequest, SecretMessage, TouchedSession } from './zab/messages.ts';
@@ -117,8 +119,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly metrics = new ServerMetrics();
   readonly #startedAt: Millis;
   #servesSince: Millis = 0;
-  /** The bound client port. */
-  #clientPort = 0;
+  readonly #clientPorts: ClientPorts;
+  readonly #quorumNetwork: Network;
 
   #status: Status = { kind: 'new' };
   /** How long the first snapshot of an empty folder took. Cleared once `Maintenance` has recorded it. */
@@ -148,6 +150,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#connections = new Connections(this.#config);
     this.connectionMemory = new ConnectionMemory(this.#config);
     this.#refusals = new RateLimitedLog(this.#runLog);
+    const reporting = { refusals: this.#refusals, metrics: this.metrics, now: () => this.#clock.now() };
+    this.#clientPorts = new ClientPorts(this.#config, reporting);
+    this.#quorumNetwork = withQuorumTls(options.network, this.#config, reporting);
   }
 
   /** The current state, for admin commands and metrics. */
@@ -159,7 +164,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       machine: this.#options.machine ?? UNKNOWN_MACHINE,
       mode: serving?.role,
       ensemble: this.#status.kind === 'running' ? this.#status.agreement.view() : undefined,
-      clientPort: this.#clientPort,
+      clientPort: this.#clientPorts.address?.port ?? this.#config.clientPort,
+      secureClientPort: this.secureAddress?.port,
       now: this.#clock.now(),
       wallTime: this.#clock.wallTime(),
       startedAt: this.#startedAt,
@@ -183,6 +189,15 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       },
       lastSnapshot: serving?.maintenance.lastSnapshot,
     };
+  }
+
+  /** Where `secureClientPort` listens. */
+  get secureAddress(): Address | undefined {
+    return this.#clientPorts.secureAddress;
+  }
+
+  get unexpectedTls(): string {
+    return this.#clientPorts.unexpectedTls;
   }
 
   get #serving(): Serving | undefined {
@@ -222,7 +237,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   }
 
   #run(recent: readonly Proposal[], started: Started): void {
-    const { logDisk, snapshotDisk = logDisk, network } = this.#options;
+    const { logDisk, snapshotDisk = logDisk } = this.#options;
+    const network = this.#quorumNetwork;
     const { serverId, ensemble: members, tickTimeMs, initLimit, syncLimit, frameBytesMax } = this.#config;
     const self = toServerId(serverId);
     const ensemble = members ?? Ensemble.of(self);
@@ -401,25 +417,22 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   #listen(listening: (address: Address) => void, started: Started): Closeable {
     const { clientPortAddress: host, clientPort: port } = this.#config;
-    if (port === NO_CLIENT_PORT) {
-      this.#clientPort = port;
+    if (this.#clientPorts.isEmpty) {
       this.#clock.soon(() => this.#guard(() => listening({ host, port })));
       return { close: () => undefined };
     }
-    return this.#options.network.listen(
-      { host, port },
-      {
-        onListening: (address) => {
-          this.#clientPort = address.port;
-          const last = toHex(this.#history.database.lastZxid);
-          this.#runLog.info(`serving on ${address.host}:${address.port}, last zxid ${last}`);
-          this.#setAlarm();
-          listening(address);
-        },
-        onFailure: (error) => this.#failToStart(error, started),
-        onStream: (stream) => this.#onStream(stream),
+    return this.#clientPorts.open(this.#options.network, {
+      onListening: (address) => {
+        const secure = this.secureAddress;
+        if (secure !== undefined) this.#runLog.info(`TLS for clients on ${secure.host}:${secure.port}`);
+        const last = toHex(this.#history.database.lastZxid);
+        this.#runLog.info(`serving on ${address.host}:${address.port}, last zxid ${last}`);
+        this.#setAlarm();
+        listening(address);
       },
-    );
+      onFailure: (error) => this.#failToStart(error, started),
+      onStream: (stream) => this.#onStream(stream),
+    });
   }
 
   /** Stops accepting requests, closes the connections and syncs the proposed transactions. */
@@ -480,6 +493,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     }
     const connection = new ClientConnection(this, stream, this.#config);
     this.#connections.add(connection, now);
+    if (!connection.addIdentities(this.#clientPorts.identitiesOf(stream)))
+      connection.close('the subject of its certificate is too long');
     this.#setAlarm();
     return connection;
   }

@@ -14,15 +14,15 @@ export const PUBLISHED = names(`
   proposal_count proposal_latency_sum quorum_ack_latency_sum quorum_size read_per_namespace_sum readlatency_sum
   revalidate_count sessionless_connections_expired snap_count snapshottime_count snapshottime_sum
   stale_sessions_expired startup_snap_load_time_sum startup_txns_loaded_sum synced_non_voting_followers
-  synced_observers unrecoverable_error_count updatelatency_sum uptime watch_count write_per_namespace_sum znode_count`);
+  synced_observers tls_handshake_exceeded
+  unrecoverable_error_count updatelatency_sum uptime watch_count write_per_namespace_sum znode_count`);
 
 /** Metrics with nothing to measure here, by what they describe. */
 export const OMITTED = {
   'features that this server lacks': names(`
     ensemble_auth_fail ensemble_auth_skip ensemble_auth_success om_commit_process_time_ms_sum
     om_proposal_process_time_ms_sum quit_leading_due_to_disloyal_voter response_packet_cache_hits
-    response_packet_cache_misses response_packet_get_children_cache_hits response_packet_get_children_cache_misses
-    tls_handshake_exceeded`),
+    response_packet_cache_misses response_packet_get_children_cache_hits response_packet_get_children_cache_misses`),
   "Apache's threads and the queues between them": names(`
     add_dead_watcher_stall_time close_session_prep_time_sum commit_commit_proc_req_queued_sum commit_process_time_sum
     concurrent_request_processing_in_commit_processor_sum dead_watchers_cleaner_latency_sum dead_watchers_cleared

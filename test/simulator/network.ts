@@ -5,7 +5,15 @@
  */
 
 import type { Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
-import type { Address, Closeable, DialHandler, ListenHandler, Network, StreamHandler } from 'zookeeper-server-ts';
+import type {
+  Address,
+  Closeable,
+  DialHandler,
+  ListenHandler,
+  Network,
+  StreamHandler,
+  TlsReport,
+} from 'zookeeper-server-ts';
 import { type EventOwner, type EventQueue, type QueuedEvent, Source } from './event-queue.ts';
 import { LINK_OPTIONS_DEFAULT, Link, type LinkOptions } from './link.ts';
 import type { Observe } from './observation.ts';
@@ -61,6 +69,7 @@ interface Listener {
 
 /** What somebody wants a connection for. */
 interface Opening {
+  readonly usesTls: boolean;
   readonly to: HostAddress;
   readonly onOpen: () => void;
   readonly streamHandler: StreamHandler;
@@ -70,6 +79,7 @@ interface Opening {
 
 /** A connection being made. */
 interface Attempt {
+  readonly usesTls: boolean;
   readonly client: StreamEnd;
   readonly machine: Machine;
   readonly port: number;
@@ -85,6 +95,7 @@ export class SimulatedNetwork {
   readonly #options: NetworkOptions;
   readonly #machines = new Map<string, Machine>();
   readonly #names = new Map<string, string>();
+  readonly #tlsReports = new Map<string, TlsReport>();
   readonly #links = new Map<string, Link>();
   readonly #observe: Observe;
 
@@ -120,6 +131,11 @@ export class SimulatedNetwork {
   /** Blocks one direction: what is sent waits. The other direction lives until its window is full. */
   block(from: string, to: string): void {
     this.#link(from, to).block();
+  }
+
+  /** What TLS peers learn about a machine, without cryptography. Its clients use TLS from now on; its servers, where they ask for it. */
+  setTls(machine: string, report: TlsReport): void {
+    this.#tlsReports.set(machine, report);
   }
 
   unblock(from: string, to: string): void {
@@ -300,6 +316,7 @@ export class SimulatedNetwork {
       onOpen: () => handler.onOpen(),
       streamHandler,
       tellsDrain: false,
+      usesTls: this.#tlsReports.has(machine.name),
       giveUpUs: CONNECT_TIMEOUT_US,
     };
     const client = this.#open(machine, owner, opening);
@@ -320,17 +337,23 @@ export class SimulatedNetwork {
     };
     const onOpen = () => {
       state = { handler: handler.onOpened(client) };
+      if (state.handler === undefined && client.tls !== undefined) client.close();
     };
     const client = this.#open(machine, owner, {
       to,
       onOpen,
       streamHandler,
       tellsDrain: true,
+      usesTls: handler.tls !== undefined,
       giveUpUs: DIAL_TIMEOUT_US,
     });
   }
 
-  #open(machine: Machine, owner: EventOwner, { to, onOpen, streamHandler, tellsDrain, giveUpUs }: Opening): StreamEnd {
+  #open(
+    machine: Machine,
+    owner: EventOwner,
+    { to, onOpen, streamHandler, tellsDrain, giveUpUs, usesTls }: Opening,
+  ): StreamEnd {
     // The target is looked up now, and reached when the look-up has taken its time.
     const target = to.host === 'localhost' || to.host === '127.0.0.1' ? machine.name : this.#names.get(to.host);
     const port = this.#freePort(machine);
@@ -343,7 +366,7 @@ export class SimulatedNetwork {
     const giveUp = this.#after(giveUpUs, 'connect-timeout', () => {
       client.fail(new SystemError('ETIMEDOUT', `connect ${to.host}:${to.port}`), streamHandler);
     });
-    const attempt: Attempt = { client, machine, port, to, onOpen, streamHandler, giveUp };
+    const attempt: Attempt = { client, machine, port, to, onOpen, streamHandler, giveUp, usesTls };
     this.#after(RESOLVE_US, 'resolved', () => {
       const found = target === undefined ? undefined : this.#machines.get(target);
       if (found === undefined) this.#fail(attempt, /^[\d.]+$/.test(to.host) ? 'EHOSTUNREACH' : 'ENOTFOUND');
@@ -369,12 +392,20 @@ export class SimulatedNetwork {
       answer(() => this.#fail(attempt, 'ECONNREFUSED'));
       return;
     }
+    if (attempt.usesTls && listener.handler.tls === undefined) {
+      answer(() => this.#fail(attempt, 'ECONNRESET'));
+      return;
+    }
     const server = this.#addEnd(target, machine.name, listener.owner, {
       name: `${client.name}>${target.name}:${to.port}`,
       remote: { host: machine.address, port: attempt.port },
       port: to.port,
       tellsDrain: true,
     });
+    if (attempt.usesTls) {
+      server.tls = this.#tlsReports.get(machine.name) ?? { certificate: undefined };
+      client.tls = this.#tlsReports.get(target.name) ?? { certificate: undefined };
+    }
     server.join(client);
     this.#accept(listener, server);
     answer(() => {

@@ -67,6 +67,7 @@ interface Ending {
 
 export class StreamEnd implements Stream, LinkUser {
   readonly remote: Address;
+  tls: Stream['tls'];
   readonly owner: EventOwner;
   readonly #queue: EventQueue;
   readonly #draws: Draws;

@@ -74,11 +74,7 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['connections', 'cons'],
-    run: (view) =>
-      fields({
-        connections: [...view.connections].map((connection) => ({ ...brief(connection), ...ofSession(connection) })),
-        secure_connections: [],
-      }),
+    run: (view) => fields(connectionLists(view, (connection) => ({ ...brief(connection), ...ofSession(connection) }))),
   },
   {
     names: ['dirs'],
@@ -149,8 +145,7 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['stats', 'stat'],
-    run: (view) =>
-      fields({ ...serverStatistics(view), connections: [...view.connections].map(brief), secure_connections: [] }),
+    run: (view) => fields({ ...serverStatistics(view), ...connectionLists(view, brief) }),
   },
   {
     names: ['system_properties', 'sysp'],
@@ -385,4 +380,12 @@ function setTraceMask(view: ServerView, parameters: ReadonlyMap<string, string>)
   }
   view.statistics.traceMask = BigInt(mask);
   return fields({ tracemask: view.statistics.traceMask });
+}
+
+function connectionLists<Entry>(view: ServerView, entryOf: (connection: ConnectionView) => Entry) {
+  const all = [...view.connections];
+  return {
+    connections: all.filter(({ isSecure }) => !isSecure).map(entryOf),
+    secure_connections: all.filter(({ isSecure }) => isSecure).map(entryOf),
+  };
 }

@@ -151,7 +151,7 @@ function configuration(view: ServerView): string {
   const { dataDir, dataDirBytes, dataLogDir, dataLogBytes } = foldersOf(view);
   return lines(
     `clientPort=${clientPort}`,
-    'secureClientPort=-1',
+    `secureClientPort=${view.secureClientPort ?? -1}`,
     `dataDir=${dataDir}`,
     `dataDirSize=${dataDirBytes}`,
     `dataLogDir=${dataLogDir}`,

@@ -7,6 +7,16 @@
 export class ServerMetrics {
   readonly counters: Counters = noCounts();
 
+  /** Gauges, as in Java: a reset leaves them alone. */
+  readonly security = {
+    /** Failed TLS handshakes, and peers refused after one. */
+    auth_failed_count: 0,
+    outstanding_tls_handshake: 0,
+    /** Plain connections to a server that offers TLS. */
+    non_mtls_remote_conn_count: 0,
+    non_mtls_local_conn_count: 0,
+  };
+
   readonly summaries = {
     /** From the arrival of a read to its reply, ms. */
     readlatency: new Summary({ withPercentiles: true }),
@@ -77,6 +87,11 @@ const noCounts = () => ({
   /** Connections closed by the client or the network. */
   connection_drop_count: 0,
   sessionless_connections_expired: 0,
+  /** Connections closed because too many TLS handshakes were unfinished. */
+  tls_handshake_exceeded: 0,
+  unsuccessful_handshake: 0,
+  /** Plain connections to an AdminServer that offers HTTPS. */
+  insecure_admin_count: 0,
   stale_sessions_expired: 0,
   /** Times that a request waited because too many were in process. */
   request_throttle_wait_count: 0,

@@ -41,12 +41,9 @@ function gaugesOf(view: ServerView): Readonly<Record<string, number | Decimal>> 
     packets_received: statistics.packetsReceived,
     max_client_response_size: responseSizes.max,
     connection_drop_probability: new Decimal(view.connectionDropChance),
-    // This server has no local sessions and no TLS.
-    auth_failed_count: 0,
+    ...view.metrics.security,
+    // All sessions are global.
     local_sessions: 0,
-    outstanding_tls_handshake: 0,
-    non_mtls_remote_conn_count: 0,
-    non_mtls_local_conn_count: 0,
     watch_count: view.watches.total,
     min_latency: latency.min,
     max_file_descriptor_count: files.max,

@@ -22,6 +22,7 @@ export interface ServerView {
   readonly ensemble: EnsembleView | undefined;
   /** The bound port. It differs from the configured port if that is 0. */
   readonly clientPort: number;
+  readonly secureClientPort?: number | undefined;
   /** The monotonic clock, and the wall clock. */
   readonly now: Millis;
   readonly wallTime: Millis;
@@ -127,6 +128,8 @@ export interface ConnectionView {
   readonly isReading: boolean;
   /** Whether output is waiting for the client. */
   readonly isWriting: boolean;
+  /** Whether it uses TLS. */
+  readonly isSecure?: boolean;
   readonly statistics: ConnectionStatistics;
 }
 

@@ -5,6 +5,13 @@ import { CONNECTION_THROTTLE_DEFAULTS, type ConnectionThrottleLimits } from '../
 import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
 import { type AuthenticationConfig, problemsOfAuthentication } from './sasl-config.ts';
+import {
+  problemOfTlsConfig,
+  problemOfTlsOptions,
+  type ServerTlsOptions,
+  type TlsConfig,
+  withTlsDefaults,
+} from './tls-options.ts';
 
 /**
  * The settings of a server, with their defaults and limits. Names and defaults follow Apache ZooKeeper. `zoo-cfg.ts`
@@ -12,7 +19,7 @@ import { type AuthenticationConfig, problemsOfAuthentication } from './sasl-conf
  */
 
 /** A complete, validated configuration. `completeConfig` and `parseZooCfg` create it. */
-export interface ServerConfig extends AuthenticationConfig {
+export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   /** The top byte of session ids. 1 for a standalone server, as in Apache ZooKeeper. */
   readonly serverId: number;
   /** The members of the ensemble; undefined for a standalone server. */
@@ -200,6 +207,10 @@ export interface AdminServerConfig {
   /** The path that its commands are under. */
   readonly commandUrl: string;
   readonly idleTimeoutMs: Millis;
+  /** Makes the port HTTPS (`admin.forceHttps`). Default: plain HTTP. */
+  readonly tls?: ServerTlsOptions | undefined;
+  /** Whether the HTTPS port accepts plain HTTP too (`admin.portUnification`). Default: false. */
+  readonly portUnification?: boolean;
 }
 
 /** Apache ZooKeeper's defaults. */
@@ -216,6 +227,10 @@ export interface PrometheusConfig {
   /** 0 takes a free port. */
   readonly port: number;
   readonly withProcess: boolean;
+  /** Makes `securePort` HTTPS, or without it `port`. Default: plain HTTP. */
+  readonly tls?: ServerTlsOptions | undefined;
+  /** A second port, for HTTPS (`metricsProvider.httpsPort`). */
+  readonly securePort?: number | undefined;
 }
 
 /** Apache ZooKeeper's defaults, in 3.8. */
@@ -270,6 +285,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     dataLogDir: options.dataLogDir ?? options.dataDir,
     clientPort: options.clientPort,
     clientPortAddress: options.clientPortAddress ?? ALL_ADDRESSES,
+    ...withTlsDefaults(options),
     listenBacklog: options.listenBacklog ?? -1,
     clientTcpKeepAlive: options.clientTcpKeepAlive ?? false,
     tickTimeMs,
@@ -321,7 +337,11 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     sasl: options.sasl,
     quorumSasl: options.quorumSasl,
     requiredAuthSchemes: options.requiredAuthSchemes ?? [],
-    authSchemes: new Set([...(options.authSchemes ?? []), ...(options.sasl === undefined ? [] : ['sasl'])]),
+    authSchemes: new Set([
+      ...(options.authSchemes ?? []),
+      ...(options.sasl === undefined ? [] : ['sasl']),
+      ...(options.tls === undefined ? [] : ['x509']),
+    ]),
     anySaslUserId: options.anySaslUserId,
     createsFolders: options.createsFolders ?? true,
     endsSessionsAhead: options.endsSessionsAhead ?? false,
@@ -331,6 +351,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     systemProperties: options.systemProperties ?? new Map(),
   };
   requireWithin('clientPort', config.clientPort, NO_CLIENT_PORT, 65_535);
+  requireSoundTls(config);
   requireWithin('listenBacklog', config.listenBacklog, -1, INT_MAX);
   if (config.admin !== undefined) requireWithin('admin.serverPort', config.admin.port, 0, 65_535);
   if (config.prometheus !== undefined) requireWithin('metricsProvider.httpPort', config.prometheus.port, 0, 65_535);
@@ -371,6 +392,21 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     );
   }
   return config;
+}
+
+function requireSoundTls(config: ServerConfig): void {
+  const { admin, prometheus } = config;
+  requireWithin('secureClientPort', config.secureClientPort ?? 0, 0, 65_535);
+  requireWithin('tlsHandshakesMax', config.tlsHandshakesMax ?? 0, 0, INT_MAX);
+  requireWithin('metricsProvider.httpsPort', prometheus?.securePort ?? 0, 0, 65_535);
+  if (prometheus?.securePort !== undefined && prometheus.tls === undefined) {
+    throw new ConfigError('prometheus.securePort: needs prometheus.tls');
+  }
+  const problem =
+    problemOfTlsConfig(config) ??
+    problemOfTlsOptions('admin.tls', admin?.tls) ??
+    problemOfTlsOptions('prometheus.tls', prometheus?.tls);
+  if (problem !== undefined) throw new ConfigError(problem);
 }
 
 function requireConnectionThrottle(limits: ConnectionThrottleLimits): void {

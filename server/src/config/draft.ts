@@ -5,6 +5,11 @@ import type { AdminServerConfig, PrometheusConfig, ServerConfig } from './config
 /** The settings that have been read so far. */
 export type ConfigDraft = { -readonly [Key in keyof ServerConfig]?: ServerConfig[Key] } & {
   adminEnabled?: boolean;
+  adminForcesHttps?: boolean;
+  adminNeedsClientAuth?: boolean;
+  prometheusHttpsPort?: number;
+  reloadsClientStores?: boolean;
+  reloadsQuorumStores?: boolean;
   adminServer?: Partial<AdminServerConfig>;
   usesPrometheus?: boolean;
   prometheusServer?: Partial<PrometheusConfig>;

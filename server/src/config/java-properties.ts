@@ -30,8 +30,18 @@ const kibOrOff = (key: 'logFileBytesMax' | 'snapshotLogBytes'): Reader<ConfigDra
 const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['4lw.commands.whitelist', anyText((draft, value) => (draft.fourLetterWords = words(value)))],
   ['clientTcpKeepAlive', flag('clientTcpKeepAlive')],
+  ['client.portUnification', lenientFlag((draft, value) => (draft.clientPortUnification = value))],
+  ['client.certReload', lenientFlag((draft, value) => (draft.reloadsClientStores = value))],
+  [
+    'netty.server.outstandingHandshake.limit',
+    lenientNumber((draft, value) => (draft.tlsHandshakesMax = Math.max(value, 0))),
+  ],
+  ['X509AuthenticationProvider.superUser', anyText((draft, value) => (draft.x509SuperUser = value))],
   ['datadir.autocreate', flag('createsFolders')],
   ['admin.enableServer', adminEnabled],
+  ['admin.forceHttps', lenientFlag((draft, value) => (draft.adminForcesHttps = value))],
+  ['admin.needClientAuth', lenientFlag((draft, value) => (draft.adminNeedsClientAuth = value))],
+  ['admin.portUnification', lenientFlag((draft, value) => setAdmin(draft, { portUnification: value }))],
   ['admin.serverAddress', anyText((draft, value) => setAdmin(draft, { host: hostOf(value) }))],
   ['admin.serverPort', lenientNumber((draft, value) => setAdmin(draft, { port: value }))],
   ['admin.commandURL', anyText((draft, value) => setAdmin(draft, { commandUrl: value.replace(/\/+$/, '') }))],

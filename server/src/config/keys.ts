@@ -1,6 +1,15 @@
 import type { Millis } from '../ports.ts';
 import { type ConfigDraft, setPrometheus } from './draft.ts';
-import { anyText, hostOf, type Reader, SettingError, strictFlag, strictNumber, strictText } from './values.ts';
+import {
+  anyText,
+  hostOf,
+  lenientFlag,
+  type Reader,
+  SettingError,
+  strictFlag,
+  strictNumber,
+  strictText,
+} from './values.ts';
 
 /**
  * The keys that only zoo.cfg has (`QuorumPeerConfig.parseProperties`). All other keys of the file are Java properties.
@@ -10,6 +19,12 @@ export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<st
   ['dataDir', strictText((draft, value) => (draft.dataDir = value))],
   ['dataLogDir', strictText((draft, value) => (draft.dataLogDir = value))],
   ['clientPort', strictNumber((draft, value) => (draft.clientPort = value), { min: 0, max: 65_535 })],
+  ['secureClientPort', strictNumber((draft, value) => (draft.secureClientPort = value), { min: 0, max: 65_535 })],
+  ['secureClientPortAddress', anyText((draft, value) => (draft.secureClientPortAddress = hostOf(value)))],
+  ['sslQuorum', strictFlag((draft, value) => (draft.sslQuorum = value))],
+  ['portUnification', lenientFlag((draft, value) => (draft.portUnification = value))],
+  ['sslQuorumReloadCertFiles', lenientFlag((draft, value) => (draft.reloadsQuorumStores = value))],
+  ['metricsProvider.httpsPort', strictNumber((draft, value) => (draft.prometheusHttpsPort = value), { max: 65_535 })],
   ['clientPortAddress', anyText((draft, value) => (draft.clientPortAddress = hostOf(value)))],
   // 0 or less means no connection limit, or the system's default backlog.
   ['maxClientCnxns', strictNumber((draft, value) => (draft.maxClientCnxns = Math.max(value, 0)))],

@@ -42,19 +42,10 @@ interface Unsupported {
 
 const TRUE = /^true$/i;
 const FALSE = /^false$/i;
-const NO_TLS = 'has no effect: TLS comes later';
-const PLAIN = 'TLS comes later: it would be plain text';
 const ONE_THREAD = 'has no effect: one thread does all the work, and there are no queues between threads';
 
 const REFUSED: readonly Unsupported[] = [
   { from: 'zoo.cfg', keys: /^electionAlg$/, inOrder: /^\+?0*3$/, why: 'only 3 is supported, as in Apache ZooKeeper' },
-  {
-    from: 'zoo.cfg',
-    keys: /^secureClientPort(Address)?$/,
-    why: 'TLS comes later: clients would not find the port that they expect',
-  },
-  { from: 'zoo.cfg', keys: /^sslQuorum$/, asksFor: TRUE, why: PLAIN },
-  { from: 'zoo.cfg', keys: /^metricsProvider\.httpsPort$/, inOrder: /^-\d+$/, why: PLAIN },
   {
     from: 'zoo.cfg',
     keys: /^metricsProvider\.className$/,
@@ -62,7 +53,6 @@ const REFUSED: readonly Unsupported[] = [
       /^org\.apache\.zookeeper\.metrics\.(impl\.(Default|Null)MetricsProvider|prometheus\.PrometheusMetricsProvider)$/,
     why: 'a Java class can not be loaded; this server has the default provider and that of Prometheus',
   },
-  { from: 'property', keys: /^admin\.(forceHttps|needClientAuth)$/, asksFor: TRUE, why: PLAIN },
   {
     from: 'property',
     keys: /^DigestAuthenticationProvider\.digestAlg$/,
@@ -155,18 +145,23 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     asksFor: TRUE,
     why: 'has no effect: the server does not start on data with TTL znodes of 3.5.3',
   },
-  { from: 'zoo.cfg', keys: /^(portUnification|sslQuorumReloadCertFiles)$/, inOrder: FALSE, why: NO_TLS },
   { from: 'zoo.cfg', keys: /^quorum\.auth\./, why: 'has no effect: this version does not know this setting' },
   { from: 'zoo.cfg', keys: /^jvm\.pause\./, inOrder: FALSE, why: 'has no effect: there is no Java machine to pause' },
   { from: 'zoo.cfg', keys: /^metricsProvider\./, why: 'has no effect: there are no worker threads' },
   {
     from: 'property',
     keys: /^authProvider\./,
-    inOrder: /\.(IP|Digest)AuthenticationProvider$/,
-    why: 'has no effect: a Java class can not be loaded; the schemes are world, auth, digest and ip',
+    inOrder: /\.(IP|X509|Digest)AuthenticationProvider$/,
+    why: 'has no effect: a Java class can not be loaded; the schemes are world, auth, digest, ip, sasl and x509',
   },
-  { from: 'property', keys: /^(client|admin)\.portUnification$/, asksFor: TRUE, why: NO_TLS },
-  { from: 'property', keys: /^(ssl\.|client\.certReload$|fips-mode$|X509AuthenticationProvider\.)/, why: NO_TLS },
+  {
+    from: 'property',
+    keys: /^fips-mode$/,
+    asksFor: TRUE,
+    why: 'has no effect on TLS: this is no certified mode, and host names are still checked',
+  },
+  { from: 'property', keys: /^X509AuthenticationProvider\./, why: 'has no effect: no client port uses TLS' },
+  { from: 'property', keys: /^serverCnxnFactory$/, inOrder: /\.NettyServerCnxnFactory$/, why: ONE_THREAD },
   {
     from: 'property',
     keys: /^kerberos\.|^jaasLoginRenew$/,
@@ -174,7 +169,7 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   },
   {
     from: 'property',
-    keys: /^(commitProcessor|nio|netty)\.|^serverCnxnFactory$|^watch(Manager|erClean)/,
+    keys: /^(commitProcessor|nio|netty)\.|^watch(Manager|erClean)/,
     why: ONE_THREAD,
   },
   {

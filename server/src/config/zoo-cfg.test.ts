@@ -62,6 +62,10 @@ describe('parseZooCfg', () => {
       containersPerMinuteMax: 10_000,
       containerNeverUsedMsMax: 0,
       listenBacklog: -1,
+      clientPortUnification: false,
+      portUnification: false,
+      sslQuorum: false,
+      tlsHandshakesMax: 0,
       clientTcpKeepAlive: false,
       createsFolders: true,
       endsSessionsAhead: false,
@@ -408,8 +412,8 @@ describe('parseZooCfg', () => {
 
   test.each([
     ['electionAlg=0', 'only 3 is supported'],
-    ['admin.forceHttps=true', 'TLS comes later'],
-    ['metricsProvider.httpsPort=7001', 'TLS comes later'],
+    ['admin.forceHttps=true', 'needs ssl.quorum.keyStore.location'],
+    ['metricsProvider.httpsPort=7001', 'needs the Prometheus provider'],
     ['metricsProvider.className=com.example.Provider', 'a Java class can not be loaded'],
     ['db.autocreate=false', 'would start empty'],
     ['admin.commandURL=commands', '"commands" does not begin with a slash'],

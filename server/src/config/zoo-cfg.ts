@@ -23,6 +23,8 @@ import {
   settingsOfFile,
   settingsOfProperties,
 } from './settings.ts';
+import { sslFamilyOf } from './ssl-settings.ts';
+import { settleTls } from './tls-ports.ts';
 
 /**
  * Reads a configuration from zoo.cfg and Java properties (`QuorumPeerConfig`). It accepts the same values in the same
@@ -64,7 +66,9 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
 
   const { lines, others } = splitOffEnsemble(settings, options);
   const draft: ConfigDraft = {};
-  const remarks = others.flatMap((setting) => (isSaslSetting(setting) ? [] : apply(setting, draft)));
+  const remarks = others.flatMap((setting) =>
+    isSaslSetting(setting) || sslFamilyOf(setting) ? [] : apply(setting, draft),
+  );
   const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
 
   const { standaloneEnabled = true } = draft;
@@ -78,8 +82,9 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   if ((draft.peerType ?? type) !== type) {
     remarks.push({ setting: at('peerType'), what: `has no effect: the list of servers says ${type}` });
   }
+  settleTls(draft, { settings: others, isAlone, at, remarks });
   const clientAddress = clientAddressOf(draft, self);
-  if (clientAddress.clientPort === NO_CLIENT_PORT) {
+  if (clientAddress.clientPort === NO_CLIENT_PORT && draft.secureClientPort === undefined) {
     // Apache ZooKeeper would start without serving any client.
     if (isAlone) throw new ConfigError(`${file}: clientPort is not set`);
     remarks.push({ setting: at('clientPort'), what: 'is not set: no client can connect' });
@@ -88,6 +93,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
     const config = completeConfig({
       ...settled(draft, { isAlone }),
       ...authentication,
+      authSchemes: new Set([draft, authentication].flatMap(({ authSchemes = [] }) => [...authSchemes])),
       ...clientAddress,
       ...(isAlone || self === undefined ? {} : { ensemble, serverId: self.id }),
       dataDir,

@@ -35,6 +35,7 @@ import type { Millis, Stream, StreamHandler } from '../ports.ts';
 import type { ClientRequest, Origin } from '../request/request.ts';
 import type { AclSettings } from '../tree/permissions.ts';
 import type { ConnectionMemory, WriterBorrower } from './connection-memory.ts';
+import { startsTlsHandshake } from './tls-hello.ts';
 
 /** The server, as a connection sees it. */
 export interface ConnectionOwner {
@@ -52,6 +53,8 @@ export interface ConnectionOwner {
   onClosed(connection: ClientConnection, sessionId: SessionId, reason: string): void;
   /** While true, connections that already await a reply stop reading. */
   readonly isOverloaded: boolean;
+  /** The reason to log when a client starts a TLS handshake on a plain port. */
+  readonly unexpectedTls: string;
   readonly connectionMemory: ConnectionMemory;
   readonly statistics: ServerStatistics;
   readonly metrics: ServerMetrics;
@@ -180,6 +183,10 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** For log lines, as Apache ZooKeeper writes addresses. */
   get remote(): string {
     return `/${this.#stream.remote.host}:${this.#stream.remote.port}`;
+  }
+
+  get isSecure(): boolean {
+    return this.#stream.tls !== undefined;
   }
 
   get remoteHost(): string {
@@ -425,6 +432,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   #readOpening(): void {
+    if (startsTlsHandshake(this.#frames.peek(2))) return this.close(this.#owner.unexpectedTls);
     const word = fourLetterWordIn(this.#frames.peek(FOUR_LETTER_WORD_BYTES));
     if (word !== undefined) return this.#readWord(word);
     const frame = this.#frames.nextReader();

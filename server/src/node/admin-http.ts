@@ -1,4 +1,5 @@
 import { createServer, type Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { shareClasses, toError } from 'zookeeper-protocol-ts';
 import { commandLinks, runCommand } from '../admin/commands.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
@@ -31,7 +32,11 @@ export class AdminServerError extends Error {
 shareClasses({ AdminServerError });
 
 /** Serves the commands until it is closed. @throws AdminServerError */
-export async function startAdminServer(config: AdminServerConfig, view: () => ServerView): Promise<HttpEndpoint> {
+export async function startAdminServer(
+  config: AdminServerConfig,
+  view: () => ServerView,
+  https?: HttpsGate,
+): Promise<HttpEndpoint> {
   const { commandUrl } = config;
   const route = ({ pathname, searchParams }: URL): Answer | undefined => {
     if (pathname === commandUrl || pathname === `${commandUrl}/`) {
@@ -43,23 +48,31 @@ export async function startAdminServer(config: AdminServerConfig, view: () => Se
     return { contentType: 'application/json', body: runCommand(name, new Map(searchParams), view()) };
   };
   try {
-    return await HttpEndpoint.listen(config, route);
+    return await HttpEndpoint.listen(config, route, https);
   } catch (error) {
     throw new AdminServerError('admin.serverPort', `the AdminServer on ${config.host}:${config.port}`, error);
   }
 }
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
-export async function startPrometheus(config: PrometheusConfig, view: () => ServerView): Promise<HttpEndpoint> {
+export async function startPrometheus(
+  config: PrometheusConfig,
+  view: () => ServerView,
+  https?: HttpsGate,
+): Promise<HttpEndpoint> {
   const route = ({ pathname }: URL): Answer | undefined => {
     if (pathname === READY_PATH) return readiness(view());
     if (pathname !== '/metrics') return undefined;
     return { contentType: PROMETHEUS_CONTENT_TYPE, body: prometheusText(view(), config) };
   };
   try {
-    return await HttpEndpoint.listen({ ...config, idleTimeoutMs: PROMETHEUS_IDLE_MS }, route);
+    return await HttpEndpoint.listen({ ...config, idleTimeoutMs: PROMETHEUS_IDLE_MS }, route, https);
   } catch (error) {
-    throw new AdminServerError('metricsProvider.httpPort', `the metrics on ${config.host}:${config.port}`, error);
+    throw new AdminServerError(
+      `metricsProvider.${https ? 'httpsPort' : 'httpPort'}`,
+      `the metrics on ${config.host}:${config.port}`,
+      error,
+    );
   }
 }
 
@@ -101,6 +114,7 @@ export class HttpEndpoint {
   static listen(
     { host, port, idleTimeoutMs }: Address & { readonly idleTimeoutMs: number },
     route: Route,
+    https?: HttpsGate,
   ): Promise<HttpEndpoint> {
     // For Node as for Apache ZooKeeper, 0 is no limit.
     const timeouts = {
@@ -110,7 +124,14 @@ export class HttpEndpoint {
       // By default, Node checks these timeouts only every 30 seconds.
       ...(idleTimeoutMs === 0 ? {} : { connectionsCheckingInterval: Math.ceil(idleTimeoutMs / 2) }),
     };
-    const server = createServer(timeouts, (request, response) => respond(request, response, route));
+    const server = createServer(timeouts);
+    const admitted = https && putBehind(https, server);
+    server.on('request', (request, response) => {
+      if (admitted?.has(request.socket) === false) return void request.socket.destroy();
+      if ('encrypted' in request.socket)
+        response.setHeader('Strict-Transport-Security', 'max-age=86400; includeSubDomains');
+      respond(request, response, route);
+    });
     server.maxConnections = CONNECTIONS_MAX;
     return new Promise((resolve, reject) => {
       server.once('error', reject);
@@ -128,6 +149,23 @@ export class HttpEndpoint {
     this.#server.close();
     this.#server.closeAllConnections();
   }
+}
+
+/** Runs the TLS handshake on a new connection, and calls `serve` if the peer is admitted. */
+export type HttpsGate = (socket: Socket, serve: (socket: Socket) => void) => void;
+
+/** Unlike `node:https`, this can serve both protocols on one port. @returns the sockets that passed the gate */
+function putBehind(gate: HttpsGate, server: HttpServer): WeakSet<Socket> {
+  const admitted = new WeakSet<Socket>();
+  const listeners = server.listeners('connection');
+  server.removeAllListeners('connection').on('connection', (socket) => {
+    socket.allowHalfOpen = false;
+    gate(socket, (opened) => {
+      admitted.add(opened);
+      for (const listener of listeners) listener.call(server, opened);
+    });
+  });
+  return admitted;
 }
 
 function respond(request: IncomingMessage, response: ServerResponse, route: Route): void {

@@ -11,9 +11,13 @@ import type {
   Network,
   Stream,
   StreamHandler,
+  TlsAcceptor,
+  TlsReport,
 } from '../ports.ts';
 import { addressesOf } from './name-lookup.ts';
 import { clearTimeout, nextTick, setTimeout } from './time/real-timers.ts';
+import type { TlsContext } from './tls/tls-context.ts';
+import type { TlsContexts } from './tls/tls-contexts.ts';
 
 export interface TcpNetworkOptions {
   /** Connections that the system keeps until they are accepted (`clientPortListenBacklog`). Default, and -1: Node's. */
@@ -22,6 +26,8 @@ export interface TcpNetworkOptions {
   readonly keepAlive?: boolean;
   /** How long connecting to another server may take (`cnxTimeout`). Default: 5000. */
   readonly dialMsMax?: Millis;
+  /** For handlers that ask for TLS. Without it, their streams are plain and report no TLS. */
+  readonly tls?: TlsContexts | undefined;
 }
 
 /**
@@ -32,11 +38,13 @@ export class TcpNetwork implements Network {
   readonly #backlog: number | undefined;
   readonly #keepAlive: boolean;
   readonly #dialMsMax: Millis;
+  readonly #tls: TlsContexts | undefined;
 
-  constructor({ backlog, keepAlive = false, dialMsMax = 5000 }: TcpNetworkOptions = {}) {
+  constructor({ backlog, keepAlive = false, dialMsMax = 5000, tls }: TcpNetworkOptions = {}) {
     this.#backlog = backlog === -1 ? undefined : backlog;
     this.#keepAlive = keepAlive;
     this.#dialMsMax = dialMsMax;
+    this.#tls = tls;
   }
 
   listen(address: Address, handler: ListenHandler): Closeable {
@@ -55,7 +63,14 @@ export class TcpNetwork implements Network {
       state = 'listening';
       handler.onListening(boundAddress(server, address));
     });
-    server.on('connection', (socket) => accept(socket, handler));
+    const context = handler.tls && this.#tls?.get(handler.tls.context);
+    server.on('connection', (socket) => {
+      if (handler.tls === undefined || context === undefined) return void accept(socket, handler);
+      acceptTls(socket, context, handler.tls, (opened, { tls }) => {
+        if (state === 'ended') opened.destroy();
+        else accept(opened, handler, tls);
+      });
+    });
     const listenOn = (host: string | undefined, otherwise: (error: Error) => void): void => {
       server.removeAllListeners('error').on('error', otherwise);
       const backlog = this.#backlog === undefined ? {} : { backlog: this.#backlog };
@@ -102,12 +117,20 @@ export class TcpNetwork implements Network {
       clearTimeout(timer);
       handler.onFailure(oneOf(error));
     };
+    const onOpened = (opened: net.Socket, tls?: TlsReport): void => {
+      const isThere = accept(opened, { onStream: (stream) => handler.onOpened(stream) }, tls);
+      if (!isThere) handler.onFailure(new Error('the other end hung up at once'));
+    };
     socket.once('error', onFailure);
     socket.once('connect', () => {
       clearTimeout(timer);
       socket.off('error', onFailure);
-      const isThere = accept(socket, { onStream: (stream) => handler.onOpened(stream) });
-      if (!isThere) handler.onFailure(new Error('the other end hung up at once'));
+      const context = handler.tls && this.#tls?.get(handler.tls);
+      if (context === undefined) return onOpened(socket);
+      context.connect(socket, address.host, (outcome) => {
+        if (outcome.kind === 'open') onOpened(outcome.socket, outcome.tls);
+        else handler.onFailure(new Error(`TLS handshake failed: ${outcome.failure ?? 'this server stops'}`));
+      });
     });
   }
 }
@@ -136,15 +159,36 @@ function boundAddress(server: net.Server, asked: Address): Address {
 }
 
 /** @returns false if the other end has gone already: then there is no stream */
-function accept(socket: net.Socket, handler: Pick<ListenHandler, 'onStream'>): boolean {
-  if (socket.remoteAddress === undefined || socket.remotePort === undefined) {
+function accept(socket: net.Socket, handler: Pick<ListenHandler, 'onStream'>, tls?: TlsReport): boolean {
+  const remote = remoteOf(socket);
+  if (remote === undefined) {
     socket.destroy();
     return false;
   }
-  const stream = new TcpStream(socket, { host: withoutMapping(socket.remoteAddress), port: socket.remotePort });
+  const stream = new TcpStream(socket, remote, tls);
   stream.attach(handler.onStream(stream));
   return true;
 }
+
+/** Runs the handshake of a new connection, if the acceptor allows one. Calls `opened` unless the connection ends first. */
+export function acceptTls(
+  socket: net.Socket,
+  context: TlsContext,
+  acceptor: Pick<TlsAcceptor, 'onHandshake'>,
+  opened: (socket: net.Socket, peer: Pick<Stream, 'remote' | 'tls'>) => void,
+): void {
+  const remote = remoteOf(socket);
+  const ended = remote && acceptor.onHandshake(remote);
+  if (remote === undefined || ended === undefined) return void socket.destroy();
+  context.accept(socket, (outcome) => {
+    if (outcome.kind === 'closed') return ended(outcome.failure);
+    ended();
+    opened(outcome.socket, { remote, tls: outcome.tls });
+  });
+}
+
+const remoteOf = ({ remoteAddress: host, remotePort: port }: net.Socket): Address | undefined =>
+  host === undefined || port === undefined ? undefined : { host: withoutMapping(host), port };
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 const withoutMapping = (host: string): string => (/^::ffff:\d+\./.test(host) ? host.slice('::ffff:'.length) : host);
@@ -156,13 +200,15 @@ const LINGER_MAX_MS = 10_000;
 
 class TcpStream implements Stream {
   readonly remote: Address;
+  readonly tls: TlsReport | undefined;
   readonly #socket: net.Socket;
   #handler: StreamHandler | undefined;
   /** This side closed the stream. Writes are ignored, and the handler receives only `onClose`. */
   #ended = false;
   #error: Error | undefined;
 
-  constructor(socket: net.Socket, remote: Address) {
+  constructor(socket: net.Socket, remote: Address, tls: TlsReport | undefined) {
+    this.tls = tls;
     this.#socket = socket;
     this.remote = remote;
   }

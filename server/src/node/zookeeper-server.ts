@@ -1,16 +1,26 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
+import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
 import { Server } from '../server.ts';
-import { AdminServerError, type HttpEndpoint, startAdminServer, startPrometheus } from './admin-http.ts';
+import type { TlsPolicy } from '../tls/admission.ts';
+import { TlsGate } from '../tls/tls-gate.ts';
+import {
+  AdminServerError,
+  type HttpEndpoint,
+  type HttpsGate,
+  startAdminServer,
+  startPrometheus,
+} from './admin-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
 import { withoutFailures } from './run-log.ts';
 import { systemHash } from './system-hash.ts';
 import { SystemMachine } from './system-machine.ts';
 import { SystemRandom } from './system-random.ts';
-import { TcpNetwork } from './tcp.ts';
+import { acceptTls, TcpNetwork } from './tcp.ts';
 import { SystemClock } from './time/system-clock.ts';
+import { TlsContexts } from './tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** The options of a server. Only `dataDir` is required. `clientPort` defaults to 2181, and 0 picks a free port. */
@@ -43,21 +53,25 @@ const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: ()
 export class ZooKeeperServer implements AsyncDisposable {
   readonly #server: Server;
   readonly #folders: DataFolders;
+  readonly #tls: TlsContexts;
   readonly address: ServerAddress;
   /** Resolves when the server has stopped by itself, with the reason: its disk failed, or an invariant is broken. */
   readonly failed: Promise<Error>;
   #admin: HttpEndpoint | undefined;
   #prometheus: HttpEndpoint | undefined;
+  #securePrometheus: HttpEndpoint | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(started: {
     readonly server: Server;
     readonly folders: DataFolders;
+    readonly tls: TlsContexts;
     readonly address: ServerAddress;
     readonly failed: Promise<Error>;
   }) {
     this.#server = started.server;
     this.#folders = started.folders;
+    this.#tls = started.tls;
     this.address = started.address;
     this.failed = started.failed;
   }
@@ -83,6 +97,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     const failed = new Promise<Error>((resolve) => {
       reportFailure = resolve;
     });
+    const tls = await TlsContexts.load(config, runLog);
     const folders = await DataFolders.open(config, runLog);
     const server = new Server({
       config,
@@ -91,6 +106,7 @@ export class ZooKeeperServer implements AsyncDisposable {
         backlog: config.listenBacklog,
         keepAlive: config.clientTcpKeepAlive,
         dialMsMax: config.cnxTimeoutMs,
+        tls,
       }),
       ...folders.disks,
       gzip: nodeGzip,
@@ -99,6 +115,7 @@ export class ZooKeeperServer implements AsyncDisposable {
       runLog,
       machine: new SystemMachine(),
       onFailure: (error) => {
+        tls.close();
         void folders.close();
         reportFailure(error);
       },
@@ -109,10 +126,11 @@ export class ZooKeeperServer implements AsyncDisposable {
         server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));
       });
     } catch (error) {
+      tls.close();
       await folders.close();
       throw error;
     }
-    const started = new ZooKeeperServer({ server, folders, address, failed });
+    const started = new ZooKeeperServer({ server, folders, tls, address, failed });
     try {
       await started.#startEndpoints(config, runLog);
     } catch (error) {
@@ -126,9 +144,13 @@ export class ZooKeeperServer implements AsyncDisposable {
     const view = () => this.#server.view();
     if (admin !== undefined) {
       try {
-        this.#admin = await startAdminServer(admin, view);
+        const { tls: options, portUnification: allowsPlainText = false } = admin;
+        const https =
+          options && this.#httpsGate('admin', { options, allowsPlainText, demandedBy: 'admin.needClientAuth' }, runLog);
+        const hasLogin = options !== undefined && !allowsPlainText && (options.clientAuth ?? 'need') === 'need';
+        this.#admin = await startAdminServer(admin, view, https);
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
-        if (!isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
+        if (!hasLogin && !isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
         // The member matters more than its AdminServer. Another member on this machine may be using the port.
         if (ensemble === undefined || !(error instanceof AdminServerError)) throw error;
@@ -136,9 +158,39 @@ export class ZooKeeperServer implements AsyncDisposable {
       }
     }
     if (prometheus !== undefined) {
-      this.#prometheus = await startPrometheus(prometheus, view);
+      const { tls: options, securePort } = prometheus;
+      const demandedBy = 'metricsProvider.ssl.need.client.auth';
+      const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
+      this.#prometheus = await startPrometheus(prometheus, view, securePort === undefined ? https : undefined);
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);
+      if (securePort === undefined) return;
+      this.#securePrometheus = await startPrometheus({ ...prometheus, port: securePort }, view, https);
+      runLog.info(`metrics over HTTPS on ${textOf(this.#securePrometheus.address)}/metrics`);
     }
+  }
+
+  #httpsGate(purpose: 'admin' | 'prometheus', policy: TlsPolicy, runLog: RunLog): HttpsGate {
+    const { metrics } = this.#server;
+    const context = this.#tls.get(purpose);
+    const reporting = { metrics, refusals: new RateLimitedLog(runLog), now: () => this.#server.now() };
+    // The endpoint limits its connections itself.
+    const gate = new TlsGate(purpose, { ...reporting, handshakesMax: 0, handshakesPerHostMax: 0 });
+    return (socket, serve) =>
+      acceptTls(socket, context, gate, (opened, peer) => {
+        if (!gate.admits(peer, policy)) return void opened.destroy();
+        if (peer.tls === undefined) metrics.counters.insecure_admin_count++;
+        serve(opened);
+      });
+  }
+
+  /** Where `secureClientPort` listens, if it is set. */
+  get secureAddress(): ServerAddress | undefined {
+    return this.#server.secureAddress;
+  }
+
+  /** Checks the key stores and trust stores for changes now. A store that does not load is logged, and the old one stays. */
+  reloadCertificates(): Promise<void> {
+    return this.#tls.refresh();
   }
 
   /** The AdminServer's address, if it is running. */
@@ -162,7 +214,9 @@ export class ZooKeeperServer implements AsyncDisposable {
   close(): Promise<void> {
     this.#admin?.close();
     this.#prometheus?.close();
+    this.#securePrometheus?.close();
     this.#closing ??= this.#close();
+    this.#tls.close();
     return this.#closing;
   }
 

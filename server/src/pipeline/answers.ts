@@ -133,7 +133,12 @@ export class Answers {
     const scheme = excerpt(String(packet.scheme));
     const { identities } = connection;
     const sha1 = (bytes: Uint8Array) => this.#hash.sha1(bytes);
-    const proved = authenticate(packet, { address: connection.remoteHost, superDigest: this.#superDigest, sha1 });
+    const proved = authenticate(packet, {
+      address: connection.remoteHost,
+      identities,
+      superDigest: this.#superDigest,
+      sha1,
+    });
     const succeeded = proved !== undefined && connection.addIdentities(proved);
     connection.startReply(xid, ZERO_ZXID);
     connection.endReply(succeeded ? ErrorCode.OK : ErrorCode.AUTH_FAILED);

@@ -94,7 +94,13 @@ export class SessionsStage {
       revalidate: leads ? undefined : (sessionId) => this.revalidated.push(sessionId),
     });
     this.#owner = {
-      ...{ metrics, statistics, connectionMemory: new ConnectionMemory(config), isOverloaded: false },
+      ...{
+        metrics,
+        statistics,
+        connectionMemory: new ConnectionMemory(config),
+        isOverloaded: false,
+        unexpectedTls: 'TLS on the plain port',
+      },
       onConnectRequest: (connection, request) => this.sessions.onConnectRequest(connection, request),
       onRequest: () => undefined,
       onFourLetterWord: () => undefined,

@@ -1,4 +1,5 @@
 import { type FrameReader, JuteReader, JuteWriter, MarshallingError, type ServerId } from 'zookeeper-protocol-ts';
+import { startsTlsHandshake } from '../connection/tls-hello.ts';
 import type { Address } from '../ports.ts';
 import { textOf } from './reachability.ts';
 
@@ -34,6 +35,7 @@ export function writeGreeting(self: ServerId, addresses: readonly Address[], { a
  * @throws MarshallingError
  */
 export function readGreeting(frames: FrameReader): ElectionGreeting | undefined {
+  if (startsTlsHandshake(frames.peek(2))) throw new MarshallingError('the peer speaks TLS, here sslQuorum is off');
   const first = frames.peek(8)?.readBigInt64BE();
   if (first === undefined) return undefined;
   if (first >= 0n) {

@@ -10,6 +10,8 @@ export interface AuthenticationOptions {
   readonly address: string;
   /** The identity that passes all ACL checks: `super:` and the base64 of a hash (`superDigest`). */
   readonly superDigest: string | undefined;
+  /** What the connection has proved so far. */
+  readonly identities?: readonly Id[];
   sha1(bytes: Uint8Array): Uint8Array;
 }
 
@@ -21,6 +23,9 @@ export function authenticate({ scheme, auth }: AuthPacket, options: Authenticati
   switch (scheme) {
     case 'ip':
       return [{ scheme, id: options.address }];
+    case 'x509':
+      // The TLS handshake has added the identity already.
+      return options.identities?.some((id) => id.scheme === scheme) ? [] : undefined;
     case 'digest': {
       if (auth === null) return undefined;
       const id = digestId(Buffer.from(auth).toString(), options.sha1);

@@ -9,6 +9,7 @@ export const withFaults = (network: Network, faults: Faults, newClock: () => Clo
 });
 
 const faultyListener = (handler: ListenHandler, faults: Faults, newClock: () => Clock): ListenHandler => ({
+  tls: handler.tls,
   onListening: (bound) => handler.onListening(bound),
   onFailure: (error) => handler.onFailure(error),
   onStream: (stream) => {
@@ -51,6 +52,10 @@ class FaultyStream implements Stream, StreamHandler {
 
   get remote(): Address {
     return this.#stream.remote;
+  }
+
+  get tls(): Stream['tls'] {
+    return this.#stream.tls;
   }
 
   get queuedBytes(): number {

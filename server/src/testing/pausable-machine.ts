@@ -57,6 +57,7 @@ export class PausableMachine {
 
   #dial(network: Network, address: Address, handler: DialHandler): void {
     network.dial(address, {
+      tls: handler.tls,
       onFailure: (error) => this.#pass(() => handler.onFailure(error)),
       onOpened: (stream) => this.#pausable(stream, (pausable) => handler.onOpened(pausable)),
     });
@@ -64,6 +65,7 @@ export class PausableMachine {
 
   #listen(network: Network, address: Address, handler: ListenHandler): Closeable {
     return network.listen(address, {
+      tls: handler.tls,
       onListening: (bound) => handler.onListening(bound),
       onFailure: (error) => handler.onFailure(error),
       onStream: (stream) => this.#pausable(stream, (pausable) => handler.onStream(pausable)),
@@ -125,6 +127,10 @@ class PausableStream implements Stream, StreamHandler {
 
   get remote(): Address {
     return this.#stream.remote;
+  }
+
+  get tls(): Stream['tls'] {
+    return this.#stream.tls;
   }
 
   get queuedBytes(): number {

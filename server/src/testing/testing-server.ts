@@ -9,6 +9,7 @@ import { SystemMachine } from '../node/system-machine.ts';
 import { SystemRandom } from '../node/system-random.ts';
 import { TcpNetwork } from '../node/tcp.ts';
 import { endWithTestRun } from '../node/test-run.ts';
+import { TlsContexts } from '../node/tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from '../node/unknown-options.ts';
 import type { Address, Clock, RunLog } from '../ports.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
@@ -45,6 +46,7 @@ type State =
       readonly server: Server;
       readonly machine: PausableMachine;
       readonly folders: OpenFolders;
+      readonly tls: TlsContexts;
     }
   | { readonly kind: 'stopped' }
   | { readonly kind: 'closed' };
@@ -293,10 +295,11 @@ export class TestingServer implements AsyncDisposable {
 
   async #start(): Promise<void> {
     if (this.#state.kind === 'running') return;
+    const tls = await TlsContexts.load(this.#config, this.#runLog);
     const folders = await this.#openFolders();
     const machine = new PausableMachine({
       clock: this.#clock,
-      network: withFaults(new TcpNetwork(), this.#faults, this.#newClock),
+      network: withFaults(new TcpNetwork({ tls }), this.#faults, this.#newClock),
     });
     const server = new Server({
       config: { ...this.#config, clientPort: this.#address.port },
@@ -318,10 +321,11 @@ export class TestingServer implements AsyncDisposable {
         server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));
       });
     } catch (error) {
+      tls.close();
       await folders.close();
       throw error;
     }
-    this.#state = { kind: 'running', server, machine, folders };
+    this.#state = { kind: 'running', server, machine, folders, tls };
   }
 
   async #stop(): Promise<void> {
@@ -334,6 +338,7 @@ export class TestingServer implements AsyncDisposable {
         state.server.close((error) => (error === null ? resolve() : reject(error)));
       });
     } finally {
+      state.tls.close();
       await state.folders.close();
     }
   }

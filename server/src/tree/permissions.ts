@@ -2,6 +2,7 @@ import { type Acl, type Id, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
 import { AclIndex, isWorld } from './acl-index.ts';
 import { parseNetwork } from './ip-network.ts';
 import { parseKerberosName } from './kerberos-name.ts';
+import { isX500Name } from './x500-name.ts';
 
 /**
  * Checks permissions and validates ACLs (ZooKeeper's `checkACL` and `fixupACL`; programmer's guide, "ZooKeeper
@@ -162,6 +163,8 @@ function isValid({ scheme, id }: Id, settings: AclSettings | undefined): boolean
     case 'digest':
       // Requires two parts. Trailing colons do not start another.
       return /^[^:]*:[^:]+:*$/.test(id);
+    case 'x509':
+      return settings?.authSchemes?.has(scheme) === true && isX500Name(id);
     case 'sasl':
       return settings?.authSchemes?.has(scheme) === true && (!id.includes('@') || parseKerberosName(id) !== undefined);
     case 'ip':

@@ -36,6 +36,9 @@ export async function startForeground(file: string | undefined): Promise<number>
   }
   // Nobody has been served yet: there is nothing to finish.
   if (server === undefined) return process.exit(ExitCode.OK);
+  if (config?.tls ?? config?.quorumTls ?? config?.admin?.tls ?? config?.prometheus?.tls) {
+    process.on('SIGHUP', () => void server.reloadCertificates());
+  }
   void tellStarter({ kind: 'serving' });
   const failure = await Promise.race([server.failed, interruption]);
   try {
@@ -79,6 +82,10 @@ function placed(error: unknown, zooCfg: ParsedZooCfg | undefined): string {
 function keyOf(error: unknown, zooCfg: ParsedZooCfg | undefined): string {
   if (error instanceof AdminServerError) return error.key;
   if (error instanceof PeerPortError) return `server.${error.server}`;
+  // It names its setting itself.
+  if (error instanceof ConfigError) return '';
+  const port: unknown = Reflect.get(toError(error), 'port');
+  if (port !== undefined && port === zooCfg?.config.secureClientPort) return 'secureClientPort';
   if (!(error instanceof StorageError)) return 'clientPort';
   const isOfSnapshots =
     error.file.startsWith(versionFolder(zooCfg?.config.dataDir ?? '')) || /^snapshot\./.test(error.file);

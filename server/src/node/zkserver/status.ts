@@ -1,6 +1,11 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import { toError } from 'zookeeper-protocol-ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
-import type { Millis } from '../../ports.ts';
+import { propertiesOfJvmFlags } from '../../config/java-properties.ts';
+import { settingsOfProperties } from '../../config/settings.ts';
+import { readSslSettings } from '../../config/ssl-settings.ts';
+import type { ServerTlsOptions } from '../../config/tls-options.ts';
+import type { Address, Millis } from '../../ports.ts';
 import { ExitCode } from './exit-code.ts';
 import { findServer } from './running-server.ts';
 import { pidFileIn, readZooCfg } from './zoo-cfg-file.ts';
@@ -11,11 +16,12 @@ const PATIENCE_MS = 10_000;
 /** Asks the server of a zoo.cfg for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
 export async function status(file: string): Promise<number> {
   const { config } = await readZooCfg(file, { skipsSasl: true });
-  const host = config.clientPortAddress === ALL_ADDRESSES ? 'localhost' : config.clientPortAddress;
+  const { port, tls, ...bound } = portToAsk(config);
+  const host = bound.host === ALL_ADDRESSES ? 'localhost' : bound.host;
   console.log(
-    config.clientPort === NO_CLIENT_PORT
+    port === NO_CLIENT_PORT
       ? 'Client port not found.'
-      : `Client port found: ${config.clientPort}. Client address: ${host}. Client SSL: false.`,
+      : `Client port found: ${port}. Client address: ${host}. Client SSL: ${tls !== undefined}.`,
   );
   const mode = await modeOf(config);
   console.log(mode ?? 'Error contacting service. It is probably not running.');
@@ -29,22 +35,41 @@ export async function status(file: string): Promise<number> {
 }
 
 /** `Mode: standalone`, for example; undefined if nobody answers on the client port. */
-export async function modeOf(
-  { clientPort, clientPortAddress }: ServerConfig,
-  patienceMs = PATIENCE_MS,
-): Promise<string | undefined> {
-  if (clientPort === NO_CLIENT_PORT) return undefined;
+export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Promise<string | undefined> {
+  const { port, tls, ...bound } = portToAsk(config);
+  if (port === NO_CLIENT_PORT) return undefined;
   // Windows can't connect to a wildcard.
-  const host = isAnyAddress(clientPortAddress) ? 'localhost' : clientPortAddress;
-  return /^Mode: .*$/m.exec(await ask('srvr', { host, port: clientPort, patienceMs }))?.[0];
+  const host = isAnyAddress(bound.host) ? 'localhost' : bound.host;
+  const socket = tls === undefined ? connect({ host, port }) : await connectWithTls({ host, port }, tls);
+  if (socket === undefined) return undefined;
+  return /^Mode: .*$/m.exec(await ask('srvr', socket, patienceMs))?.[0];
+}
+
+/** The plain port, if there is one. */
+function portToAsk(config: ServerConfig): Address & { readonly tls?: ServerTlsOptions | undefined } {
+  const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress = clientPortAddress, tls } = config;
+  if (clientPort !== NO_CLIENT_PORT || secureClientPort === undefined)
+    return { host: clientPortAddress, port: clientPort };
+  return { host: secureClientPortAddress, port: secureClientPort, tls };
+}
+
+/** Shows the certificate that CLIENT_JVMFLAGS names, as `zkServer.sh` does, or else the server's own. */
+async function connectWithTls(address: Address, ofServer: ServerTlsOptions): Promise<Socket | undefined> {
+  const [tls, { loadCredentials }] = await Promise.all([import('node:tls'), import('../tls/credentials.ts')]);
+  try {
+    const flags = settingsOfProperties(propertiesOfJvmFlags(process.env.CLIENT_JVMFLAGS ?? ''));
+    const { keyStore = ofServer.keyStore } = readSslSettings(flags, 'ssl.');
+    const { secureContext } = loadCredentials('ssl', { keyStore });
+    // It sends no secret, and the server's trust store need not cover the server's own certificate.
+    return tls.connect({ ...address, secureContext, rejectUnauthorized: false });
+  } catch (error) {
+    console.error(toError(error).message);
+    return undefined;
+  }
 }
 
 /** The answer to a four-letter word; empty if there is none. */
-async function ask(
-  word: string,
-  { host, port, patienceMs }: { readonly host: string; readonly port: number; readonly patienceMs: Millis },
-): Promise<string> {
-  const socket = connect({ host, port });
+async function ask(word: string, socket: Socket, patienceMs: Millis): Promise<string> {
   socket.setTimeout(patienceMs, () => socket.destroy());
   const chunks: Buffer[] = [];
   socket.on('data', (bytes) => chunks.push(bytes));

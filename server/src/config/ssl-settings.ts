@@ -1,0 +1,105 @@
+/** Reads one family of settings: `ssl.*`, `ssl.quorum.*` or `metricsProvider.ssl.*` (Java's `X509Util`). */
+import { badSetting, type Setting } from './settings.ts';
+import type { ServerTlsOptions, TlsStore } from './tls-options.ts';
+
+/** Longest first. */
+const FAMILIES = ['metricsProvider.ssl.', 'ssl.quorum.', 'ssl.'] as const;
+export type SslFamily = (typeof FAMILIES)[number];
+
+export const sslFamilyOf = ({ key }: Setting): SslFamily | undefined =>
+  FAMILIES.find((prefix) => key.startsWith(prefix));
+
+/** Follows each setting of the family, or refuses it by name. @throws ConfigError */
+export function readSslSettings(settings: readonly Setting[], family: SslFamily): ServerTlsOptions {
+  const unread = new UnreadSettings(settings, family);
+  for (const [name, accepted, why] of RESTRICTED) unread.matching(name, accepted, why);
+  const protocol = unread.matching('protocol', /^TLS(v1\.[23])?$/, 'must be TLSv1.2 or TLSv1.3');
+  const detectionMs = unread.matching('handshakeDetectionTimeoutMillis', /^[+-]?\d{1,9}$/, 'must be a whole number');
+  const options: ServerTlsOptions = {
+    keyStore: storeOf(unread, 'keyStore'),
+    trustStore: storeOf(unread, 'trustStore'),
+    clientAuth: family === 'metricsProvider.ssl.' ? clientAuthOfJetty(unread) : clientAuthOf(unread),
+    hostnameVerification: unread.flag('hostnameVerification'),
+    clientHostnameVerification: unread.flag('clientHostnameVerification'),
+    enabledProtocols: unread.list('enabledProtocols') ?? protocolsOf(protocol, family),
+    ciphersuites: unread.list('ciphersuites'),
+    handshakeDetectionTimeoutMs: Number(detectionMs) > 0 ? Number(detectionMs) : undefined,
+  };
+  unread.refuseRest();
+  return options;
+}
+
+const NO_REVOCATION = 'is not supported: revoked certificates would be accepted';
+
+/** Settings with the only values that this server can follow. */
+const RESTRICTED: readonly (readonly [name: string, accepted: RegExp, why: string])[] = [
+  ['crl', /^false$/i, NO_REVOCATION],
+  ['ocsp', /^false$/i, NO_REVOCATION],
+  [
+    'allowReverseDnsLookup',
+    /^false$/i,
+    'is not supported: a certificate must name the address, or a host of the server lines',
+  ],
+  ['context.supplier.class', /^$/, 'a Java class can not be loaded'],
+  ['authProvider', /^x509$/, 'only x509 is supported: a Java class can not be loaded'],
+  ['sslProvider', /^(JDK|OPENSSL|OPENSSL_REFCNT)$/, 'must be JDK, OPENSSL or OPENSSL_REFCNT'],
+];
+
+/** As in ZooKeeper 3.9, `TLSv1.3` includes 1.2 between servers only. */
+function protocolsOf(protocol: string | undefined, family: SslFamily): string[] | undefined {
+  return protocol === 'TLSv1.2' || (protocol === 'TLSv1.3' && family !== 'ssl.quorum.') ? [protocol] : undefined;
+}
+
+function storeOf(unread: UnreadSettings, store: string): TlsStore | undefined {
+  const [location, type, password, passwordPath] = ['location', 'type', 'password', 'passwordPath'].map(
+    (part) => unread.take(`${store}.${part}`)?.value,
+  );
+  return location === undefined ? undefined : { location, type, password, passwordPath };
+}
+
+function clientAuthOf(unread: UnreadSettings): ServerTlsOptions['clientAuth'] {
+  const value = unread.matching('clientAuth', /^(need|want|none)$/i, 'must be need, want or none')?.toLowerCase();
+  return value === 'want' || value === 'none' ? value : 'need';
+}
+
+function clientAuthOfJetty(unread: UnreadSettings): ServerTlsOptions['clientAuth'] {
+  const [needs = true, wants = true] = [unread.flag('need.client.auth'), unread.flag('want.client.auth')];
+  if (needs) return 'need';
+  return wants ? 'want' : 'none';
+}
+
+/** Reading a setting removes it, so the rest is unknown. An empty value counts as not set. */
+class UnreadSettings {
+  readonly #byName: Map<string, Setting>;
+
+  constructor(settings: readonly Setting[], family: SslFamily) {
+    const ofFamily = settings.filter((setting) => sslFamilyOf(setting) === family);
+    this.#byName = new Map(ofFamily.map((setting) => [setting.key.slice(family.length), setting]));
+  }
+
+  take(name: string): Setting | undefined {
+    const setting = this.#byName.get(name);
+    this.#byName.delete(name);
+    return setting?.value === '' ? undefined : setting;
+  }
+
+  matching(name: string, accepted: RegExp, why: string): string | undefined {
+    const setting = this.take(name);
+    if (setting !== undefined && !accepted.test(setting.value)) throw badSetting(setting, why);
+    return setting?.value;
+  }
+
+  flag(name: string): boolean | undefined {
+    const value = this.matching(name, /^(true|false)$/i, 'must be true or false');
+    return value === undefined ? undefined : value.toLowerCase() === 'true';
+  }
+
+  list(name: string): string[] | undefined {
+    return this.matching(name, /\w/, 'must be a list of names')?.match(/[^\s,]+/g) ?? undefined;
+  }
+
+  refuseRest(): void {
+    const [unknown] = this.#byName.values();
+    if (unknown !== undefined) throw badSetting(unknown, 'is not a TLS setting that this server knows');
+  }
+}

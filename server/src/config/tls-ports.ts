@@ -1,0 +1,159 @@
+/** Decides from a zoo.cfg which ports use TLS, and with which family of `ssl.*` settings. */
+import { type AdminServerConfig, ALL_ADDRESSES, type PrometheusConfig } from './config.ts';
+import type { ConfigDraft } from './draft.ts';
+import { badSetting, type Remark, type Setting } from './settings.ts';
+import { readSslSettings, type SslFamily, sslFamilyOf } from './ssl-settings.ts';
+import type { ServerTlsOptions, TlsConfig } from './tls-options.ts';
+
+interface Surroundings {
+  readonly settings: readonly Setting[];
+  readonly isAlone: boolean;
+  readonly at: (key: string) => Remark['setting'];
+  /** Collects the warnings. */
+  readonly remarks: Remark[];
+}
+
+/** Adds the TLS options of all ports to the draft. @throws ConfigError */
+export function settleTls(draft: ConfigDraft, surroundings: Surroundings): void {
+  const ports = new TlsPorts(draft, surroundings);
+  Object.assign(draft, ports.ofClients(), ports.ofQuorum());
+  settleX509(draft, surroundings.settings);
+  draft.adminServer = { ...draft.adminServer, ...ports.ofAdminServer() };
+  draft.prometheusServer = { ...draft.prometheusServer, ...ports.ofPrometheus() };
+  ports.warnOfUnused();
+}
+
+const X509_PROVIDER = 'org.apache.zookeeper.server.auth.X509AuthenticationProvider';
+
+/** Refuses the settings with which Java would derive other identities from certificates. */
+function settleX509(draft: ConfigDraft, settings: readonly Setting[]): void {
+  for (const setting of settings) {
+    const { key, value } = setting;
+    if (key.startsWith('authProvider.') && value === X509_PROVIDER) draft.authSchemes = new Set(['x509']);
+    else if (draft.tls !== undefined && /^(authProvider\.x509$|X509AuthenticationProvider\.(?!superUser$))/.test(key)) {
+      throw badSetting(setting, 'is not supported: the identity is always the subject of the certificate');
+    }
+  }
+}
+
+const USERS: Readonly<Record<SslFamily, string>> = {
+  'ssl.': 'secureClientPort or client.portUnification',
+  'ssl.quorum.': 'sslQuorum or portUnification in an ensemble, or HTTPS for the AdminServer',
+  'metricsProvider.ssl.': 'metricsProvider.httpsPort',
+};
+
+class TlsPorts {
+  readonly #draft: ConfigDraft;
+  readonly #surroundings: Surroundings;
+  readonly #used = new Set<SslFamily>();
+
+  constructor(draft: ConfigDraft, surroundings: Surroundings) {
+    this.#draft = draft;
+    this.#surroundings = surroundings;
+  }
+
+  ofClients(): TlsConfig {
+    const {
+      secureClientPort,
+      secureClientPortAddress,
+      clientPortUnification,
+      reloadsClientStores: reload,
+    } = this.#draft;
+    if (secureClientPort !== undefined) {
+      const tls = this.#required('secureClientPort', 'ssl.', { reload });
+      return { tls, secureClientPortAddress: secureClientPortAddress ?? ALL_ADDRESSES };
+    }
+    if (secureClientPortAddress !== undefined) throw this.#bad('secureClientPortAddress', 'needs secureClientPort');
+    const tls = clientPortUnification ? this.#offered('client.portUnification', 'ssl.', { reload }) : undefined;
+    return { tls, clientPortUnification: tls !== undefined };
+  }
+
+  ofQuorum(): TlsConfig {
+    const { sslQuorum = false, portUnification = false, reloadsQuorumStores: reload } = this.#draft;
+    const off = { sslQuorum: false, portUnification: false };
+    if (!sslQuorum && !portUnification) return off;
+    const key = sslQuorum ? 'sslQuorum' : 'portUnification';
+    if (this.#surroundings.isAlone) {
+      this.#warn(key, 'has no effect: it is about an ensemble, and this server is alone');
+      return off;
+    }
+    const quorumTls = sslQuorum
+      ? this.#required(key, 'ssl.quorum.', { reload })
+      : this.#offered(key, 'ssl.quorum.', { reload });
+    if (quorumTls === undefined) return off;
+    if (quorumTls.trustStore === undefined) throw this.#bad(key, 'needs ssl.quorum.trustStore.location');
+    return { quorumTls, sslQuorum, portUnification };
+  }
+
+  /** The AdminServer uses the stores of the quorum, as in Java. */
+  ofAdminServer(): Partial<AdminServerConfig> {
+    const {
+      adminEnabled,
+      adminForcesHttps,
+      adminNeedsClientAuth,
+      adminServer,
+      reloadsQuorumStores: reload,
+    } = this.#draft;
+    if (adminEnabled === false) return {};
+    const own: ServerTlsOptions = {
+      reload,
+      clientAuth: adminNeedsClientAuth ? 'need' : 'none',
+      clientHostnameVerification: false,
+    };
+    if (adminForcesHttps)
+      return { tls: this.#required('admin.forceHttps', 'ssl.quorum.', own), portUnification: false };
+    const tls = adminServer?.portUnification ? this.#offered('admin.portUnification', 'ssl.quorum.', own) : undefined;
+    if (adminNeedsClientAuth) {
+      if (tls === undefined) throw this.#bad('admin.needClientAuth', 'needs admin.forceHttps');
+      this.#warn('admin.needClientAuth', 'does not restrict plain HTTP: set admin.forceHttps');
+    }
+    return tls === undefined ? {} : { tls };
+  }
+
+  ofPrometheus(): Partial<PrometheusConfig> {
+    const { usesPrometheus, prometheusServer, prometheusHttpsPort: port = -1 } = this.#draft;
+    if (port < 0) return {};
+    const key = 'metricsProvider.httpsPort';
+    if (!usesPrometheus) throw this.#bad(key, 'needs the Prometheus provider in metricsProvider.className');
+    const tls = this.#required(key, 'metricsProvider.ssl.', {});
+    return prometheusServer?.port === undefined ? { tls, port } : { tls, securePort: port };
+  }
+
+  warnOfUnused(): void {
+    for (const setting of this.#surroundings.settings) {
+      const family = sslFamilyOf(setting);
+      if (family !== undefined && !this.#used.has(family))
+        this.#warn(setting.key, `has no effect: it needs ${USERS[family]}`);
+    }
+  }
+
+  #required(key: string, family: SslFamily, own: ServerTlsOptions): ServerTlsOptions {
+    this.#used.add(family);
+    const options = { ...readSslSettings(this.#surroundings.settings, family), ...own };
+    if (options.keyStore === undefined) throw this.#bad(key, `needs ${family}keyStore.location`);
+    if (options.trustStore === undefined && options.clientAuth !== 'none') {
+      throw this.#bad(
+        key,
+        `needs ${family}trustStore.location to check certificates: public authorities are not trusted`,
+      );
+    }
+    return options;
+  }
+
+  /** A unified port accepts plain text anyway. Without a key store it accepts nothing else, as in Java. */
+  #offered(key: string, family: SslFamily, own: ServerTlsOptions): ServerTlsOptions | undefined {
+    const location = `${family}keyStore.location`;
+    if (this.#surroundings.settings.some((setting) => setting.key === location))
+      return this.#required(key, family, own);
+    this.#warn(key, `has no effect: TLS needs ${location}`);
+    return undefined;
+  }
+
+  #warn(key: string, what: string): void {
+    this.#surroundings.remarks.push({ setting: this.#surroundings.at(key), what });
+  }
+
+  #bad(key: string, problem: string): Error {
+    return badSetting(this.#surroundings.at(key), problem);
+  }
+}

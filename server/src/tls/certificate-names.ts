@@ -1,0 +1,115 @@
+/** Reads the names in an X.509 certificate (RFC 5280, 4.1). Node's own texts lose the string types, which Java's ids depend on. */
+import { MarshallingError } from 'zookeeper-protocol-ts';
+import type { PeerCertificate } from '../ports.ts';
+
+/** @throws MarshallingError */
+export function certificateNames(der: Buffer): Pick<PeerCertificate, 'subject' | 'issuer' | 'hosts'> {
+  const fields = childrenOf(childrenOf(valuesIn(der)[0])[0]);
+  const [, , issuer, , subject] = fields.filter(({ tag }) => tag !== Tag.version);
+  if (issuer === undefined || subject === undefined) throw new MarshallingError('a certificate without a subject');
+  const hosts = alternativeNames(fields.find(({ tag }) => tag === Tag.extensions));
+  return {
+    subject: x500Name(subject.bytes),
+    issuer: x500Name(issuer.bytes),
+    hosts: hosts.length > 0 ? hosts : commonNames(subject).slice(-1),
+  };
+}
+
+/** A DER name as `X500Principal.getName()` writes it. @throws MarshallingError */
+export const x500Name = (der: Buffer): string =>
+  childrenOf(valuesIn(der)[0])
+    .map((rdn) => childrenOf(rdn).map(attributeText).join('+'))
+    .reverse()
+    .join(',');
+
+const Tag = { version: 0xa0, extensions: 0xa3, dnsName: 0x82, ipAddress: 0x87 } as const;
+const COMMON_NAME = '2.5.4.3';
+const SUBJECT_ALT_NAME = '2.5.29.17';
+
+const KEYWORDS: ReadonlyMap<string, string> = new Map([
+  [COMMON_NAME, 'CN'],
+  ['2.5.4.6', 'C'],
+  ['2.5.4.7', 'L'],
+  ['2.5.4.8', 'ST'],
+  ['2.5.4.9', 'STREET'],
+  ['2.5.4.10', 'O'],
+  ['2.5.4.11', 'OU'],
+  ['0.9.2342.19200300.100.1.1', 'UID'],
+  ['0.9.2342.19200300.100.1.25', 'DC'],
+]);
+
+/** UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString. Java reads them all as UTF-8. */
+const STRING_TAGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]);
+
+function attributeText(attribute: DerValue): string {
+  const [type, value] = childrenOf(attribute);
+  if (value === undefined) throw new MarshallingError('a name attribute without a value');
+  const oid = oidOf(type);
+  const keyword = KEYWORDS.get(oid);
+  if (keyword === undefined || !STRING_TAGS.has(value.tag)) return `${keyword ?? oid}=#${value.bytes.toString('hex')}`;
+  const escaped = value.content
+    .toString()
+    .replace(/[,=+<>#;"\\]/g, '\\$&')
+    .replaceAll('\0', '\\00')
+    .replace(/^[ \r]+|(?<![ \r])[ \r]+$/g, (blanks) => blanks.replace(/./gs, '\\$&'));
+  return `${keyword}=${escaped}`;
+}
+
+const commonNames = (name: DerValue): string[] =>
+  childrenOf(name)
+    .flatMap(childrenOf)
+    .map(childrenOf)
+    .flatMap(([type, value]) => (value !== undefined && oidOf(type) === COMMON_NAME ? [value.content.toString()] : []));
+
+function alternativeNames(extensions: DerValue | undefined): string[] {
+  const extension = childrenOf(childrenOf(extensions)[0])
+    .map(childrenOf)
+    .find(([type]) => oidOf(type) === SUBJECT_ALT_NAME);
+  return childrenOf(childrenOf(extension?.at(-1))[0]).flatMap(({ tag, content }) => {
+    if (tag === Tag.dnsName) return [content.toString('latin1')];
+    if (tag !== Tag.ipAddress) return [];
+    return [content.length === 4 ? content.join('.') : content.toString('hex').replace(/.{4}(?!$)/g, '$&:')];
+  });
+}
+
+interface DerValue {
+  readonly tag: number;
+  readonly content: Buffer;
+  /** With tag and length. */
+  readonly bytes: Buffer;
+}
+
+const childrenOf = (value: DerValue | undefined): DerValue[] => (value === undefined ? [] : valuesIn(value.content));
+
+function valuesIn(bytes: Buffer): DerValue[] {
+  const values: DerValue[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const [tag = 0, first = 0] = bytes.subarray(at, at + 2);
+    const start = at + 2 + (first < 0x80 ? 0 : first - 0x80);
+    const end =
+      start + (first < 0x80 ? first : bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0));
+    if (first === 0x80 || end > bytes.length) throw new MarshallingError('a certificate that is not valid DER');
+    values.push({ tag, content: bytes.subarray(start, end), bytes: bytes.subarray(at, end) });
+    at = end;
+  }
+  return values;
+}
+
+/** Java's limit. The time to decode an arc grows with the square of its length. */
+const OID_BYTES_MAX = 4096;
+
+function oidOf(value: DerValue | undefined): string {
+  if (value === undefined || value.content.length > OID_BYTES_MAX)
+    throw new MarshallingError('a certificate with a bad OID');
+  const arcs: bigint[] = [];
+  let arc = 0n;
+  for (const byte of value.content) {
+    arc = (arc << 7n) | BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    arcs.push(arc);
+    arc = 0n;
+  }
+  const [firstTwo = 0n, ...rest] = arcs;
+  const first = firstTwo < 80n ? firstTwo / 40n : 2n;
+  return [first, firstTwo - first * 40n, ...rest].join('.');
+}

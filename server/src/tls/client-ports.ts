@@ -1,0 +1,103 @@
+import type { Id } from 'zookeeper-protocol-ts';
+import { NO_CLIENT_PORT, type ServerConfig } from '../config/config.ts';
+import type { Address, Closeable, ListenHandler, Network, Stream } from '../ports.ts';
+import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
+
+type Reporting = Pick<TlsGateOptions, 'refusals' | 'metrics' | 'now'>;
+
+/** `clientPort` and `secureClientPort`. Each accepts plain text, TLS or both, and passes on only admitted streams. */
+export class ClientPorts {
+  readonly #config: ServerConfig;
+  readonly #reporting: Reporting;
+  readonly #gate: TlsGate;
+  /** Where `clientPort` listens. */
+  address: Address | undefined;
+  /** Where `secureClientPort` listens. */
+  secureAddress: Address | undefined;
+
+  constructor(config: ServerConfig, reporting: Reporting) {
+    this.#config = config;
+    this.#reporting = reporting;
+    this.#gate = new TlsGate('client', {
+      ...reporting,
+      handshakesMax: config.tlsHandshakesMax || config.maxCnxns,
+      handshakesPerHostMax: config.maxClientCnxns,
+    });
+  }
+
+  get isEmpty(): boolean {
+    return this.#config.clientPort === NO_CLIENT_PORT && this.#config.secureClientPort === undefined;
+  }
+
+  /** Calls `onListening` once all ports are open, with the address of `clientPort` if there is one. */
+  open(network: Network, handler: ListenHandler): Closeable {
+    const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress, clientPortUnification } =
+      this.#config;
+    const hasClientPort = clientPort !== NO_CLIENT_PORT;
+    const hasSecurePort = secureClientPort !== undefined;
+    let opening = Number(hasClientPort) + Number(hasSecurePort);
+    const handlerOf = (which: 'address' | 'secureAddress', accepts: Accepts): ListenHandler => ({
+      tls:
+        accepts === 'plain'
+          ? undefined
+          : { context: 'client', onHandshake: (remote) => this.#gate.onHandshake(remote) },
+      onListening: (bound) => {
+        this[which] = bound;
+        if (--opening === 0) handler.onListening(this.address ?? bound);
+      },
+      onFailure: (error) => handler.onFailure(error),
+      onStream: (stream) => (this.#admits(stream, accepts) ? handler.onStream(stream) : undefined),
+    });
+    const listeners: Closeable[] = [];
+    if (hasClientPort) {
+      const accepts = this.#config.tls === undefined || hasSecurePort ? 'plain' : 'tls';
+      const address = { host: clientPortAddress, port: clientPort };
+      listeners.push(network.listen(address, handlerOf('address', clientPortUnification ? 'both' : accepts)));
+    }
+    if (hasSecurePort) {
+      const address = { host: secureClientPortAddress ?? clientPortAddress, port: secureClientPort };
+      listeners.push(network.listen(address, handlerOf('secureAddress', 'tls')));
+    }
+    return {
+      close: () => {
+        for (const listener of listeners) listener.close();
+      },
+    };
+  }
+
+  /** What the certificate of an admitted stream proves (Java's `X509AuthenticationProvider`). */
+  identitiesOf({ tls }: Stream): Id[] {
+    const id = tls?.certificate?.subject;
+    if (id === undefined || this.#config.tls?.clientAuth === 'none') return [];
+    const x509 = { scheme: 'x509', id };
+    // A certificate may have an empty subject. An empty setting must not match it.
+    return id !== '' && id === this.#config.x509SuperUser ? [{ scheme: 'super', id }, x509] : [x509];
+  }
+
+  /** Why a client that starts a TLS handshake on the plain port is closed. */
+  get unexpectedTls(): string {
+    const advice =
+      this.secureAddress === undefined
+        ? 'set secureClientPort or client.portUnification'
+        : `the TLS port is ${this.secureAddress.port}`;
+    return `TLS on the plain port ${this.address?.port}; ${advice}`;
+  }
+
+  #admits(stream: Stream, accepts: Accepts): boolean {
+    const { tls: options } = this.#config;
+    if (options === undefined) return true;
+    if (!this.#gate.admits(stream, { ...WORDING, options, allowsPlainText: accepts !== 'tls' })) return false;
+    if (stream.tls === undefined) {
+      const isLocal = /^(127\.|::1$)/.test(stream.remote.host);
+      this.#reporting.metrics.security[isLocal ? 'non_mtls_local_conn_count' : 'non_mtls_remote_conn_count']++;
+    }
+    return true;
+  }
+}
+
+type Accepts = 'plain' | 'tls' | 'both';
+
+const WORDING = {
+  demandedBy: 'ssl.clientAuth=need',
+  advice: '; health checks can use the AdminServer, or a plain port on the loopback',
+};

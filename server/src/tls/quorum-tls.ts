@@ -1,0 +1,50 @@
+import type { ServerConfig } from '../config/config.ts';
+import { addressesOf } from '../ensemble.ts';
+import type { Address, DialHandler, ListenHandler, Network } from '../ports.ts';
+import { refusalOf, type TlsPolicy } from './admission.ts';
+import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
+
+/** Far more than the members on one machine open at a time. No total limit: one host could lock out the others. */
+const HANDSHAKES_PER_HOST_MAX = 64;
+
+/** The network between servers, as `sslQuorum` and `portUnification` demand. Its users see only admitted streams. */
+export function withQuorumTls(
+  network: Network,
+  { quorumTls: options, sslQuorum = false, portUnification = false, ensemble }: ServerConfig,
+  reporting: Pick<TlsGateOptions, 'refusals' | 'metrics' | 'now'>,
+): Network {
+  if (options === undefined || ensemble === undefined) return network;
+  const gate = new TlsGate('server', { ...reporting, handshakesMax: 0, handshakesPerHostMax: HANDSHAKES_PER_HOST_MAX });
+  const inbound: TlsPolicy = {
+    options,
+    demandedBy: 'ssl.quorum.clientAuth=need',
+    allowsPlainText: portUnification,
+    memberHosts: [...ensemble.members].flatMap(addressesOf).map(({ quorumAddress }) => quorumAddress.host),
+  };
+  const accepting = (handler: ListenHandler): ListenHandler => ({
+    tls: { context: 'quorum', onHandshake: (remote) => gate.onHandshake(remote) },
+    onListening: (bound) => handler.onListening(bound),
+    onFailure: (error) => handler.onFailure(error),
+    onStream: (stream) => (gate.admits(stream, inbound) ? handler.onStream(stream) : undefined),
+  });
+  const dialling = ({ host }: Address, handler: DialHandler): DialHandler => ({
+    tls: 'quorum',
+    onFailure: (error) => handler.onFailure(error),
+    onOpened: (stream) => {
+      const refusal = refusalOf(stream, {
+        // The settings for the accepting side don't relax this check.
+        options: { hostnameVerification: options.hostnameVerification },
+        demandedBy: 'sslQuorum',
+        allowsPlainText: false,
+        memberHosts: [host],
+      });
+      if (refusal === undefined) return handler.onOpened(stream);
+      handler.onFailure(new Error(refusal.reason));
+      return undefined;
+    },
+  });
+  return {
+    listen: (address, handler) => network.listen(address, accepting(handler)),
+    dial: (address, handler) => network.dial(address, sslQuorum ? dialling(address, handler) : handler),
+  };
+}
