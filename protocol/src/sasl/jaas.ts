@@ -63,13 +63,15 @@ function readModule(tokens: Tokens, properties: ReadonlyMap<string, string> | un
     const optionPlace = tokens.place;
     const key = tokens.text(OPTION_FORM);
     tokens.expect('=', OPTION_FORM);
+    // The rest of an unquoted password can look like a key.
+    const shown = /^(user_.*|username|password|principal|keyTab)$/.test(key) ? key : 'option';
     const value = tokens
-      .text(`a value in double quotes: ${key}="…"`)
+      .text(`a value in double quotes: ${shown}="…"`)
       .replace(/\$\{\{.*?(?:\}\}|$)|\$\{([^}]*)\}/gs, (all, name?: string) => {
         if (name === undefined) return all;
         const property = name === '/' || name === 'file.separator' ? '/' : properties?.get(name);
         if (property === undefined)
-          throw new JaasError(`${optionPlace}: ${key} refers to a Java property that is not set`);
+          throw new JaasError(`${optionPlace}: ${shown} refers to a Java property that is not set`);
         return property;
       });
     options.push([key, value]);

@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest';
+import { completeConfig } from './config.ts';
+import { parseZooCfg, type ZooCfgOptions } from './zoo-cfg.ts';
+
+const DIGEST = `Server { M required user_bob="b"; }; Other { M required user_eve="e" username=eve password=e; };
+  QuorumServer { M required user_zk="q"; }; QuorumLearner { M required username=zk password=q; };`;
+const kerberos = (principal: string) =>
+  `Server { com.sun.security.auth.module.Krb5LoginModule required principal="${principal}"; };`;
+const gssProvider = { accept: () => expect.unreachable() };
+
+const parse = (lines: string, jaas: string | undefined, options: Partial<ZooCfgOptions> = {}) =>
+  parseZooCfg(`${lines} dataDir=/d clientPort=1 server.1=a:1:2 server.2=b:1:2`.replaceAll(' ', '\n'), {
+    file: 'zoo.cfg',
+    properties: new Map(jaas === undefined ? [] : [['java.security.auth.login.config', 'jaas.conf']]),
+    readMyid: () => '1',
+    readJaasFile: () => jaas ?? '',
+    ...options,
+  });
+
+test.each([
+  ['', { sasl: { users: { bob: 'b' }, allowFailedClients: false }, requiredAuthSchemes: [], quorumSasl: undefined }],
+  ['authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider', { authSchemes: new Set(['sasl']) }],
+  ['sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl', { requiredAuthSchemes: ['sasl'] }],
+  ['enforce.auth.enabled=true enforce.auth.schemes=digest,sasl', { requiredAuthSchemes: ['digest', 'sasl'] }],
+  [
+    'superUser=a superUser.2=b allowSaslFailedClients=true',
+    { sasl: { superUsers: ['a', 'b'], allowFailedClients: true } },
+  ],
+  ['sasl.serverconfig=Other SASLAuthenticationProvider.superPassword=s', { sasl: { users: { eve: 'e', super: 's' } } }],
+  ['letAnySaslUserDoX=all', { anySaslUserId: 'all' }],
+  [
+    'quorum.auth.enableSasl=true',
+    { quorumSasl: { accounts: { users: { zk: 'q' } }, credentials: undefined, required: false } },
+  ],
+  [
+    'quorum.auth.enableSasl=true quorum.auth.learnerRequireSasl=true quorum.auth.learner.saslLoginContext=Other',
+    { quorumSasl: { credentials: { username: 'eve' } } },
+  ],
+])('follows "%s"', (lines, config) => {
+  expect(parse(lines, DIGEST)).toMatchObject({ config, warnings: [] });
+});
+
+test.each([
+  [
+    'requireClientAuthScheme=sasl',
+    DIGEST,
+    'zoo.cfg:1: requireClientAuthScheme: requires nothing, as in the original: set sessionRequireClientSASLAuth',
+  ],
+  ['sessionRequireClientSASLAuth=true', undefined, 'there is no JAAS file'],
+  ['sessionRequireClientSASLAuth=true', '', 'there is no section Server in jaas.conf'],
+  ['enforce.auth.enabled=true', DIGEST, 'needs enforce.auth.schemes'],
+  ['enforce.auth.enabled=true enforce.auth.schemes=magic', DIGEST, 'magic is not set up'],
+  ['sasl.serverconfig=Missing', DIGEST, 'no section Missing'],
+  ['quorum.auth.enableSasl=yes', DIGEST, 'neither true nor false'],
+  ['quorum.auth.enableSasl=true', '', 'no section QuorumServer'],
+  ['quorum.auth.learnerRequireSasl=true', DIGEST, 'needs quorum.auth.enableSasl'],
+  ['quorum.auth.enableSasl=true quorum.auth.serverRequireSasl=true', DIGEST, 'needs quorum.auth.learnerRequireSasl'],
+  ['fips-mode=true', DIGEST, 'fips-mode: forbids the DIGEST-MD5 accounts'],
+  ['', 'Server {', 'jaas.conf:1: expected'],
+  ['', kerberos('zk'), 'jaas.conf:1: Krb5LoginModule needs a GSS provider'],
+])('refuses "%s" (%#)', (lines, jaas, message) => {
+  expect(() => parse(lines, jaas)).toThrow(
+    expect.objectContaining({ code: 'CONFIG', message: expect.stringContaining(message) }),
+  );
+});
+
+test('shortens principals only where it knows the local realm', () => {
+  const line = 'kerberos.removeRealmFromPrincipal=true';
+  expect(parse(line, kerberos('zk/a@R'), { gssProvider }).config.sasl?.shortNames).toEqual({
+    realm: 'R',
+    removeHost: false,
+    removeRealm: true,
+  });
+  expect(() => parse(line, kerberos('zk/a'), { gssProvider })).toThrow('needs the local realm');
+  expect(() => parse('security.auth_to_local=RULE:[1:$1]', kerberos('zk'), { gssProvider })).toThrow('only DEFAULT');
+});
+
+const accounts = { mechanism: 'DIGEST-MD5', users: {} };
+test.each<[object, string]>([
+  [{ sasl: null }, 'sasl: mechanism must be'],
+  [{ sasl: { ...accounts, users: { bob: undefined } } }, 'sasl: users must be'],
+  [{ sasl: { ...accounts, required: true } }, 'there is no option required'],
+  [{ sasl: { ...accounts, superUsers: 'admin' } }, 'sasl.superUsers: not a list'],
+  [{ quorumSasl: { accounts } }, 'quorumSasl.required: must be'],
+  [{ quorumSasl: { accounts, required: true } }, 'needs quorumSasl.credentials'],
+  [{ requiredAuthSchemes: ['sasl'] }, 'sasl is not set up'],
+])('refuses the options %j', (options, message) => {
+  expect(() => completeConfig({ dataDir: '/d', clientPort: 0, ...options })).toThrow(message);
+});
