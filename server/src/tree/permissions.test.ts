@@ -104,6 +104,7 @@ describe('fixupAcl', () => {
       acl('digest', BOB.id as string),
       acl('digest', ANN.id as string),
     ]);
+    expect(fixupAcl([acl('auth', null, 5)], [BOB])).toEqual([acl('digest', BOB.id as string, 5)]);
     expect(fixupAcl([acl('auth', 'ignored', 5)], [BOB])).toEqual([acl('digest', BOB.id as string, 5)]);
   });
 
@@ -117,7 +118,7 @@ describe('fixupAcl', () => {
     ['no list', null],
     ['an empty list', []],
     ['no scheme', [acl(null, 'x')]],
-    ['no id', [acl('auth', null)]],
+    ['no id', [acl('digest', null)]],
     ['somebody of the world', [acl('world', 'someone')]],
     ['an unknown scheme', [acl('magic', 'x')]],
     ['the scheme of the superuser', [acl('super', '')]],

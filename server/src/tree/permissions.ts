@@ -108,7 +108,8 @@ export function expandAcl(acl: readonly Acl[], identities: readonly Id[]): reado
   return expanded;
 }
 
-const isAuthEntry = ({ id }: Acl): boolean => id.scheme === 'auth' && id.id !== null;
+/** The id is ignored. kazoo sends null for it. */
+const isAuthEntry = ({ id }: Acl): boolean => id.scheme === 'auth';
 
 /** What `auth` stands for on one connection. */
 interface Authenticated {
