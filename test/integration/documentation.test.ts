@@ -17,6 +17,7 @@ const documents = [
   'docs/monitoring.md',
   ...RUNNING_PAGES,
   'docs/watch-streams.md',
+  'docs/sasl.md',
   'recipes/README.md',
   'server/README.md',
   'protocol/README.md',

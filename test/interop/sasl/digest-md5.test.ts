@@ -27,7 +27,7 @@ from kazoo.client import KazooClient
 from kazoo.security import CREATOR_ALL_ACL
 client = KazooClient(sys.argv[1], sasl_options={'mechanism': 'DIGEST-MD5', 'username': 'bob', 'password': 'hush'})
 client.start(100)
-print(client.get_acls(client.create('/kazoo', acl=CREATOR_ALL_ACL))[0][0].id)
+print(client.get_acls(client.create('/kazoo', sequence=True, acl=CREATOR_ALL_ACL))[0][0].id)
 client.stop()`;
 
 describe.skipIf(missing !== undefined)('DIGEST-MD5', () => {
@@ -70,9 +70,11 @@ describe.skipIf(missing !== undefined)('DIGEST-MD5', () => {
       expect(await zkCli(own.connectString, [...flags, '-Dzookeeper.sasl.clientconfig=Wrong'], 'whoami')).not.toContain(
         'sasl: ',
       );
-      expect((await run('/usr/bin/python3', ['-c', KAZOO, own.connectString])).stdout).toContain(
-        "scheme='sasl', id='bob'",
-      );
+      for (const { connectString } of [own, ensemble.member(2)]) {
+        expect((await run('/usr/bin/python3', ['-c', KAZOO, connectString])).stdout).toContain(
+          "scheme='sasl', id='bob'",
+        );
+      }
       expect([await own.output(), await own.ask('conf'), await own.ask('envi')].join()).not.toContain('hush');
     });
 

@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { vi } from 'vitest';
 import { freePort } from '../../integration/free-ports.fixture.ts';
 import { GuardedProcess } from '../../integration/guarded-process.fixture.ts';
 import { run } from './peers.fixture.ts';
@@ -47,7 +47,7 @@ ${REALM} = {
   for (const name of principals) await run('/usr/sbin/kadmin.local', ['addprinc', '-randkey', name]);
   await run('/usr/sbin/kadmin.local', ['ktadd', '-k', keytab, ...principals]);
   const kdc = await GuardedProcess.start(['/usr/sbin/krb5kdc', '-n'], join(folder, 'output'));
-  await expect.poll(() => run('/usr/bin/kinit', ['-k', '-t', keytab, principals[0]])).toBeDefined();
+  await vi.waitFor(() => run('/usr/bin/kinit', ['-k', '-t', keytab, ...principals.slice(0, 1)]), { timeout: 120_000 });
   const stop = async (): Promise<void> => {
     await kdc.end('SIGKILL');
     await rm(folder, { recursive: true, force: true });

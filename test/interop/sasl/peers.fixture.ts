@@ -19,7 +19,7 @@ export function mixedRunners(flags: readonly string[]): Runner[] {
 
 /** Starts a prepared ensemble so that Java's server leads ours, and then follows one of ours. */
 export async function leadInTurn(ensemble: EnsembleOfProcesses): Promise<void> {
-  const [first, apache, last] = ensemble.members;
+  const [first, apache, last] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)];
   await Promise.all([ensemble.restart(first), ensemble.restart(apache)]);
   await ensemble.untilServing([first, apache]);
   expect(await ensemble.leader()).toBe(apache);
