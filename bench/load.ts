@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import {
   CreateMode,
   connectRequest,
@@ -32,10 +33,15 @@ export interface LoadOptions {
   readonly seconds: number;
   /** Before anything is counted. */
   readonly warmUpSeconds: number;
+  readonly tls?: ConnectionOptions;
+  /** Reads the server's CPU time. */
+  readonly cpuSeconds?: () => Promise<number>;
 }
 
 export interface LoadResult {
   readonly operationsPerSecond: number;
+  /** Excludes handshakes and warm-up. NaN without the option `cpuSeconds`. */
+  readonly operationsPerCpuSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   /** The longest time without any reply. */
@@ -94,9 +100,13 @@ export class LoadConnection {
     socket.on('data', (bytes) => this.#onBytes(bytes));
   }
 
-  static async open(port: number, { window = 1, timeoutMs = 30_000 } = {}): Promise<LoadConnection> {
-    const socket = connect({ host: '127.0.0.1', port });
-    await once(socket, 'connect');
+  static async open(
+    port: number,
+    { window = 1, timeoutMs = 30_000, tls }: { window?: number; timeoutMs?: number; tls?: ConnectionOptions } = {},
+  ): Promise<LoadConnection> {
+    const address = { host: '127.0.0.1', port };
+    const socket = tls ? connectTls({ ...tls, ...address }) : connect(address);
+    await once(socket, tls ? 'secureConnect' : 'connect');
     const connection = new LoadConnection(socket, window);
     const writer = new JuteWriter();
     const frame = writer.startFrame();
@@ -242,15 +252,24 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
     });
   }
   await new Promise((resolve) => setTimeout(resolve, options.warmUpSeconds * 1000));
+  const { cpuSeconds = async () => Number.NaN } = options;
+  const cpuSecondsBefore = await cpuSeconds();
   lastReply = performance.now();
   counting = true;
   const startedAt = performance.now();
   await new Promise((resolve) => setTimeout(resolve, options.seconds * 1000));
+  const operationsPerCpuSecond = await cpuSeconds().then((now) => operationCount / (now - cpuSecondsBefore));
   counting = false;
   const seconds = (performance.now() - startedAt) / 1000;
   await Promise.all(connections.map((connection) => connection.stop()));
   for (const connection of connections) connection.close();
   latencies.sort((a, b) => a - b);
   const percentile = (p: number): number => latencies[Math.floor((latencies.length - 1) * p)] ?? Number.NaN;
-  return { operationsPerSecond: operationCount / seconds, p50Ms: percentile(0.5), p99Ms: percentile(0.99), gapMs };
+  return {
+    operationsPerSecond: operationCount / seconds,
+    operationsPerCpuSecond,
+    p50Ms: percentile(0.5),
+    p99Ms: percentile(0.99),
+    gapMs,
+  };
 }

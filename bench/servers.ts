@@ -11,7 +11,17 @@ import { fileURLToPath } from 'node:url';
 export type Make = 'ours' | 'Apache ZooKeeper';
 
 /** Where Debian's packages of Apache ZooKeeper put it; JAVA_CLASS_PATH names another place. */
-const classPath = process.env.JAVA_CLASS_PATH ?? '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
+const classPath =
+  process.env.JAVA_CLASS_PATH ??
+  [
+    'zookeeper',
+    'slf4j-nop',
+    ...['buffer', 'codec', 'common', 'handler', 'resolver', 'transport', 'transport-native-unix-common'].map(
+      (name) => `netty-${name}`,
+    ),
+  ]
+    .map((name) => `/usr/share/java/${name}.jar`)
+    .join(':');
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
 /** Clock ticks of the kernel's accounting, a second. */
 const TICKS_PER_SECOND = 100;
@@ -140,7 +150,7 @@ export class MeasuredServer implements AsyncDisposable {
   }
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
