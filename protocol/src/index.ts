@@ -77,6 +77,16 @@ export {
   validatePath,
 } from './path.ts';
 export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
+export { type ConfigText, decodeConfig } from './properties/encoding.ts';
+export { propertiesOfJvmFlags } from './properties/jvm-flags.ts';
+export {
+  type LogicalLine,
+  logicalLines,
+  type Property,
+  PropertySyntaxError,
+  readKey,
+  readProperties,
+} from './properties/properties-file.ts';
 export {
   type Acl,
   acl,

@@ -67,7 +67,7 @@ describe('the command line', () => {
     [['-timeout', '2147483648'], '-timeout: 2147483648 is not a number of milliseconds'],
     [['-server', 'a:b'], 'connect string "a:b": "a:b" is not host:port'],
     [['-server', 'a/b/'], 'connect string "a/b/": its chroot is an invalid path'],
-    [['-client-configuration', 'x'], '-client-configuration: a file of Java properties means nothing to this client'],
+    [['-client-configuration'], 'Error: no argument found for option -client-configuration'],
     [['-secure'], 'unknown option: -secure'],
   ])('%j is refused: %s', (words, problem) => {
     expect(parseInvocation(words)).toEqual({ kind: 'refused', problem: expect.stringContaining(problem) });

@@ -2,8 +2,10 @@
  * Parses the arguments of `zkcli` (Apache ZooKeeper's `MyCommandOptions`): options, then an optional command. An
  * unknown option is rejected, whereas Apache ZooKeeper silently ignores it.
  */
+import type { SaslCredentials } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import { parseConnectString } from '../session/connect-string.ts';
+import type { TlsOptions } from '../tls/tls-options.ts';
 
 export interface ShellOptions {
   readonly connectString: string;
@@ -14,6 +16,8 @@ export interface ShellOptions {
   readonly waitsForConnection: boolean;
   /** The largest request, bytes: the client's default without it. */
   readonly frameBytesMax?: number | undefined;
+  readonly tls?: TlsOptions | undefined;
+  readonly sasl?: SaslCredentials | undefined;
 }
 
 /** The output format: Apache ZooKeeper's text, one JSON object per line, or bare results. */
@@ -24,6 +28,8 @@ export type Invocation =
   | {
       readonly kind: 'shell';
       readonly options: ShellOptions;
+      /** The file of `-client-configuration`. */
+      readonly configurationFile: string | undefined;
       readonly form: OutputForm;
       readonly command: readonly string[];
     }
@@ -39,6 +45,7 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
   let waitsForConnection = false;
   let form: OutputForm = 'text';
   let frameBytes = maxBufferOf(`${env.CLIENT_JVMFLAGS ?? ''} ${env.JVMFLAGS ?? ''}`);
+  let configurationFile: string | undefined;
   let at = 0;
   for (; at < words.length; at++) {
     const option = words[at] ?? '';
@@ -87,11 +94,9 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
       case '--version':
         return { kind: 'version' };
       case '-client-configuration':
-        return {
-          kind: 'refused',
-          problem:
-            '-client-configuration: a file of Java properties means nothing to this client; TLS and SASL are not offered',
-        };
+        configurationFile = words[++at];
+        if (configurationFile === undefined) return withoutValue(option);
+        break;
       default:
         return { kind: 'refused', problem: `unknown option: ${option}` };
     }
@@ -104,7 +109,7 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
     };
   }
   const options = { connectString, timeoutMs, canBeReadOnly, waitsForConnection, frameBytesMax };
-  return { kind: 'shell', options, form, command: words.slice(at) };
+  return { kind: 'shell', options, configurationFile, form, command: words.slice(at) };
 }
 
 /** As in Java, the last occurrence wins. */
@@ -114,7 +119,7 @@ function maxBufferOf(flags: string): { readonly from: string; readonly value: st
 }
 
 /** Decimal or hex, as Java reads it. */
-function toFrameBytes(text: string): number | undefined {
+export function toFrameBytes(text: string): number | undefined {
   const bytes = /^(\d+|0x[0-9a-f]+)$/i.test(text) ? Number(text) : 0;
   return bytes >= 1024 && bytes <= 0x7fff_ffff ? bytes : undefined;
 }

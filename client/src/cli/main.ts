@@ -5,6 +5,9 @@
  */
 import { constants } from 'node:os';
 import { buffer } from 'node:stream/consumers';
+import { toError } from 'zookeeper-protocol-ts';
+import { configure } from './client-configuration.ts';
+import { ClientProperties } from './client-properties.ts';
 import { ExitCode } from './commands/command-error.ts';
 import { helpLines, PROGRAM_USAGE } from './commands/commands.ts';
 import { VERSION } from './commands/version.ts';
@@ -18,11 +21,22 @@ import { readCommands, runLines } from './typing.ts';
 /** Runs the command. @returns the exit code */
 export async function main(words: readonly string[]): Promise<number> {
   const terminal = processTerminal();
-  const exitCode = await run(parseInvocation(words, process.env), terminal);
+  const exitCode = await run(await withProperties(parseInvocation(words, process.env), terminal), terminal);
   // On exit Node resets the terminal, and crashes if it is gone. Ending by signal skips the reset.
   const isHungUp = terminal.isGone || (terminal.isThere && exitCode === 128 + constants.signals.SIGHUP);
   if (isHungUp && process.platform !== 'win32') process.kill(process.pid, 'SIGHUP');
   return terminal.hasLostOutput ? exitCode || ExitCode.FAILED : exitCode;
+}
+
+async function withProperties(invocation: Invocation, terminal: ProcessTerminal): Promise<Invocation> {
+  if (invocation.kind !== 'shell') return invocation;
+  try {
+    const properties = new ClientProperties(invocation.configurationFile, process.env);
+    const options = await configure(invocation.options, properties, (line) => terminal.error.write(`${line}\n`));
+    return { ...invocation, options };
+  } catch (error) {
+    return { kind: 'refused', problem: toError(error).message };
+  }
 }
 
 async function run(invocation: Invocation, terminal: ProcessTerminal): Promise<number> {

@@ -5,7 +5,7 @@
  * Every command ends in exactly one answer or one failure, also when the shell is closed meanwhile.
  */
 import { EventType, KeeperState } from 'zookeeper-protocol-ts';
-import { ConnectionLossError } from '../errors.ts';
+import { ConnectionLossError, hasCode } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import type { SessionState } from '../session/session.ts';
@@ -17,6 +17,7 @@ import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
 import { parseArguments, splitLine } from './commands/command-line.ts';
 import { commands, helpLines, usageLines, usageOf } from './commands/commands.ts';
 import type { ShellOptions } from './invocation.ts';
+import { permissionHint } from './permission-hint.ts';
 import type { Printer } from './printer.ts';
 
 /** How long the shell waits on exit for the server to confirm the close. */
@@ -122,8 +123,14 @@ export class Shell implements ShellAccess, AsyncDisposable {
       // `quit` keeps the exit code of the previous command.
       if (!this.#isOver) this.#exitCode = ExitCode.OK;
     } catch (error) {
-      this.fail(error);
+      this.fail(error, await this.#hintFor(error, typed[0]));
     }
+  }
+
+  async #hintFor(error: unknown, command: string | undefined): Promise<string | undefined> {
+    if (!hasCode(error, 'NO_AUTH') || error.path === undefined) return undefined;
+    const isSecured = (this.#options.tls ?? this.#options.sasl) !== undefined;
+    return permissionHint(this.#zookeeper, { command, path: error.path, isSecured });
   }
 
   /**
@@ -206,20 +213,24 @@ export class Shell implements ShellAccess, AsyncDisposable {
   }
 
   /** Prints a failure and sets the exit code. @throws the error itself if it is unexpected */
-  fail(error: unknown): void {
-    const failure = toFailure(error);
+  fail(error: unknown, hint?: string): void {
+    const plain = toFailure(error);
+    const detail = hint ?? this.#zookeeper.authFailure?.message;
+    const failure = detail === undefined ? plain : { ...plain, message: `${plain.message}\n${detail}` };
     this.#exitCode = failure.exitCode;
     this.#printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines() : []);
   }
 
   #open(): ZooKeeper {
-    const { timeoutMs, canBeReadOnly, frameBytesMax } = this.#options;
+    const { timeoutMs, canBeReadOnly, frameBytesMax, tls, sasl } = this.#options;
     const zookeeper = new ZooKeeper({
       connectString: this.#connectString,
       sessionTimeoutMs: timeoutMs,
       canBeReadOnly,
       frameBytesMax,
       replyBytesMax: Math.max(REPLY_BYTES_MAX, frameBytesMax ?? 0),
+      tls,
+      sasl,
       ports: this.#machine.ports,
     });
     zookeeper.on('session', (state) => this.#printEvent({ type: EventType.None, state, path: '' }));

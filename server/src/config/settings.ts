@@ -1,8 +1,8 @@
+import { PropertySyntaxError, readProperties } from 'zookeeper-protocol-ts';
 import { ConfigError } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';
 import { ZOO_CFG_KEYS } from './keys.ts';
-import { PropertySyntaxError, readProperties } from './properties-file.ts';
 import { maskedValue } from './secrets.ts';
 import { type ReadFrom, verdictOn } from './unsupported.ts';
 import { SettingError } from './values.ts';

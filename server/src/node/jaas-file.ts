@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { toError } from 'zookeeper-protocol-ts';
+import { decodeConfig, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../config/config.ts';
-import { decodeConfig } from '../config/encoding.ts';
 
 /** @throws ConfigError */
 export function readJaasFile(file: string): string {

@@ -38,3 +38,11 @@ describe('an ACL as it is printed', () => {
     expect(aclLines([{ perms: 0, id: { scheme: 's', id: 'a,b%\n}' } }])).toEqual(["'s,'a%2Cb%25%0A%7D", ': ']);
   });
 });
+
+it('an x509 id may contain commas, but needs its own permissions', () => {
+  expect(parseAcl('x509:CN=a,O=Acme\\, Inc.:r,world:anyone:r').map(({ id }) => id.id)).toEqual([
+    'CN=a,O=Acme\\, Inc.',
+    'anyone',
+  ]);
+  expect(() => parseAcl('x509:CN=a,world:anyone:r')).toThrow('x509:CN=a does not have the form');
+});

@@ -23,13 +23,23 @@ const BITS: ReadonlyMap<string, number> = new Map(LETTERS);
 
 /** @throws CommandError naming the entry, or the letter */
 export function parseAcl(text: string): Acl[] {
-  return text.split(',').map((entry) => {
+  return splitEntries(text).map((entry) => {
     const [, scheme, id, letters] = /^([^:]*):(.*):([^:]*)$/s.exec(entry) ?? [];
     if (scheme === undefined || id === undefined || letters === undefined) {
       throw new CommandError(`${entry} does not have the form scheme:id:perm`);
     }
     return { perms: parsePermissions(letters), id: { scheme, id } };
   });
+}
+
+/** An x509 id has commas of its own, so its entry continues up to the permissions. */
+function splitEntries(text: string): string[] {
+  const entries: string[] = [];
+  for (const part of text.split(',')) {
+    const continues = /^x509:[^:]*$/.test(entries.at(-1) ?? '') && !/^\w+:.*:/.test(part);
+    entries.push(continues ? `${entries.pop()},${part}` : part);
+  }
+  return entries;
 }
 
 function parsePermissions(letters: string): number {

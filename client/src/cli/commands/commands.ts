@@ -32,6 +32,7 @@ export const PROGRAM_USAGE =
 const PROGRAM_NOTES = [
   '--raw  the answers alone; get writes the value as it is',
   '--frame-bytes-max bytes  the largest request: the jute.maxbuffer of the servers',
+  '-client-configuration file  TLS and SASL settings, as Java properties',
   '--version, --help',
 ];
 

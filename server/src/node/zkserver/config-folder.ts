@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { readProperties } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
-import { readProperties } from '../../config/properties-file.ts';
 import type { FolderKey } from '../../config/zoo-cfg.ts';
 
 /**

@@ -1,10 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toError } from 'zookeeper-protocol-ts';
+import { type ConfigText, decodeConfig, propertiesOfJvmFlags, readProperties, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
-import { type ConfigText, decodeConfig } from '../../config/encoding.ts';
-import { propertiesOfJvmFlags } from '../../config/java-properties.ts';
-import { readProperties } from '../../config/properties-file.ts';
 import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
 import { type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
 import { readJaasFile } from '../jaas-file.ts';

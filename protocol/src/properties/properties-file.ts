@@ -3,7 +3,9 @@
  * `key value`; `#` or `!` starts a comment line; a backslash at the end of a line continues it, and elsewhere escapes
  * the next character (`\t`, `\n`, `\r`, `\f`, `\u0041`).
  */
+import { shareClasses } from '../copies.ts';
 
+/** One key with its value. */
 export interface Property {
   readonly key: string;
   /** Trimmed as in Apache ZooKeeper: ASCII spaces and control characters only. */
@@ -23,6 +25,8 @@ export class PropertySyntaxError extends Error {
   }
 }
 
+shareClasses({ PropertySyntaxError });
+
 /**
  * The properties in the order of the text, repeated keys included.
  * @throws PropertySyntaxError
@@ -37,6 +41,7 @@ export function readProperties(text: string): Property[] {
   return properties;
 }
 
+/** A line with its continuation lines. */
 export interface LogicalLine {
   /** Without indent and line end, joined with the lines that continue it. */
   readonly logical: string;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { propertiesOfJvmFlags } from './java-properties.ts';
+import { propertiesOfJvmFlags } from './jvm-flags.ts';
 
 describe('propertiesOfJvmFlags', () => {
   test('reads each -D, quoted or not, and passes over other flags', () => {
