@@ -1,19 +1,15 @@
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { permissionLetters } from './commands/acl-text.ts';
 
-/**
- * Puts the connection's ids beside those of the ACL that refused it. x509 and SASL ids are easy to get slightly wrong. Without either,
- * there is no hint, and the output equals Apache ZooKeeper's.
- */
+/** Puts the connection's ids beside those of the ACL that refused it. x509 and SASL ids are easy to get slightly wrong. */
 export async function permissionHint(
   zookeeper: ZooKeeper,
-  { command, path, isSecured }: { command: string | undefined; path: string; isSecured: boolean },
+  { command, path }: { command: string | undefined; path: string },
 ): Promise<string | undefined> {
   const isParentChecked = command === 'create' || command === 'delete';
   const checked = isParentChecked ? path.slice(0, path.lastIndexOf('/')) || '/' : path;
   // The hint is optional: reading an ACL needs a permission too, and servers before 3.7 lack whoAmI.
   const acl = (await zookeeper.getACL(checked).catch(() => undefined))?.acl;
-  if (!isSecured && !acl?.some(({ id }) => id.scheme === 'x509' || id.scheme === 'sasl')) return undefined;
   const own = await zookeeper.whoAmI().catch(() => undefined);
   if (own === undefined) return undefined;
   const entries = acl?.map(({ id, perms }) => `${id.scheme}:${id.id}:${permissionLetters(perms)}`);

@@ -129,8 +129,9 @@ export class Shell implements ShellAccess, AsyncDisposable {
 
   async #hintFor(error: unknown, command: string | undefined): Promise<string | undefined> {
     if (!hasCode(error, 'NO_AUTH') || error.path === undefined) return undefined;
-    const isSecured = (this.#options.tls ?? this.#options.sasl) !== undefined;
-    return permissionHint(this.#zookeeper, { command, path: error.path, isSecured });
+    // Without TLS and SASL, the output equals Apache ZooKeeper's.
+    if ((this.#options.tls ?? this.#options.sasl) === undefined) return undefined;
+    return permissionHint(this.#zookeeper, { command, path: error.path });
   }
 
   /**

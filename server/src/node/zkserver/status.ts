@@ -1,7 +1,6 @@
 import { connect, type Socket } from 'node:net';
-import { toError } from 'zookeeper-protocol-ts';
+import { propertiesOfJvmFlags, toError } from 'zookeeper-protocol-ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
-import { propertiesOfJvmFlags } from '../../config/java-properties.ts';
 import { settingsOfProperties } from '../../config/settings.ts';
 import { readSslSettings } from '../../config/ssl-settings.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
