@@ -79,7 +79,7 @@ export interface FrameworkOptions {
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
   /** Whether parents that are asked for as containers, and namespaces, are containers. True by default. */
   readonly useContainerParents?: boolean | undefined;
-  /** Follow the ensemble's own configuration: servers that join and leave. True by default. */
+  /** Follow the ensemble's own configuration: servers that join and leave. True by default, but false with `tls`. */
   readonly ensembleTracker?: boolean | undefined;
   /**
    * Receives the log lines, for example `console` or a pino logger. The client logs one line when an outage begins, one

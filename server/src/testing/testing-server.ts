@@ -1,6 +1,8 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { shareClasses } from 'zookeeper-protocol-ts';
+import type { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { completeConfig, type ServerConfig } from '../config/config.ts';
+import type { ServerTlsOptions } from '../config/tls-options.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
 import { nodeGzip } from '../node/gzip.ts';
 import { withoutFailures } from '../node/run-log.ts';
@@ -18,16 +20,21 @@ import { Faults, type FaultyRequests, type TestingOperation, type TestingRequest
 import { withFaults } from './faulty-clients.ts';
 import { foldersInMemory, IN_MEMORY } from './memory-folders.ts';
 import { PausableMachine } from './pausable-machine.ts';
+import { type TestingTls, withCertificate } from './testing-certificates.ts';
 import { clocksFor, type TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
+export type { CertificateAuthority, CertificateOptions, IssuedCertificate } from 'zookeeper-protocol-ts/tls';
 export type { FaultyRequests, TestingFault, TestingOperation, TestingRequests } from './faults.ts';
+export { createCertificateAuthority } from './testing-certificates.ts';
 export { TestingClock } from './testing-clock.ts';
 export { TestingCluster, type TestingClusterOptions, TestingClusterStateError } from './testing-cluster.ts';
 export type { TestingSnapshot, TestingTree } from './testing-tree.ts';
 
 /** The options of a testing server: the settings of a normal server, all optional. */
-export type TestingServerOptions = Partial<Omit<ServerConfig, 'dataLogDir'>> & {
+export type TestingServerOptions = Partial<Omit<ServerConfig, 'dataLogDir' | 'tls'>> & {
+  /** With `true`, or options without a certificate, the server creates one: see {@link TestingServer.certificateAuthority}. */
+  readonly tls?: boolean | ServerTlsOptions | undefined;
   /** Receives the server's log lines. Default: they are discarded. */
   readonly runLog?: RunLog;
   /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
@@ -72,6 +79,7 @@ export class TestingServer implements AsyncDisposable {
   readonly #runLog: RunLog;
   readonly #newClock: () => Clock;
   readonly #clock: Clock;
+  readonly #authority: CertificateAuthority | undefined;
   readonly #faults = new Faults();
   /** Called for each start. It retains the in-memory data until the server is closed. */
   #openFolders: () => Promise<OpenFolders>;
@@ -86,7 +94,8 @@ export class TestingServer implements AsyncDisposable {
     this.#reportFailure = resolve;
   });
 
-  private constructor({ runLog = SILENT, clock, ...options }: TestingServerOptions) {
+  private constructor({ runLog = SILENT, clock, ...options }: TestingServerOptions, { tls, authority }: TestingTls) {
+    this.#authority = authority;
     this.#newClock = clocksFor({ clock, dataDir: options.dataDir });
     this.#clock = this.#newClock();
     this.#config = completeConfig({
@@ -100,6 +109,7 @@ export class TestingServer implements AsyncDisposable {
       endsSessionsAhead: true,
       ...(options.dataDir === undefined ? IN_MEMORY : {}),
       ...options,
+      tls,
     });
     this.#runLog = withoutFailures(runLog);
     const memory = foldersInMemory(this.#clock);
@@ -117,9 +127,18 @@ export class TestingServer implements AsyncDisposable {
       names: new Set([...SERVER_OPTIONS, 'clock']),
       start: TestingServer.start,
     });
-    const server = new TestingServer(options);
+    const server = new TestingServer(options, await withCertificate(options.tls, options.clientPortAddress));
     await server.start();
     return server;
+  }
+
+  /**
+   * The issuer of the server's certificate. `issue({ subject: 'CN=app' })` returns the option `tls` for a client.
+   * @throws TestingServerStateError unless the server has created its own certificate
+   */
+  get certificateAuthority(): CertificateAuthority {
+    if (this.#authority !== undefined) return this.#authority;
+    throw new TestingServerStateError('the testing server has no certificate authority: start it with tls: true');
   }
 
   /** The client port, which stays the same across restarts. */
