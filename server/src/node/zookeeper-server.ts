@@ -2,6 +2,7 @@ import { shareClasses } from 'zookeeper-protocol-ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
+import { openPortsWarning } from '../quorum/open-ports-warning.ts';
 import { Server } from '../server.ts';
 import type { TlsPolicy } from '../tls/admission.ts';
 import { TlsGate } from '../tls/tls-gate.ts';
@@ -130,6 +131,8 @@ export class ZooKeeperServer implements AsyncDisposable {
       await folders.close();
       throw error;
     }
+    const warning = openPortsWarning(config);
+    if (warning !== undefined) runLog.warn(warning);
     const started = new ZooKeeperServer({ server, folders, tls, address, failed });
     try {
       await started.#startEndpoints(config, runLog);
