@@ -33,6 +33,8 @@ export interface ApacheZooKeeperOptions {
   readonly config?: Readonly<Record<string, string | number>>;
   /** Its number in an ensemble that `config` describes. */
   readonly myId?: number;
+  /** Flags of the JVM other than properties. */
+  readonly jvmFlags?: readonly string[];
   /** System properties of the JVM: `{ 'znode.container.checkIntervalMs': 1000 }`. */
   readonly properties?: Readonly<Record<string, string | number>>;
 }
@@ -94,7 +96,7 @@ export async function startApacheZooKeeper(options: ApacheZooKeeperOptions = {})
     lines(config, ([name, value]) => `${name}=${value}`),
   );
   const properties = Object.entries(options.properties ?? {}).map(([name, value]) => `-D${name}=${value}`);
-  const server = new ApacheZooKeeper({ folder, port, properties });
+  const server = new ApacheZooKeeper({ folder, port, properties: [...(options.jvmFlags ?? []), ...properties] });
   await server.restart();
   return server;
 }
