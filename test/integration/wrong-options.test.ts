@@ -30,7 +30,7 @@ const NOT_CALLED = [
   // Their second argument is that of JavaScript's `Error`.
   /^new \w+Error$/,
   // Only the library constructs these, from its own parts.
-  /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|TestingFault)$/,
+  /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|TestingFault|CertificateAuthority)$/,
   // Their argument is a record that the library has made.
   /\.(nextDelayMs|restore|onAppended)$/,
   // Interfaces and base classes: their implementations are called.
@@ -99,6 +99,7 @@ const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
   [/^change$/, () => (value: unknown) => value],
   [/^previous$/, () => ({ version: 0, zxid: 0n, value: 1 })],
   [/^state$/, () => 'CONNECTED'],
+  [/^subject$/, () => 'CN=a'],
   [/^scheme$/, () => 'digest'],
   [/^auth$/, () => 'a:b'],
   [/^acl$/, () => clients.OPEN_ACL],
@@ -141,6 +142,7 @@ const INSTANCES: Record<string, () => unknown> = {
   ServiceCache: () => new recipes.ServiceDiscovery(client, newPath()).serviceCache('a'),
   ServiceProvider: () => new recipes.ServiceDiscovery(client, newPath()).serviceProvider('a'),
   Ownership: () => new recipes.InterProcessMutex(client, newPath()).acquire(),
+  CertificateAuthority: () => testing.createCertificateAuthority(),
   TestingServer: () => testing.TestingServer.start(),
   TestingCluster: () => testing.TestingCluster.start(1),
 };
@@ -173,7 +175,7 @@ async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'war
   const hasWarned = warnings.mock.calls.length > 0;
   let isRefused = false;
   result.catch((error) => {
-    isRefused = ['InvalidArgumentError', 'ConfigError'].includes(error?.name);
+    isRefused = ['InvalidArgumentError', 'ConfigError', 'TlsSettingError'].includes(error?.name);
   });
   await client.sync('/');
   return isRefused ? 'refuses' : hasWarned ? 'warns' : 'goes on';
