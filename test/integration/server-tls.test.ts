@@ -1,10 +1,12 @@
 /** The server's TLS on real sockets: docs/tls.md. */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Duplex } from 'node:stream';
 import * as tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -165,6 +167,24 @@ describe('the secure port', () => {
       await Promise.all(waiting);
     },
   );
+
+  it('waits for the first byte no longer than handshakeDetectionTimeoutMillis', async () => {
+    const { secure, logs, counts } = await start(['ssl.handshakeDetectionTimeoutMillis=20']);
+    expect(await ask(secure, '')).toBe('');
+    await logs('it sent nothing for 20 ms');
+    await counts('unsuccessful_handshake', 1);
+  });
+
+  it('closes a connection that sends a broken record after the handshake', async () => {
+    const { secure, counts } = await start(['nio.sessionlessCnxnTimeout=600000']);
+    const upstream = net.connect(secure, HOST);
+    const socket = tls.connect({ socket: Duplex.from({ readable: upstream, writable: upstream }), ...alice });
+    const ended = exchange(socket, 'ru');
+    await counts('num_alive_connections', 2);
+    upstream.write(Buffer.from(`1703030020${'00'.repeat(32)}`, 'hex'));
+    await counts('num_alive_connections', 1);
+    expect(await ended).toBe('');
+  });
 
   it('does not count a TCP health check as a failure', async () => {
     const { secure, counts } = await start();
@@ -332,6 +352,9 @@ it('zkserver runs with only a secure port: it reports its status, survives SIGHU
   const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [command, 'status', file]);
   expect(stdout).toContain('Client SSL: true.\nMode: standalone');
+  const env = { ...process.env, CLIENT_JVMFLAGS: `-D${writeStores(folder, 'zookeeper.ssl', stranger)[0]}` };
+  await expect(promisify(execFile)(process.execPath, [command, 'status', file], { env })).rejects.toThrow();
+  await logged().toContain('CN=mallory');
   writeStores(folder, 'ssl', alice);
   server.signal('SIGHUP');
   await logged().toContain('reloaded the stores');

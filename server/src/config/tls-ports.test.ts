@@ -75,6 +75,14 @@ it.each([stores('ssl'), 'client.portUnification=true', 'admin.portUnification=tr
   },
 );
 
+it.each([
+  ['', false],
+  [`${SECURE} enforce.auth.enabled=true enforce.auth.schemes=x509`, true],
+  ['authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider', true],
+])('with "%s", the scheme x509 exists: %s', (lines, exists) => {
+  expect(parse(lines).config.authSchemes?.has('x509')).toBe(exists);
+});
+
 it('admin.forceHttps overrides admin.portUnification, and asks for no certificate', () => {
   const { admin } = parse(`admin.forceHttps=true admin.portUnification=true ${stores('ssl.quorum')}`).config;
   expect(admin).toMatchObject({ portUnification: false, tls: { clientAuth: 'none' } });

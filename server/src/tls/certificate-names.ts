@@ -95,8 +95,8 @@ function valuesIn(bytes: Buffer): DerValue[] {
   return values;
 }
 
-/** Java's limit. The time to decode an arc grows with the square of its length. */
-const OID_BYTES_MAX = 4096;
+/** Far above any OID in use. The time to decode an arc grows with the square of its length. */
+const OID_BYTES_MAX = 256;
 
 function oidOf(value: DerValue | undefined): string {
   if (value === undefined || value.content.length > OID_BYTES_MAX)
