@@ -80,7 +80,7 @@ const TABLE: { readonly [N in Name]: Row<N> } = {
     code: 'OK',
     logs: [/^session 0x\w+: authentication by digest succeeded for [/\d.:]+$/],
   },
-  sasl: { request: { token: data }, code: 'OK', returns: { token: null } },
+  sasl: { request: { token: data }, code: 'OK', returns: { token: null }, logs: [/no SASL configured/] },
   whoAmI: { request: undefined, code: 'OK', returns: { clientInfo: [{ authScheme: 'ip', user: '10.0.0.1' }] } },
   closeSession: { request: undefined, code: 'OK', logs: [/ended: session 0x\w+ is closed$/] },
 };

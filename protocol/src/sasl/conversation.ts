@@ -1,3 +1,4 @@
+import { shareClasses } from '../copies.ts';
 import { toError } from '../thrown.ts';
 import type { SaslClientMechanism, SaslExchange, SaslStep } from './mechanism.ts';
 
@@ -107,3 +108,5 @@ export class SaslLogin {
     this.#conversation.close();
   }
 }
+
+shareClasses({ SaslConversation, SaslLogin });
