@@ -26,6 +26,8 @@ const PACKAGES = Object.fromEntries(
   ]),
 );
 const ENTRY_POINTS = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
+/** These stay out of the shared files, so that only programs with TLS load them. */
+const ONLY_WITH_TLS = /protocol.src.tls[\\/]|node.tls.credentials\.js$/;
 const COMMANDS = {
   zkserver: 'server/bin/zkserver.js',
   zktxnlog: 'server/bin/zktxnlog.js',
@@ -35,8 +37,7 @@ const COMMANDS = {
 /** What several files need goes into one file for each package, `protocol` first: the others import it. */
 const SHARED = ['protocol', 'client', 'server'].map((name, index) => ({
   name,
-  // The key stores stay in a file of their own, which only programs with TLS load.
-  test: new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/](?!tls[\\\\/])`),
+  test: (file) => new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/]`).test(file) && !ONLY_WITH_TLS.test(file),
   minShareCount: 2,
   priority: 3 - index,
 }));

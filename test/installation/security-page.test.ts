@@ -25,7 +25,11 @@ it('the steps lead to a secured ensemble', async () => {
   const cwd = await write(join(folder, 'security-steps'), {
     'steps.sh': script.replace(port, (each) => String(free[written.indexOf(each)])),
   });
-  const output = await run('bash', ['-e', 'steps.sh'], { cwd });
+  // If a command is missing, npx must not fetch a package of that name.
+  const output = await run('bash', ['-e', 'steps.sh'], {
+    cwd,
+    env: { npm_config_offline: 'true', npm_config_yes: 'false' },
+  });
   expect(output).toContain('x509: CN=admin,O=Acme');
   expect(output).toContain('NO_AUTH\n');
   expect(output).toMatch(
@@ -42,4 +46,11 @@ it('the example for tests runs, also as a bundle', async () => {
   await run(join(folder, 'node_modules/.bin/esbuild'), ['main.mjs', ...options], { cwd });
   for (const file of ['main.mjs', 'out.mjs'])
     expect(await run(process.execPath, [file], { cwd })).toContain('CN=billing,O=Acme');
+});
+
+it('a program without TLS does not load the readers of key stores', async () => {
+  const code = `require('curator-ts');
+    require('curator-ts/testing').TestingServer.start().then((server) => server.close())
+      .then(() => console.log(Object.keys(require.cache).filter((file) => file.includes('node-forge'))));`;
+  expect(await run(process.execPath, ['-e', code], { cwd: folder })).toBe('[]\n');
 });

@@ -47,7 +47,7 @@ export default async function install(project: TestProject): Promise<() => Promi
     // Some tests run as another user.
     await chmod(folder, 0o755);
     const output = await run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: root });
-    const tarball = join(folder, output.trim().split('\n').at(-1) ?? '');
+    const tarball = join(folder, /^\S+\.tgz$/m.exec(output)?.[0] ?? output);
     const workspaces = Object.keys(WORKSPACES);
     const manifests = Object.entries(WORKSPACES).map(([name, devDependencies]) => [
       `${name}/package.json`,
