@@ -17,7 +17,7 @@ const OPTIONS = optionNames<'dataBytesMax'>({ dataBytesMax: true });
 export class GzipCompressionProvider implements CompressionProvider {
   readonly #dataBytesMax: number;
 
-  /** @param dataBytesMax the size limit of decompressed data; 64 MiB by default */
+  /** @param options `dataBytesMax`: the size limit of decompressed data; 64 MiB by default */
   constructor(options: { readonly dataBytesMax?: number | undefined } = {}) {
     checkOptions('new GzipCompressionProvider(options)', options, OPTIONS);
     const { dataBytesMax = DATA_BYTES_MAX_DEFAULT } = options;

@@ -105,7 +105,7 @@ export class SchemaSet {
   readonly #byForm: { readonly form: RegExp; readonly schema: Schema }[] = [];
 
   /**
-   * @param useDefaultSchema everything is allowed where no schema fits; true by default. Otherwise nothing is.
+   * @param options `useDefaultSchema`: everything is allowed where no schema fits; true by default. Otherwise nothing is.
    * @throws InvalidArgumentError naming the schema and what is wrong with it
    */
   constructor(schemas: readonly Schema[], options: { readonly useDefaultSchema?: boolean | undefined } = {}) {

@@ -53,7 +53,7 @@ export class TestingFault implements Disposable {
   #count = 0;
   #isEnded = false;
 
-  /** For {@link Faults}. */
+  /** For `Faults`. */
   constructor(isFor: (request: RequestParts) => boolean, { isOnce, effect }: { isOnce: boolean; effect: Effect }) {
     this.#isFor = isFor;
     this.#isOnce = isOnce;
@@ -79,7 +79,7 @@ export class TestingFault implements Disposable {
     this.end();
   }
 
-  /** For {@link Faults}: checks whether the fault applies to a request, and counts it if so. */
+  /** For `Faults`: checks whether the fault applies to a request, and counts it if so. */
   meets(request: RequestParts): boolean {
     if (this.#isEnded || !this.#isFor(request)) return false;
     this.#count++;
@@ -92,7 +92,7 @@ export class TestingFault implements Disposable {
 export class FaultyRequests {
   readonly #add: (effect: Effect) => TestingFault;
 
-  /** For {@link Faults}. */
+  /** For `Faults`. */
   constructor(add: (effect: Effect) => TestingFault) {
     this.#add = add;
   }
