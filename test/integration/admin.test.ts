@@ -224,7 +224,7 @@ describe('the metrics for Prometheus', () => {
     expect(text).toMatch(/^updatelatency_count 2\.0$/m);
     expect(text).toMatch(/^process_resident_memory_bytes \d+\.0$/m);
     // Every line is a comment, or a name with maybe a label, and a double.
-    const form = /^(# (HELP|TYPE) \w+ \w+|\w+(\{quantile="[\d.]+",\})? -?\d+(\.\d+)?(e[+-]\d+)?)$/;
+    const form = /^(# (HELP|TYPE) \w+ \w+|\w+(\{(quantile="[\d.]+"|key="a"),\})? -?\d+(\.\d+)?(e[+-]\d+)?)$/;
     expect(
       text
         .trimEnd()
