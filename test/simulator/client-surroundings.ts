@@ -1,38 +1,42 @@
 /**
- * What lies between a client and the server that it names, drawn from the seed: a name with several addresses, of which some are dead and
- * all may change; look-ups that fail, or hang; a server that refuses persistent watches as an old one does.
+ * Faults between a client and its server, drawn from the seed. The host name has several addresses, which may be dead
+ * or change. Look-ups may fail or hang. The server may refuse persistent watches like an old version.
  *
- * What must always hold: everything that the client sends can be logged, replicated and replayed by the oldest version that it supports.
+ * What must always hold: everything that the client sends can be logged, replicated and replayed by the oldest version
+ * that it supports.
  */
 
 import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
 import { JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
 import { Draws } from './random.ts';
 
-/** How the server takes persistent watches: as the newest, or as one before 3.6, whose refusal may get lost with the connection. */
+/**
+ * How the server handles persistent watches: as the newest, or as one before 3.6, whose refusal may get lost with the
+ * connection.
+ */
 const VERSIONS = ['newest', 'refuses persistent watches', 'hangs up over persistent watches'] as const;
 const HANGING_MS = 10_000;
 const UNKNOWN_OPERATION = 199;
 
 export interface SurroundingsOptions {
   readonly seed: number;
-  /** Not the client's own. */
+  /** A clock other than the client's. */
   readonly clock: Clock;
   readonly transport: Transport;
-  /** What the network knows the server by. */
+  /** The server's name in the simulated network. */
   readonly host: string;
 }
 
 export class ClientSurroundings implements Transport {
-  /** What has been met. */
+  /** Counts the situations that occurred. */
   readonly marks = new Map<string, number>();
-  /** What the client sent that an old server can't deal with. */
+  /** Requests of the client that an old server cannot handle. */
   readonly violations: string[] = [];
   readonly #options: SurroundingsOptions;
   readonly #draws: Draws;
   readonly #version: (typeof VERSIONS)[number];
   #lookUps = 0;
-  /** Of the server itself, among those that lead nowhere. */
+  /** The index of the server's real address among the dead ones. */
   #address = 0;
 
   constructor(options: SurroundingsOptions) {
@@ -62,7 +66,7 @@ export class ClientSurroundings implements Transport {
     if (host === `10.0.0.${this.#address}`) {
       const connection = transport.connect({ host: this.#options.host, port }, handler);
       let write = (bytes: Uint8Array) => {
-        // The first one asks for the session.
+        // The first write is the connect request.
         connection.write(bytes);
         write = (requests) => this.#send(connection, handler, requests);
       };
@@ -97,7 +101,7 @@ export class ClientSurroundings implements Transport {
         connection.close();
         return void this.#options.clock.after(0, () => handler.onClose(undefined));
       }
-      // It answers as it does to what it has never heard of, and ends the connection.
+      // The server treats this as an unknown operation, and closes the connection.
       frames.writeInt32BE(UNKNOWN_OPERATION, at + 8);
     }
     connection.write(frames);

@@ -1,7 +1,7 @@
 /**
- * The clock of one process, for server and client alike: the world's time, seen with an origin, a rate and a wall clock of
- * its own. Timers fire at their time or later, never earlier: when the process is frozen the clock goes on, and what is
- * overdue at the thaw comes by deadline.
+ * The clock of one process, for server and client alike: the world's time, seen with an origin, a rate and a wall clock
+ * of its own. Timers fire at their time or later, never earlier: when the process is frozen the clock goes on. After
+ * the thaw, overdue timers fire in the order of their deadlines.
  */
 
 import type { Clock as ClientClock, Timer } from 'zookeeper-client-ts';

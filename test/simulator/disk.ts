@@ -1,7 +1,7 @@
 /**
  * The disk of one machine, one folder of it. The kernel's page cache and the medium are kept apart:
  *
- * - a write is in the page cache when it is done, and on the medium after a `sync` that was asked for later;
+ * - a write is in the page cache when it is done, and on the medium after a `sync` that was started later;
  * - a created, renamed or removed name is on the medium after `syncDirectory`;
  * - a killed process loses only what was in flight, at any byte; a power loss leaves a crash image that the seed picks.
  *
@@ -20,7 +20,7 @@ export interface DiskOptions {
   readonly writeMs: Range;
   /** Also for the directory, and for renames and removals. Default 0.2 to 2. */
   readonly syncMs: Range;
-  /** Part of the operations that take `stallMs` on top. Default 0. */
+  /** The fraction of operations that take an extra `stallMs`. Default 0. */
   readonly stallRate: number;
   readonly stallMs: Range;
   /** Bytes in all files together. Default: no limit. */
@@ -46,19 +46,22 @@ export type DiskOperation =
   | 'remove'
   | 'syncDirectory';
 
-/** An error to come. A failed `sync` drops the bytes that it was to save: a later sync succeeds, and they are still lost. */
+/**
+ * An injected error. A failed `sync` drops the bytes that it was to save: a later sync succeeds, and they are still
+ * lost.
+ */
 export interface DiskFault {
   readonly operation: DiskOperation;
   readonly code: 'EIO' | 'ENOSPC';
   /** Only files whose name starts so; default: all. */
   readonly namePrefix?: string;
-  /** How many operations fail; infinity: for ever. Default 1. */
+  /** How many operations fail; infinity: forever. Default 1. */
   readonly times?: number;
 }
 
 /**
- * What a power loss left of a file's bytes that were not synced: nothing, everything, the first changes, the first changes
- * and a part of the next one cut at a sector, or some of the pages, in no order.
+ * What a power loss left of a file's bytes that were not synced: nothing, everything, the first changes, the first
+ * changes and a part of the next one cut at a sector, or some of the pages, in no order.
  */
 export type CrashImage = 'lost' | 'kept' | 'prefix' | 'torn' | 'pages';
 
@@ -90,7 +93,7 @@ interface Operation {
   readonly perform: (part: number) => void;
 }
 
-/** What the medium has of a file, for an onlooker: the same object as long as it is the same file. */
+/** The durable content of a file, for checkers. The object stays the same as long as the file does. */
 export interface DurableFile {
   readonly size: number;
   /** How often it has become shorter. */
@@ -185,7 +188,7 @@ export class SimulatedDisk {
     this.#faults.push({ fault, left: fault.times ?? 1 });
   }
 
-  /** From now on operations take as long as when it was made, but for this. */
+  /** Resets the options to their initial values, with these overrides. */
   shape(options: Partial<DiskOptions> = {}): void {
     this.#options = { ...this.#asMade, ...options };
   }
@@ -198,7 +201,7 @@ export class SimulatedDisk {
     this.#durableEntries.set(name, inode);
   }
 
-  /** Reads for an onlooker, whom no fault hits. */
+  /** Runs a checker's read with all injected faults suspended. */
   withoutFaults<T>(read: () => T): T {
     const faults = this.#faults.splice(0);
     try {
@@ -213,12 +216,12 @@ export class SimulatedDisk {
     this.#faults.length = 0;
   }
 
-  /** Names that are sure to be there after a power loss, for an onlooker. */
+  /** The names that are certain to survive a power loss. */
   durableNames(): Iterable<string> {
     return this.#durableEntries.keys();
   }
 
-  /** What is sure to be in that file then; undefined if there is no such name. */
+  /** The content that is certain to survive a power loss; undefined if the name is not durable. */
   durableFile(name: string): DurableFile | undefined {
     return this.#durableEntries.get(name)?.durable;
   }
@@ -238,7 +241,7 @@ export class SimulatedDisk {
     };
   }
 
-  /** The process was killed: the page cache stays, what was in flight got anywhere. */
+  /** The process was killed. The page cache stays, and operations in flight stop at a random byte. */
   onKilled(): void {
     for (const operation of [...this.#inFlight]) {
       operation.event.cancelled = true;
@@ -248,7 +251,7 @@ export class SimulatedDisk {
     for (const inode of this.#entries.values()) inode.changing = false;
   }
 
-  /** The power failed. What the machine finds when it is back, by file. */
+  /** Simulates a power loss, and returns the crash image of each file. */
   onPowerLoss(): Map<string, CrashImage> {
     this.onKilled();
     const crash = ++this.#crashes;
@@ -271,7 +274,7 @@ export class SimulatedDisk {
     return images;
   }
 
-  /** The page cache itself is no image: what a failed sync dropped is still in it, and will never be written. */
+  /** The page cache is not a valid crash image: it still holds the bytes that a failed sync dropped. */
   #imageOf({ durable, unsynced }: Inode, image: CrashImage, key: number): Content {
     switch (image) {
       case 'lost':
@@ -354,7 +357,7 @@ export class SimulatedDisk {
 
   #file(owner: EventOwner, name: string, inode: Inode): DiskFile {
     let open = true;
-    /** What is asked of a closed file fails like any other operation: later. */
+    /** An operation on a closed file fails asynchronously, like any other. */
     const start = (kind: DiskOperation, done: Done, perform: (part: number) => void, failed?: () => void) => {
       const refused = () => {
         throw new SystemError('EBADF', `${kind} ${name}`);
@@ -404,7 +407,7 @@ export class SimulatedDisk {
     const wanted = part === 1 ? bytes.length : Math.floor(bytes.length * part);
     const free = Math.max(this.capacityBytes - this.usedBytes, 0);
     const room = Math.max(inode.cached.size - offset, 0) + free;
-    // Copied only now: who changes the bytes before the write is done finds the change on the disk.
+    // Copy only now, so that a caller that modifies the buffer too early corrupts the file.
     const written = Uint8Array.from(bytes.subarray(0, Math.min(wanted, room)));
     applyCached(inode, { kind: 'write', offset, bytes: written });
     if (wanted > room) throw new SystemError('ENOSPC', `write of ${bytes.length} bytes to ${name}`);
@@ -413,7 +416,8 @@ export class SimulatedDisk {
   // --- operations
 
   /**
-   * Starts an operation that ends after its latency: the kernel performs it then, and the process hears of it when it can.
+   * Starts an operation that ends after its latency: the kernel performs it then, and the process is notified when it
+   * next runs.
    * @param failed what an injected fault does to the file
    */
   #start(
@@ -516,7 +520,7 @@ const applyCached = (inode: Inode, change: Change): void => {
   inode.unsynced.push(change);
 };
 
-/** Takes changes off the list, onto the medium or, after a failed sync, to nowhere. */
+/** Moves unsynced changes to the medium, or drops them after a failed sync. */
 const syncInode = (inode: Inode, upTo: number, succeeded: boolean): void => {
   while (inode.forgotten < upTo) {
     const change = inode.unsynced.shift();

@@ -1,13 +1,13 @@
 /**
- * Counts the situations that a life of an ensemble has met, from outside: from what servers log, and from what they say to each
- * other. A run of many seeds that never meets one of {@link ENSEMBLE_MARKS} shows nothing about it, and fails.
+ * Counts the situations that occur in a simulated ensemble, from the servers' logs and messages. A run of many seeds
+ * fails if it never reaches one of {@link ENSEMBLE_MARKS}.
  */
 import { counterOf, epochOf, type Zxid } from 'zookeeper-protocol-ts';
 import type { Role } from '../../server/src/quorum-peer.ts';
 import type { Observation } from './observation.ts';
 import { ELECTION_PORT, QUORUM_PORT, QuorumWire, type SeenNotification, type SeenPacket } from './quorum-wire.ts';
 
-/** What a line of a server's run log tells. */
+/** The situations that lines of the run log indicate. */
 const LOGGED: readonly (readonly [mark: string, line: RegExp])[] = [
   ['discovery: a learner is ahead of its leader', /it is ahead of its leader/],
   ['discovery: no quorum in time', /no quorum of followers within/],
@@ -50,7 +50,7 @@ const SEEN = [
   ],
 ];
 
-/** What is to be met in many seeds. */
+/** The situations that a run of many seeds must cover. */
 export const ENSEMBLE_MARKS: readonly string[] = [...LOGGED.map(([mark]) => mark), ...SEEN];
 
 /** What a leader has sent to a learner over one stream. */
@@ -67,14 +67,14 @@ export class EnsembleMarks {
   /** The last vote of each server. */
   readonly #votes = new Map<string, SeenNotification>();
   #round = 0;
-  /** By pair of servers, what was told last. */
+  /** The last notification between each pair of servers. */
   readonly #told = new Map<string, SeenNotification>();
   /** By pair of leader and learner. */
   readonly #syncs = new Map<string, Sync>();
   readonly #roles = new Map<string, Role | undefined>();
   /** Servers that have begun to take in a snapshot. */
   readonly #receiving = new Set<string>();
-  /** Of each leader: the epoch it told last, the last zxid that it committed, who has acknowledged what is not. */
+  /** For each leader: its last announced epoch, its last committed zxid, and the ack counts of open proposals. */
   readonly #reigns = new Map<string, { epoch: number; committed: Zxid; readonly acks: Map<Zxid, number> }>();
 
   constructor(voters: number) {
@@ -185,7 +185,7 @@ export class EnsembleMarks {
     if (reign === undefined || epochOf(zxid) !== reign.epoch || sync?.stage !== 'serving') return;
     if (zxid <= reign.committed) return;
     reign.committed = zxid;
-    // The leader itself is one of them, or all of the others are.
+    // The quorum is these followers, with or without the leader.
     if ((reign.acks.get(zxid) ?? 0) <= Math.floor(this.#voters / 2))
       this.mark('broadcast: committed by the smallest quorum');
     reign.acks.delete(zxid);

@@ -1,6 +1,6 @@
 /**
- * An ensemble of shipped servers in a world, each on its own machine `s1`, `s2` …, with some who look on. What onlookers are told
- * comes from the server's own inputs, and from what it logs: a transaction is delivered, a role begins or ends, a session expires.
+ * An ensemble of real servers in a simulated world, on machines `s1`, `s2` … Listeners (`Onlooker`) receive events from
+ * each server's inputs and log, such as a delivered transaction, a role change or an expired session.
  */
 import { type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 import { type Disk, Server, type ServerOptions } from 'zookeeper-server-ts';
@@ -15,25 +15,25 @@ import type { Process } from './process.ts';
 import { type StartServerOptions, startServer } from './start-server.ts';
 import type { World } from './world.ts';
 
-/** Who looks on is told what it has a handler for; several are told in their order. */
+/** A listener for server events. All handlers are optional, and listeners are called in order. */
 export interface Onlooker {
-  /** It has a history: from its disk, or after that was cut or replaced. */
+  /** The server has loaded its history: at its start, or after a truncation or a snapshot. */
   readonly onRecovered?: (server: ObservedServer) => void;
-  /** It begins to serve; `undefined`: it has stopped. */
+  /** The server starts serving, or stops if the role is undefined. */
   readonly onRole?: (server: ObservedServer, role: Role | undefined) => void;
-  /** In its log, or soon; of a leader: proposed. */
+  /** The server appends a proposal to its log. For a leader, that means it has proposed it. */
   readonly onAppended?: (server: ObservedServer, proposal: Proposal) => void;
-  /** Applied. `before` is where the database was. */
+  /** The server has applied a transaction. `before` is the database's previous zxid. */
   readonly onDelivered?: (server: ObservedServer, proposal: Proposal, before: bigint) => void;
-  /** A client of the session was heard, here or on a learner that has told. */
+  /** The session's client contacted this server, or a learner that reported it. */
   readonly onHeard?: (server: ObservedServer, session: SessionId) => void;
-  /** It has found that the session was silent for too long. */
+  /** The server has decided that the session is expired. */
   readonly onExpired?: (server: ObservedServer, session: SessionId) => void;
-  /** It goes on, after so long by its own clock. */
+  /** The server resumes after a freeze of `frozenMs`, by its own clock. */
   readonly onThawed?: (server: ObservedServer, frozenMs: number) => void;
 }
 
-/** A shipped server that tells what happens to it. */
+/** A real server that reports its events to listeners. */
 export class ObservedServer extends Server {
   readonly name: string;
   role: Role | undefined;
@@ -87,12 +87,12 @@ export class ObservedServer extends Server {
     return isValid;
   }
 
-  /** The epoch that its disk says it is in. */
+  /** The current epoch on its disk. */
   get epoch(): number {
     return this.#epochs.current;
   }
 
-  /** And the one that it has accepted: it follows no leader of an earlier one. */
+  /** The accepted epoch: it follows no leader of an earlier one. */
   get acceptedEpoch(): number {
     return this.#epochs.accepted;
   }
@@ -113,9 +113,9 @@ export interface EnsembleOptions {
   readonly zooCfg: readonly string[];
   readonly clocks: readonly ClockOptions[];
   readonly onlookers: readonly Onlooker[];
-  /** What all of them have on their disks when they are started for the first time. Default: nothing. */
+  /** The files on every server's disk at its first start. Default: none. */
   readonly files?: ReadonlyMap<string, Uint8Array>;
-  /** Of all of them, beside what their machines give. */
+  /** Options for all servers, in addition to their ports. */
   readonly server?: Pick<ServerOptions, 'counterMax'>;
   /** A server can't start, or can't go on: its process ends. Default: the world stops with that error. */
   readonly onStopped?: (name: string, error: Error) => void;
@@ -127,7 +127,7 @@ export class SimulatedEnsemble {
   readonly #world: World;
   readonly #options: EnsembleOptions;
   readonly #servers = new Map<string, ObservedServer>();
-  /** Since when those who are frozen are, by their own clocks. */
+  /** When each frozen server was frozen, by its own clock. */
   readonly #frozenAt = new Map<string, number>();
   readonly #retired = new Set<string>();
 
@@ -141,12 +141,12 @@ export class SimulatedEnsemble {
     }
   }
 
-  /** Those who have not been retired. */
+  /** The servers that have not been retired. */
   get members(): readonly string[] {
     return this.names.filter((name) => !this.#retired.has(name));
   }
 
-  /** Those whose process lives. */
+  /** The servers whose process is alive. */
   get running(): readonly ObservedServer[] {
     return this.names.flatMap((name) => (this.#process(name) === undefined ? [] : (this.#servers.get(name) ?? [])));
   }
@@ -183,7 +183,7 @@ export class SimulatedEnsemble {
     this.#servers.set(name, server);
   }
 
-  /** The one who decides that a session is over says so. */
+  /** Detects expiries, which the deciding server logs. */
   #onLogged(name: string, line: string, { runLog }: ServerOptions): void {
     runLog.info(line);
     const session = EXPIRES.exec(line)?.[1];
@@ -192,7 +192,7 @@ export class SimulatedEnsemble {
     for (const onlooker of this.#options.onlookers) onlooker.onExpired?.(server, toSessionId(BigInt(session)));
   }
 
-  /** A process that has failed is over as soon as what it does at that moment is done. */
+  /** A failed process ends after its current event. */
   #failureOf(name: string): Pick<StartServerOptions, 'onFailure'> {
     const { onStopped } = this.#options;
     if (onStopped === undefined) return {};

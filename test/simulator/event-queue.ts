@@ -1,10 +1,10 @@
 /**
- * The one clock and the one queue of a simulated world. Events are ordered by (time, priority, sequence); time is integer
- * microseconds since the start of the world and jumps from event to event.
+ * The one clock and the one queue of a simulated world. Events are ordered by (time, priority, sequence); time is
+ * integer microseconds since the start of the world and jumps from event to event.
  *
  * Everything that happens comes from a {@link Source}: the timers of a process, one direction of a stream, one disk
- * operation. A source has at most one event in the queue and offers the next one when that has run, so the order within a
- * source can't be lost, whatever happens to the priorities or to a frozen process. Between sources of the same
+ * operation. A source has at most one event in the queue and offers the next one when that has run, so the order within
+ * a source can't be lost, whatever happens to the priorities or to a frozen process. Between sources of the same
  * microsecond the seed decides.
  */
 import { Draws, wordOf } from './random.ts';
@@ -22,7 +22,7 @@ export interface EventOwner {
   readonly state: 'running' | 'frozen' | 'dead';
   /** Events that came due while it was frozen, in order. */
   readonly held: QueuedEvent[];
-  /** How many have run. */
+  /** The number of its events that have run. */
   events: number;
 }
 
@@ -33,7 +33,7 @@ export interface QueuedEvent {
   readonly source: Source;
   readonly what: EventDescription;
   cancelled: boolean;
-  /** Its time has come and its effect is done; a frozen process may still have to hear of it. */
+  /** Its time has come and its effect is done; a frozen process may still have to be notified. */
   performed: boolean;
 }
 
@@ -89,7 +89,7 @@ export const payloadOf = (what: EventDescription): Uint8Array => what.payload?.(
 
 export class EventQueue {
   readonly draws: Draws;
-  /** What machines and wires do by themselves. */
+  /** The source of events that belong to no process. */
   readonly kernel: Source;
   #nowUs = 0;
   /** A binary heap. Cancelled events stay until they come up. */
@@ -121,7 +121,9 @@ export class EventQueue {
     return event;
   }
 
-  /** Takes the next event due at or before this time and moves the clock to it; undefined moves the clock to `untilUs`. */
+  /**
+   * Takes the next event due at or before this time and moves the clock to it; undefined moves the clock to `untilUs`.
+   */
   next(untilUs: number): QueuedEvent | undefined {
     for (let head = this.#heap[0]; head !== undefined && head.atUs <= untilUs; head = this.#heap[0]) {
       this.#removeHead();

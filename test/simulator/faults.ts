@@ -1,6 +1,6 @@
 /**
- * What goes wrong in a life of an ensemble: at times drawn from the seed, and at moments (`triggers.ts`). Each kind is on in half of
- * the seeds: rare states are often reached only because other faults are absent. Everything heals at the end.
+ * Injects faults into an ensemble, at random times and at protocol events (`triggers.ts`). Each kind is enabled in half
+ * of the seeds, because some rare states occur only without other faults. All faults heal at the end.
  */
 import type { DiskOperation } from './disk.ts';
 import type { SimulatedEnsemble } from './ensemble.ts';
@@ -17,7 +17,7 @@ export const FAULT_KINDS = [
 ];
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** Errors that a disk can have with nothing lost. */
+/** The disk operations that can fail without losing data. */
 const DISK_ERRORS: readonly DiskOperation[] = [
   ...(['list', 'open', 'read', 'write', 'truncate', 'rename', 'remove', 'syncDirectory'] as const),
 ];
@@ -29,7 +29,7 @@ export interface FaultsOptions {
   readonly ensemble: SimulatedEnsemble;
   readonly clients: readonly string[];
   readonly story: Story;
-  /** Pauses between faults that are on a time; one of them is drawn. */
+  /** The possible pauses between timed faults; the seed picks one. */
   readonly pausesMs: readonly number[];
 }
 
@@ -42,7 +42,7 @@ export class Faults {
   readonly #random: SeededRandom;
   readonly #kinds: readonly FaultKind[];
   readonly #everyMs: number;
-  /** The disks that may lose what they have said is saved: of less than half of the voters. */
+  /** The servers whose disks may lose synced data. They are a minority of the voters. */
   readonly #liars: readonly string[];
   #isOver = false;
 
@@ -69,20 +69,20 @@ export class Faults {
     this.#next();
   }
 
-  /** A server can't go on with its disk, or doesn't start with it: somebody will start it again. */
+  /** Schedules the restart of a server that a disk error has stopped. */
   onStopped(name: string): void {
     this.#mark('stopped by its disk');
     this.#restart(name, 2000);
   }
 
-  /** Whether it may have lost what it said was saved: then it may refuse to start. */
+  /** Whether the server may have lost synced data, which allows it to refuse to start. */
   isLiar(name: string): boolean {
     return this.#liars.includes(name) && this.marks.has('fault: syncLost');
   }
 
   /**
-   * Ends all faults among some servers that are a quorum. What becomes of the others is drawn: dead, cut off, or heard by one of
-   * them and deaf.
+   * Ends all faults within a quorum. The seed decides the state of each other server: dead, isolated, or able only to
+   * send to one member.
    */
   healSome(core: readonly string[]): void {
     this.#end('heal some');
@@ -97,7 +97,7 @@ export class Faults {
     for (const name of core) this.#ensemble.start(name);
   }
 
-  /** Ends all faults, and starts what does not run. */
+  /** Ends all faults, and starts all stopped servers. */
   heal(): void {
     this.#end('heal');
     for (const name of this.#ensemble.names) this.#ensemble.start(name);
@@ -169,7 +169,7 @@ export class Faults {
         return leader && this.#powerLoss(leader.name, 1000);
       }
       case 'powerLossOfAll':
-        // Or nothing else ever happens.
+        // Keep this fault rare, or it would crowd out all others.
         return this.#options.story.kinds !== undefined || this.#random.next() < 0.3
           ? this.#powerLossOfAll()
           : undefined;
@@ -285,7 +285,7 @@ export class Faults {
     this.#after(this.#below(2500), () => this.#ensemble.thaw(name));
   }
 
-  /** Everybody sees two others: majorities that overlap. */
+  /** Each server reaches only its two neighbours, so majorities overlap. */
   #ring(): void {
     const { names } = this.#ensemble;
     for (const [i, a] of names.entries()) {

@@ -1,6 +1,6 @@
 /**
- * The way from one machine to another, in that direction. It delays what goes over it; while it is blocked, everything waits
- * and goes on after the heal, as retransmissions would bring it. Order is not the link's: the streams above keep it.
+ * A one-way link between two machines, with a delay. While it is blocked, packets wait; they arrive after the heal,
+ * like retransmissions. The streams above the link keep the order.
  */
 import type { EventQueue } from './event-queue.ts';
 import { type Draws, type Range, wordOf } from './random.ts';
@@ -14,7 +14,7 @@ export interface LinkOptions {
   readonly delayMs: Range;
   /** Default: no limit. */
   readonly bytesPerMs: number;
-  /** Part of the chunks that are lost and sent again after 200 ms, then 400, doubling. Default 0. */
+  /** The fraction of chunks that are lost and sent again after 200 ms, then 400, doubling. Default 0. */
   readonly lossRate: number;
 }
 
@@ -24,7 +24,7 @@ export const LINK_OPTIONS_DEFAULT: LinkOptions = {
   lossRate: 0,
 };
 
-/** An end of a stream that must hear of a block and of its end. */
+/** A stream end that is notified when the link is blocked or unblocked. */
 export interface LinkUser {
   onBlocked(link: Link): void;
   onUnblocked(link: Link): void;

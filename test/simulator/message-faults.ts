@@ -1,30 +1,30 @@
 /**
- * The network of one simulated client, failing at chosen messages. A message is one frame of the client's protocol; they are
- * counted from 1 for each direction, over all connections of the client, so a run that is repeated with a fault is the same up to
- * that message, and the fault strikes for certain.
+ * The network of one simulated client, failing at chosen messages. A message is one frame of the client's protocol;
+ * they are counted from 1 for each direction, over all connections of the client, so a run that is repeated with a
+ * fault is the same up to that message, and the fault strikes for certain.
  *
- * What must always hold: bytes are cut nowhere else than the world cuts them, unless a fault strikes; and a port never calls back
- * before the call that asked for it has returned.
+ * What must always hold: this transport splits bytes only where a fault strikes. It never calls back synchronously.
  */
 import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
 
-/** Which way a message goes: `request` to the server, `reply` from it; connects and events among them. */
+/** Which way a message goes: `request` to the server, `reply` from it. Handshakes and events count too. */
 export type Direction = 'request' | 'reply';
 
 /**
  * - `cut before`: the connection breaks, and the message gets lost;
  * - `cut within`: it breaks inside the message;
  * - `cut after`: the message arrives, and has its effect, before the connection breaks for its sender;
- * - `one way`: the message and all behind it, in its direction, vanish; nobody is told;
- * - `half-open`: the same in both directions, and neither side hears of the other's end;
- * - `slow`, `late`: the message and all behind it, in its direction, come {@link MessageFaultsOptions.slowMs} or `lateMs` later.
+ * - `one way`: the message and all later ones in its direction vanish silently;
+ * - `half-open`: the same in both directions, and neither side notices when the other closes;
+ * - `slow`, `late`: the message and all later ones in its direction arrive {@link MessageFaultsOptions.slowMs} or
+ *   `lateMs` later.
  */
 export const FAULT_KINDS = ['cut before', 'cut within', 'cut after', 'one way', 'half-open', 'slow', 'late'] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 export interface MessageFault {
   readonly direction: Direction;
-  /** From 1: over all connections, or on one of them. */
+  /** The message's number, from 1: across all connections, or within `connection`. */
   readonly message: number;
   /** From 1. */
   readonly connection?: number | undefined;
@@ -32,7 +32,7 @@ export interface MessageFault {
 }
 
 export interface MessageFaultsOptions {
-  /** Not the client's own, or what the client leaves behind could not be told from this. */
+  /** A clock other than the client's, so that these timers do not look like leaks of the client. */
   readonly clock: Clock;
   readonly transport: Transport;
   readonly faults?: readonly MessageFault[] | undefined;
@@ -42,7 +42,10 @@ export interface MessageFaultsOptions {
 
 /** Within the header of any message: its length is 4 bytes, and the shortest body 8. */
 const TORN_BYTES = 9;
-/** How long the server keeps a connection that has broken for its client: long enough for the message to have its effect. */
+/**
+ * How long the server keeps a connection that has broken for its client: long enough for the message to have its
+ * effect.
+ */
 const UNNOTICED_MS = 50;
 const LENGTH_BYTES = 4;
 
@@ -74,7 +77,7 @@ export class FaultyTransport implements Transport {
     return this.#open.size;
   }
 
-  /** Breaks the connections that a fault has struck: those that come after them are sound, unless another one strikes. */
+  /** Breaks the connections that a fault has struck. New connections work until the next fault. */
   heal(): void {
     for (const connection of [...this.#open]) connection.breakIfStruck();
   }
@@ -108,14 +111,14 @@ export class FaultyTransport implements Transport {
 }
 
 interface Owner {
-  /** A message begins: the fault that is to strike it. */
+  /** Called when a message begins. Returns its fault, if it has one. */
   nextMessage(direction: Direction): MessageFault | undefined;
   onStruck(fault: MessageFault): void;
-  /** The client has closed it, or heard of its end. */
+  /** The client has closed the connection, or was notified of its end. */
   onOver(): void;
 }
 
-/** How one direction of a connection is. */
+/** The state of one direction of a connection. */
 type Lane = 'open' | 'slow' | 'late' | 'lost';
 
 class FaultyConnection implements Connection {
@@ -126,7 +129,7 @@ class FaultyConnection implements Connection {
   readonly #connection: Connection;
   readonly #lanes: Record<Direction, Lane> = { request: 'open', reply: 'open' };
   readonly #marks: Record<Direction, MessageMarks>;
-  /** The client has closed it, or was told of its end. */
+  /** The client has closed the connection, or was notified of its end. */
   #isOver = false;
 
   constructor(options: MessageFaultsOptions, address: HostAddress, handler: ConnectionHandler, owner: Owner) {
@@ -232,7 +235,7 @@ class MessageMarks {
   #fault: MessageFault | undefined;
   /** Bytes of that message that have passed. */
   #passed = 0;
-  /** Of its body; complete when its four bytes have passed. */
+  /** The body's length; complete after the message's first four bytes. */
   #length = 0;
 
   constructor(direction: Direction, owner: Owner) {
@@ -240,7 +243,7 @@ class MessageMarks {
     this.#owner = owner;
   }
 
-  /** Goes over the bytes up to the first that does not pass undisturbed; `at` is its index. */
+  /** Scans the bytes up to the first that a fault affects; `at` is its index. */
   pass(bytes: Uint8Array): { readonly fault: MessageFault; readonly at: number } | undefined {
     for (let at = 0; at < bytes.length; at++) {
       if (this.#passed === 0) {

@@ -1,7 +1,8 @@
 /**
- * The network between the machines of a world, and the ports by which processes use it: `listen` for servers, `connect` for
- * clients. A machine has a name and a numeric address; connections to a name find the machine that the name table gives at
- * that moment. Faults are methods: block a link one way or both, partition, slow down, reset, refuse, take a name away.
+ * The network between the machines of a world, and the ports by which processes use it: `listen` for servers, `connect`
+ * for clients. A machine has a name and a numeric address; connections to a name find the machine that the name table
+ * gives at that moment. Faults are methods: block a link one way or both, partition, slow down, reset, refuse, take a
+ * name away.
  */
 
 import type { Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
@@ -21,9 +22,9 @@ const RESOLVE_US = 100;
 const SYN_RETRY_US = 1_000_000;
 /** Linux gives up connecting after six retries, about two minutes. */
 const CONNECT_TIMEOUT_US = 127_000_000;
-/** What the server's own network waits for a connection. */
+/** The connect timeout of the server's real network adapter. */
 const DIAL_TIMEOUT_US = 5_000_000;
-/** A machine that is back answers old connections when the peer sends again, which it does ever more rarely. */
+/** The longest retransmission interval. A restarted machine resets an old connection only when the peer retransmits. */
 const RETRANSMISSION_US_MAX = 10_000_000;
 
 export interface NetworkOptions extends LinkOptions {
@@ -47,7 +48,7 @@ interface Machine extends Host {
   nextPort: number;
   connections: number;
   readonly ends: Set<StreamEnd>;
-  /** Ends that a power loss took without a word. */
+  /** Stream ends that disappeared silently in a power loss. */
   vanished: StreamEnd[];
 }
 
@@ -59,7 +60,7 @@ interface Listener {
   closed: boolean;
 }
 
-/** What somebody wants a connection for. */
+/** A request to open a connection. */
 interface Opening {
   readonly to: HostAddress;
   readonly onOpen: () => void;
@@ -111,7 +112,7 @@ export class SimulatedNetwork {
     };
   }
 
-  /** What connections to this name find from now on: a machine's name, or nothing. Machines have their own names already. */
+  /** Points a host name at a machine, or removes the name. Each machine already has its own name. */
   setName(name: string, machine: string | undefined): void {
     if (machine === undefined) this.#names.delete(name);
     else this.#names.set(name, machine);
@@ -159,10 +160,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /**
-   * This machine's side of its connections is gone, and the others are not told: they find out when they send. So it is with
-   * whoever was away while its connections were given up.
-   */
+  /** Drops this machine's side of its connections silently. The peers find out when they next send. */
   halfClose(machine: string): void {
     for (const end of [...this.#machine(machine).ends]) {
       if (!end.connecting) end.reset();
@@ -178,7 +176,7 @@ export class SimulatedNetwork {
     for (const end of [...machine.ends]) if (end.owner === owner) end.killed();
   }
 
-  /** All that the machine knew is gone, and nobody is told. */
+  /** The machine loses all its network state, and its peers are not notified. */
   onPowerLoss(machineName: string): void {
     const machine = this.#machine(machineName);
     machine.powered = false;
@@ -288,7 +286,7 @@ export class SimulatedNetwork {
 
   // --- connecting
 
-  /** For the client's port: the stream is written to before it is open, and its user hears no more of it once it is closed. */
+  /** The client's port: it may write before the stream opens, and gets no callbacks after it closes the stream. */
   #connect(machine: Machine, owner: EventOwner, to: HostAddress, handler: ConnectionHandler): Connection {
     const streamHandler: StreamHandler = {
       onBytes: (bytes) => handler.onBytes(bytes),

@@ -1,11 +1,11 @@
 /**
- * Catches code that reaches past its ports. While a simulated event runs, real time, real timers, real randomness and real
+ * Catches code that bypasses its ports. While a simulated event runs, real time, real timers, real randomness and real
  * sockets throw `nondeterminism: X`, and `Buffer.allocUnsafe` gives memory with a pattern, so that bytes nobody wrote
  * change the trace instead of hiding.
  *
- * The originals are wrapped once per run, and the wrappers pass through except while the trap is armed: the test runner,
- * which lives in the same process, uses them in between. Promises, `queueMicrotask` and `process.nextTick` stay as they
- * are, because their order is fixed.
+ * The originals are wrapped once per run, and the wrappers pass through except while the trap is armed: the test
+ * runner, which lives in the same process, uses them in between. Promises, `queueMicrotask` and `process.nextTick` stay
+ * as they are, because their order is fixed.
  */
 import { createRequire, syncBuiltinESMExports } from 'node:module';
 
@@ -40,7 +40,7 @@ export class NondeterminismTrap {
   #caught: NondeterminismError | undefined;
   readonly #restore: (() => void)[] = [];
 
-  /** The first one thrown, for code that catches everything would hide it. */
+  /** The first error thrown. It is kept here, because simulated code may swallow it. */
   get caught(): NondeterminismError | undefined {
     return this.#caught;
   }

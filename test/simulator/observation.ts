@@ -1,6 +1,6 @@
 /**
- * What an onlooker sees of a world from outside, as it happens: what processes log, what they ask of their disks, and what they
- * hand to their kernels for others. It may not change anything at once: the process is in the middle of it.
+ * The events that a test can observe in a world: log lines, disk operations and network writes. An observer must not
+ * change the world synchronously, because the process is still handling its event.
  */
 import type { DiskOperation } from './disk.ts';
 
@@ -12,9 +12,9 @@ export type Observation =
       readonly kind: 'written';
       readonly from: string;
       readonly to: string;
-      /** The one that one of the two listens on. */
+      /** The listening port of the connection. */
       readonly port: number;
-      /** The end of the connection that it was written to: a name of its own. */
+      /** The unique name of the stream end that was written to. */
       readonly stream: string;
       readonly bytes: Uint8Array;
     };

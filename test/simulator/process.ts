@@ -1,6 +1,6 @@
 /**
- * One incarnation of a simulated process: the ports that it gets, and whether it runs, is frozen or dead. A restart is a new
- * Process on the same machine, so a callback of the old one can never reach the new one.
+ * One incarnation of a simulated process: the ports that it gets, and whether it runs, is frozen or dead. A restart is
+ * a new Process on the same machine, so a callback of the old one can never reach the new one.
  */
 
 import type { Ports, Transport } from 'zookeeper-client-ts';
@@ -31,7 +31,7 @@ export class Process implements EventOwner {
   /** Set by the world only. */
   state: 'running' | 'frozen' | 'dead' = 'running';
   readonly held: QueuedEvent[] = [];
-  /** How many have run so far. Counted by the world. */
+  /** The number of its events that have run. The world counts them. */
   events = 0;
 
   readonly clock: ProcessClock;
@@ -68,8 +68,8 @@ export class Process implements EventOwner {
   }
 
   /**
-   * Runs code as the next event of this process. The promise settles as the code's result does, which may take the world
-   * some running; if the process dies before, it never settles.
+   * Runs code as the next event of this process. The promise settles with the code's result while the world runs. It
+   * never settles if the process dies first.
    */
   act<T>(run: () => T | PromiseLike<T>): Promise<T> {
     return new Promise((resolve, reject) => {

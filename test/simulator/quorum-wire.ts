@@ -1,6 +1,6 @@
 /**
- * Reads along what servers say to each other: packets of the quorum port, notifications of the election port. It relies on a server
- * writing whole packets, which it does at the end of a turn, and on a snapshot leaving in writes of its own.
+ * Decodes the traffic between servers: packets of the quorum port, notifications of the election port. It relies on a
+ * server writing whole packets, which it does at the end of a turn, and on a snapshot leaving in writes of its own.
  */
 import { QuorumPacketType, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import { type Notification, readNotification } from '../../server/src/election/notification.ts';
@@ -52,7 +52,7 @@ export class QuorumWire {
   /** The notification in one write, if it is one. */
   notification({ from, to, bytes }: Written): SeenNotification | undefined {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    // An introduction begins with a negative number.
+    // The connection's handshake begins with a negative number.
     if (buffer.length < 4 || buffer.readInt32BE(0) !== buffer.length - 4) return undefined;
     return { ...readNotification(buffer.subarray(4)), from, to };
   }

@@ -1,7 +1,7 @@
 /**
- * Randomness of a simulated world: every value is a pure function of (seed, stream, key, counter). Nothing is drawn "next",
- * except by a process from its own port, so taking one event out of a run leaves the draws of all others as they were:
- * that is what makes a failing run shrink.
+ * Randomness of a simulated world: every value is a pure function of (seed, stream, key, counter). Nothing is drawn
+ * "next", except by a process from its own port, so taking one event out of a run leaves the draws of all others as
+ * they were: that is what makes a failing run shrink.
  */
 import type { Random } from 'zookeeper-server-ts';
 
@@ -15,8 +15,8 @@ const mix = (word: number): number => {
 };
 
 /**
- * 32 random bits for (seed, stream, key, counter), each an unsigned 32-bit word. The words are absorbed one after the other
- * with mixing between them: xor-ing them first would make seed and key interchangeable.
+ * 32 random bits for (seed, stream, key, counter), each an unsigned 32-bit word. The words are absorbed one after the
+ * other with mixing between them: xor-ing them first would make seed and key interchangeable.
  */
 export const draw = (seed: number, stream: number, key: number, counter: number): number => {
   let x = mix((seed + 0x9e3779b9) >>> 0);
@@ -32,7 +32,7 @@ export const wordOf = (name: string): number => {
   return mix(x >>> 0);
 };
 
-/** Bounds of an even draw, both included. Equal bounds make it fixed. */
+/** Bounds of a uniform draw, both included. Equal bounds make it fixed. */
 export type Range = readonly [min: number, max: number];
 
 /** One named stream of draws. The same key and counter give the same value, however often and in whatever order. */
@@ -55,7 +55,7 @@ export class Draws {
     return min + Math.floor((this.u32(key, counter) / 0x1_0000_0000) * (max - min + 1));
   }
 
-  /** True in this part of all draws: 0 never, 1 always. */
+  /** Returns true with this probability. */
   chance(probability: number, key: number, counter = 0): boolean {
     return this.u32(key, counter) < probability * 0x1_0000_0000;
   }

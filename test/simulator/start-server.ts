@@ -16,15 +16,15 @@ export interface StartServerOptions {
   readonly myid?: number;
   /** Lines of zoo.cfg; `dataDir` and `clientPort=2181` are there already. */
   readonly zooCfg?: readonly string[];
-  /** A log file of the size of its contents shows more of what a disk can do to it. Default 0. */
+  /** Default 0: a log without pre-allocation exposes more kinds of disk faults. */
   readonly preAllocSizeKiB?: number;
   /** Called once when the server can't start, or can't go on. Default: the world stops with that error. */
   readonly onFailure?: (error: Error) => void;
 }
 
 /**
- * Starts a server, which listens after some running of the world; what goes wrong is thrown out of the world.
- * @param options `create` makes another one than the plain `Server`
+ * Starts a server, which listens once the world has run for a while. By default its failure ends the simulation.
+ * @param options `create` builds a subclass instead of the plain `Server`
  */
 export function startServer(process: Process, options?: StartServerOptions): Server;
 export function startServer<S extends Server>(

@@ -1,5 +1,6 @@
 /**
- * What a life of an ensemble is about. Most are about everything at once; some lead on purpose to where chance seldom goes.
+ * A story is the fault profile of one simulated run. Most runs mix all faults; some target states that chance rarely
+ * reaches.
  */
 import { type Epoch, makeZxid, toEpoch, type Zxid } from 'zookeeper-protocol-ts';
 import { Database } from '../../server/src/database.ts';
@@ -9,17 +10,17 @@ import type { SeededRandom } from './random.ts';
 
 export interface Story {
   readonly name: string;
-  /** Instead of those drawn for the seed. */
+  /** Replaces the fault kinds that the seed would pick. */
   readonly kinds?: readonly FaultKind[];
-  /** How long there is quiet between two faults, at the most. */
+  /** The longest pause between two faults. */
   readonly everyMs?: number;
-  /** Whom the faults hit. */
+  /** The server that the faults hit. */
   readonly victim?: string;
-  /** For how long who is stopped or cut off is away, at the most. */
+  /** The longest time that a server stays stopped or isolated. */
   readonly awayMs?: number;
   readonly snapCount?: number;
   readonly commitLogCount?: number;
-  /** What all servers have when they start for the first time. */
+  /** The files on every server's disk at its first start. */
   readonly files?: ReadonlyMap<string, Uint8Array>;
   /** The end of that history. */
   readonly lastZxid?: Zxid;
@@ -32,7 +33,7 @@ export interface Story {
 const EVERYTHING: Story = { name: 'everything' };
 const DIRECTED_RATE = 0.25;
 
-/** Counters end at 2³² − 2: so many transactions before, and more. */
+/** The last counter of an epoch: 2³² − 2. */
 const COUNTER_END = 0xffff_fffe;
 const FIRST_EPOCH: Epoch = toEpoch(1);
 
@@ -42,7 +43,7 @@ export const STORIES: readonly string[] = [
   ...['disk hell', 'session churn', 'jumping clocks'],
 ];
 
-/** @param name of the one to tell, whatever the seed says */
+/** @param name forces this story, regardless of the seed */
 export function drawStory(random: SeededRandom, name?: string): Story {
   const drawn = random.next() / DIRECTED_RATE;
   if (name !== undefined) return storyOf(name, random);

@@ -3,11 +3,11 @@
  *
  * - Bytes arrive in order, cut and joined anywhere.
  * - At most `windowBytes` are under way or unread at the other end. What is written beyond that stays in the process
- *   (`queuedBytes`) until the peer has read and its acknowledgement came back: so a link that is blocked one way stalls the
- *   other way too, once the window is full.
+ *   (`queuedBytes`) until the peer has read and its acknowledgement came back: so a link that is blocked one way stalls
+ *   the other way too, once the window is full.
  * - The kernel lives on while the process is frozen, and ends the connection when it is killed. A machine without power
- *   says nothing: its peer stays half-open until it has waited long enough for an acknowledgement, or the machine is back
- *   and answers with a reset.
+ *   says nothing: its peer stays half-open until it has waited long enough for an acknowledgement, or the machine is
+ *   back and answers with a reset.
  */
 import type { Address, Stream, StreamHandler } from 'zookeeper-server-ts';
 import { type EventOwner, type EventQueue, type QueuedEvent, Source } from './event-queue.ts';
@@ -15,13 +15,16 @@ import type { Link, LinkUser } from './link.ts';
 import { type Draws, wordOf } from './random.ts';
 import { SystemError } from './system-error.ts';
 
-/** How a stream's bytes are handed to the reader. `drip`: byte by byte at the start of some writes, the first one among them, and in random cuts. */
+/**
+ * How a stream's bytes are handed to the reader. `drip`: byte by byte at the start of some writes, the first one among
+ * them, and in random cuts.
+ */
 export type Chop = 'whole' | 'drip' | 'cut' | 'merge';
 
 /** Linux gives up on unacknowledged data after about 15 minutes (tcp_retries2). */
 const GIVE_UP_US = 924_600_000;
 
-/** Dripping a megabyte byte by byte shows nothing that its first bytes don't, nor every write what some don't. */
+/** Only the first bytes of some writes arrive one by one. Doing that for all bytes would find nothing more. */
 const DRIPPED_BYTES = 64;
 const DRIPPED_RATE = 1 / 16;
 
@@ -44,9 +47,9 @@ export interface StreamEndOptions {
   readonly inLink: Link;
   readonly windowBytes: number;
   readonly chop: Chop;
-  /** Whether the process wants to hear that all it wrote has left. */
+  /** Whether the process wants `onDrain`. */
   readonly tellsDrain: boolean;
-  /** What the process writes, when it does. */
+  /** Called for each write of the process. */
   readonly onWritten: (bytes: Uint8Array) => void;
   /** The kernel forgets this end. */
   readonly onReleased: (end: StreamEnd) => void;
@@ -56,7 +59,7 @@ interface Segment {
   /** Infinity while it waits for a blocked link. */
   arrivalUs: number;
   bytes: Uint8Array;
-  /** So many of its bytes are still to be handed over one by one. */
+  /** The number of its bytes that are still to be delivered one by one. */
   drippedBytes: number;
 }
 
@@ -75,9 +78,9 @@ export class StreamEnd implements Stream, LinkUser {
   /** `connecting` has no peer yet; `closing` still sends what was written; `closed` neither sends nor takes bytes. */
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #peer: StreamEnd | undefined;
-  /** Whom the process put in charge; undefined until it accepted or opened, and again after `onClose`. */
+  /** The process's handler; undefined until it accepted or opened, and again after `onClose`. */
   #handler: StreamHandler | undefined;
-  /** The owner has let go of it: no handler is called any more. */
+  /** The owner has abandoned the stream, so no handler is called any more. */
   #abandoned = false;
   /** It was reset while connecting: its process learns of that instead of the answer. */
   #resetBeforeOpen: SystemError | undefined;
@@ -181,7 +184,7 @@ export class StreamEnd implements Stream, LinkUser {
 
   // --- what the kernels do
 
-  /** Both ends exist; bytes may flow. The peer may be told later. */
+  /** Both ends exist; bytes may flow. The peer may be notified later. */
   join(peer: StreamEnd): void {
     this.#peer = peer;
     peer.#peer = this;
@@ -213,7 +216,7 @@ export class StreamEnd implements Stream, LinkUser {
     });
   }
 
-  /** Puts the process's handler in charge; what has arrived comes next. */
+  /** Sets the process's handler, which then receives the bytes that have arrived. */
   attach(handler: StreamHandler): void {
     this.#handler = handler;
     this.#arm();
@@ -256,7 +259,7 @@ export class StreamEnd implements Stream, LinkUser {
     this.reset();
   }
 
-  /** The process did not want it. */
+  /** The process has refused the connection. */
   refuse(): void {
     this.#abandoned = true;
     this.destroy();
@@ -276,7 +279,7 @@ export class StreamEnd implements Stream, LinkUser {
     } else this.#finish();
   }
 
-  /** The power of its machine went off: nobody is told. */
+  /** The machine has lost power. The peer is not notified. */
   vanish(): void {
     this.#abandoned = true;
     this.#inbound = []; // without acknowledging it
@@ -368,7 +371,7 @@ export class StreamEnd implements Stream, LinkUser {
     else if (this.#state === 'open') this.#handler?.onDrain();
   }
 
-  /** All is sent, or will never be: says goodbye to the peer and to the process. */
+  /** Nothing more will be sent: notifies the peer and the process of the end. */
   #finish(): void {
     const peer = this.#peer;
     this.#end(undefined);
@@ -399,7 +402,7 @@ export class StreamEnd implements Stream, LinkUser {
     this.#arm();
   }
 
-  /** No bytes go either way from now on; the process hears of it when it has read what is left. */
+  /** No bytes go either way from now on; the process is notified when it has read what is left. */
   #end(error: Error | undefined): void {
     if (this.#state === 'closed') return;
     this.#disarm();
@@ -440,7 +443,7 @@ export class StreamEnd implements Stream, LinkUser {
     this.#inboundEvent = undefined;
   }
 
-  /** Keeps exactly the next thing that the process will be told in the queue. */
+  /** Keeps exactly one event in the queue: the process's next callback. */
   #arm(): void {
     if (this.#inboundEvent !== undefined || this.#handler === undefined || this.#abandoned) return;
     if (this.#paused && this.#state === 'closed') this.#inbound = []; // nobody will read it
@@ -463,7 +466,9 @@ export class StreamEnd implements Stream, LinkUser {
     });
   }
 
-  /** Takes the next piece: a copy, because both sides own their bytes, at an offset that a careless DataView would miss. */
+  /**
+   * Takes the next piece: a copy, because both sides own their bytes, at an offset that a careless DataView would miss.
+   */
   #take(): Buffer {
     const segment = this.#inbound[0];
     if (segment === undefined) throw new Error('no bytes have arrived');

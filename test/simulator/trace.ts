@@ -1,7 +1,7 @@
 /**
- * What happened in a run, in one number: a rolling hash over (time, process, kind, length, first 16 bytes) of every event.
- * Equal hash means equal execution, so a rerun of a seed can be compared without keeping anything. The readable lines are
- * for people and are kept only on request.
+ * What happened in a run, in one number: a rolling hash over (time, process, kind, length, first 16 bytes) of every
+ * event. Equal hash means equal execution, so a rerun of a seed can be compared without keeping anything. The readable
+ * lines are for people and are kept only on request.
  */
 import { wordOf } from './random.ts';
 
@@ -37,7 +37,7 @@ export class Trace {
     return this.#lines;
   }
 
-  /** Of these lines those that {@link note} has recorded: what processes log, and what is done to them. As many, so older. */
+  /** The lines from {@link note}: log lines and faults. They have the same limit, so they reach further back. */
   get story(): readonly string[] {
     return this.#story;
   }
@@ -48,7 +48,7 @@ export class Trace {
     if (this.#linesMax > 0) this.#addLine(this.#lines, `${seconds(atUs)} ${process} ${kind} ${dump(bytes)}`);
   }
 
-  /** What a process logs, or is done to it. */
+  /** Records a log line or a fault. */
   note(atUs: number, process: string, kind: string, text = ''): void {
     this.#hash(atUs, process, kind, Buffer.from(text));
     if (this.#linesMax === 0) return;

@@ -1,13 +1,13 @@
 /**
- * Faults that strike at a moment, not at a time: when somebody has just become leader, when NEWLEADER is on its way, when an fsync
- * has begun. Which moments count is drawn for each life.
+ * Faults that protocol events trigger: a server becomes leader, NEWLEADER is in transit, an fsync has begun. The seed
+ * picks the active triggers of each run.
  */
 import type { Role } from '../../server/src/quorum-peer.ts';
 import type { Observation } from './observation.ts';
 import type { PacketName, SeenPacket } from './quorum-wire.ts';
 import { SeededRandom } from './random.ts';
 
-/** What is done to whom. `from` and `to` are the two ends of a message. */
+/** A fault and its target. `from` and `to` are the two ends of a message. */
 export type Strike =
   | { readonly kind: 'kill' | 'powerLoss' | 'isolate' | 'freeze' | 'reset'; readonly server: string }
   | { readonly kind: 'cut'; readonly from: string; readonly to: string }
@@ -16,11 +16,11 @@ export type Strike =
 export interface Struck {
   readonly moment: Moment;
   readonly strike: Strike;
-  /** From now on. */
+  /** The delay from now. */
   readonly afterMs: number;
 }
 
-/** How often each is taken when it comes. */
+/** The probability that each event triggers a fault. */
 const MOMENTS = {
   'who became leader': 0.4,
   'LEADERINFO is sent': 0.1,
@@ -56,13 +56,13 @@ const PACKETS: Partial<Record<PacketName, Moment>> = {
 export class Triggers {
   readonly #random: SeededRandom;
   readonly #moments: ReadonlySet<Moment>;
-  /** So long nothing strikes after a strike: or nobody would ever be served. */
+  /** The pause after each fault. Without it the ensemble might never serve. */
   readonly #pauseMs: number;
   readonly #strike: (struck: Struck) => void;
   readonly #nowMs: () => number;
   #quietUntil = 0;
 
-  /** @param strike is asked to do it later: the process is in the middle of something */
+  /** @param strike must schedule the fault for later, because the process is still handling its event */
   constructor(seed: number, nowMs: () => number, strike: (struck: Struck) => void) {
     this.#random = new SeededRandom(seed, 'triggers');
     this.#moments = new Set(MOMENT_NAMES.filter(() => this.#random.next() < 0.5));
@@ -91,7 +91,7 @@ export class Triggers {
     if (this.#random.next() >= MOMENTS[moment]) return;
     this.#quietUntil = this.#nowMs() + this.#pauseMs;
     const strike = this.#choose(server, other);
-    // A link is cut before what was sent has arrived, or not at all.
+    // A cut must be immediate, so that it precedes the message's arrival.
     const afterMs = strike.kind === 'cut' || this.#random.next() < 0.5 ? 0 : this.#random.next() * withinMs;
     this.#strike({ moment, strike, afterMs });
   }

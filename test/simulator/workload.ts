@@ -1,6 +1,7 @@
 /**
- * Clients of an ensemble that speak the real protocol and write down what they did and what they were told, for the checkers. A
- * client has one session at a time, moves it between servers, leaves it behind now and then, and has several requests under way.
+ * Clients of an ensemble that speak the real protocol and record their requests, replies and events for the checkers. A
+ * client has one session at a time, moves it between servers, abandons it now and then, and has several requests under
+ * way.
  */
 import {
   CreateMode,
@@ -39,7 +40,7 @@ export type Request =
   | { readonly kind: 'sync' }
   | { readonly kind: 'close' };
 
-/** What a reply says, as far as it is checked. */
+/** The fields of a reply that the checkers use. */
 export interface Answer {
   readonly path?: string;
   readonly data?: string;
@@ -51,28 +52,28 @@ export interface Answer {
 export type Outcome =
   | { readonly kind: 'pending' }
   | { readonly kind: 'replied'; readonly zxid: Zxid; readonly err: number; readonly answer: Answer }
-  /** The connection ended: it may have happened. */
+  /** The connection ended, so the request may or may not have been applied. */
   | { readonly kind: 'unknown' };
 
 export interface Call {
   readonly request: Request;
   readonly session: SessionId;
   readonly xid: Xid;
-  /** The highest zxid of any write that anybody had been told of when this was called. */
+  /** The highest zxid of a write that was acknowledged to any client before this call. */
   readonly floor: Zxid;
   outcome: Outcome;
 }
 
-/** A one-shot watch of a znode's data and existence, and whether the znode was there when it was left. */
+/** A one-shot watch of a znode's data and existence, and whether the znode existed when the watch was set. */
 export interface Watch {
   readonly path: string;
   readonly wasThere: boolean;
 }
 
-/** What one connection brought, in order. */
+/** The replies and events of one connection, in order. */
 export interface Attachment {
   readonly session: SessionId;
-  /** What the client watched on its last connection, and set watches on again, and the last zxid that it had seen. */
+  /** The watches restored from the previous connection, and the last zxid that the client had seen. */
   readonly carried: { readonly watches: readonly Watch[]; readonly since: Zxid };
   readonly items: Item[];
 }
@@ -82,7 +83,7 @@ export type Item =
   | { readonly kind: 'event'; readonly path: string; readonly type: number }
   /** The carried watches are set. */
   | { readonly kind: 'rewatched'; readonly zxid: Zxid }
-  /** Nobody has asked for anything for long, and the history ends here. */
+  /** All clients have been idle for a long time, and the history ends at this zxid. */
   | { readonly kind: 'rested'; readonly zxid: Zxid };
 
 /** What all clients have seen. */
@@ -99,7 +100,7 @@ const WRITES: readonly Request['kind'][] = ['create', 'delete', 'set', 'multi'];
 
 export const isWrite = ({ kind }: Request): boolean => WRITES.includes(kind);
 
-/** What a read has left: that of `exists` also stays where there is no znode. */
+/** Returns the watch that a read has set. `exists` also sets one on a missing znode. */
 export function watchLeftBy(request: Request, err: number): Watch | undefined {
   if ((request.kind !== 'get' && request.kind !== 'exists') || !request.watch) return undefined;
   const { path } = request;
@@ -107,7 +108,7 @@ export function watchLeftBy(request: Request, err: number): Watch | undefined {
   return err === ErrorCode.NO_NODE && request.kind === 'exists' ? { path, wasThere: false } : undefined;
 }
 
-/** After each request, whether there is another one in the same turn. */
+/** The probability of another request in the same turn. */
 const GO_ON_RATE = 0.8;
 
 /** How many requests a client sends in a turn, on average. */
@@ -121,7 +122,7 @@ export interface WorkloadClientOptions {
   readonly sessionTimeoutMs: number;
   /** Requests under way at a time. */
   readonly window: number;
-  /** How often it goes to another server, with requests under way, instead of asking for something. */
+  /** The probability that the client changes servers, with requests in flight, instead of sending more. */
   readonly moveRate: number;
   /** The longest pause between two requests. */
   readonly thinkMs: number;
@@ -146,11 +147,11 @@ export class WorkloadClient {
   #xid = 0;
   #heardAt = 0;
   #sent: Call[] = [];
-  /** Watches that have not told yet, by path. */
+  /** Watches that have not fired yet, by path. */
   readonly #watched = new Map<string, Watch>();
   #isMoving = false;
   #isResting = false;
-  /** When that began. */
+  /** When `rest` was called. */
   #restsSince = 0;
   #isStopping = false;
   #values = 0;
@@ -169,13 +170,13 @@ export class WorkloadClient {
     this.#isStopping = true;
   }
 
-  /** Finishes what is under way, and asks for nothing more, but stays. */
+  /** Finishes open requests and sends no new ones, but keeps the session. */
   rest(): void {
     this.#isResting = true;
     this.#restsSince = this.#process.clock.now();
   }
 
-  /** Changes half of what others may watch: what is left over of the rest can still be seen. */
+  /** Writes to half of the watched paths. The other half's watches stay, so that they can still be checked. */
   setSome(): void {
     for (let i = 0; i < PATHS; i += 2) {
       const data = `${this.#process.name}-${++this.#values}`;
@@ -183,12 +184,12 @@ export class WorkloadClient {
     }
   }
 
-  /** It is connected, to a server that has been heard since it rests, and waits for nothing. */
+  /** Whether the client is connected, has no open request, and has received bytes since `rest`. */
   get isIdle(): boolean {
     return this.#status.kind === 'attached' && this.#sent.length === 0 && this.#heardAt > this.#restsSince;
   }
 
-  /** All has been quiet for long, and the history ends at `zxid`: whatever was to be told has been told. */
+  /** Records that the system is idle and the history ends at `zxid`, so all due events must have arrived. */
   markRested(zxid: Zxid): void {
     if (this.#status.kind === 'attached') this.#status.attachment.items.push({ kind: 'rested', zxid });
   }
@@ -267,7 +268,7 @@ export class WorkloadClient {
     this.#onClosed();
   }
 
-  /** To another server at once, so that what it has asked for here is still on its way. */
+  /** Changes servers at once, while its requests are still in flight. */
   #move(): void {
     this.#isMoving = true;
     this.#leave();

@@ -2,10 +2,10 @@
  * A simulated world: machines, processes, a network, disks and one clock, all of it a function of the seed. The shipped
  * server, client and recipes run in it unchanged, because they see the machine only through their ports.
  *
- * - One event runs at a time, to its end. After an event of a process that uses promises, all microtasks run before the next
- *   event, so simulated time never overtakes the code.
+ * - One event runs at a time, to its end. After an event of a process that uses promises, all microtasks run before the
+ *   next event, so simulated time never overtakes the code.
  * - Equal seed and equal program give an equal `trace.hash`.
- * - A throw, an unhandled rejection or a reach past the ports ends the run with a {@link SimulationError}.
+ * - A throw, an unhandled rejection or code that bypasses the ports ends the run with a {@link SimulationError}.
  */
 import { type ClockOptions, ProcessClock } from './clock.ts';
 import { type CrashImage, type DiskOptions, SimulatedDisk } from './disk.ts';
@@ -21,9 +21,9 @@ import { Trace } from './trace.ts';
 const realSetImmediate = setImmediate;
 const realNextTick = process.nextTick.bind(process);
 
-/** So many events without time going on are a loop. */
+/** This many events in one instant indicate an endless loop. */
 const EVENTS_PER_INSTANT_MAX = 200_000;
-/** Lets the test runner breathe when no process uses promises. */
+/** Yields to the test runner after this many events, in case no process uses promises. */
 const EVENTS_WITHOUT_PAUSE_MAX = 20_000;
 const WITHIN_MS_DEFAULT = 600_000;
 const TRACE_LINES = 20_000;
@@ -34,7 +34,7 @@ export interface WorldOptions {
   readonly seed: number;
   readonly network?: Partial<NetworkOptions>;
   readonly disk?: Partial<DiskOptions>;
-  /** Is told what an onlooker sees. */
+  /** Receives log lines, disk operations and network writes. */
   readonly observe?: Observe;
   /** Keep readable lines of the trace. Default false: only the hash. */
   readonly trace?: boolean;
@@ -110,7 +110,7 @@ export class World {
     return process?.state === 'dead' ? undefined : process;
   }
 
-  /** A folder of a machine's disk, to break it. */
+  /** Returns a folder of a machine's disk, for injecting faults. */
   disk(machine: string, folder = 'data'): SimulatedDisk {
     const name = `${machine}/${folder}`;
     let disk = this.#disks.get(name);
@@ -123,7 +123,7 @@ export class World {
     return disk;
   }
 
-  /** A line of the story, for people: what is about to be done to whom. */
+  /** Adds a readable line to the trace, usually about a fault. */
   note(process: string, what: string): void {
     this.#note(process, what);
   }
@@ -164,7 +164,7 @@ export class World {
     this.#note(process.name, 'kill');
   }
 
-  /** Cuts the power of the machine of the process: peers are told nothing, unsynced bytes may be gone. */
+  /** Cuts the power of the machine of the process: peers are not notified, unsynced bytes may be gone. */
   powerLoss(process: Process): ReadonlyMap<string, CrashImage> {
     const images = new Map<string, CrashImage>();
     if (process.state === 'dead') return images;
@@ -182,13 +182,13 @@ export class World {
 
   // --- running
 
-  /** Runs for so long, in simulated time. */
+  /** Runs for `ms` of simulated time. */
   async runFor(ms: number): Promise<void> {
     await this.#run(this.#queue.nowUs + Math.round(ms * 1000), () => false);
   }
 
   /**
-   * Runs until the condition holds, which is asked after each event.
+   * Runs until the condition holds, which is checked after each event.
    * @throws SimulationError when it doesn't within `withinMs` of simulated time, or nothing is left to happen
    */
   async runUntil(condition: () => boolean, { withinMs = WITHIN_MS_DEFAULT } = {}): Promise<void> {
@@ -196,7 +196,7 @@ export class World {
     throw this.#error(`what was waited for did not happen within ${withinMs} ms`);
   }
 
-  /** Runs code in a process, and the world until its result is there. */
+  /** Runs code in a process, and runs the world until the code's result settles. */
   async perform<T>(
     process: Process,
     code: () => T | PromiseLike<T>,
@@ -269,8 +269,8 @@ export class World {
   }
 
   /**
-   * Waits until no microtask is left. The trap stays armed while they run, and not longer: `nextTick` comes after the last
-   * of them and before the event loop, where the test runner lives.
+   * Waits until no microtask is left. The trap stays armed while they run, and not longer: `nextTick` comes after the
+   * last of them and before the event loop, where the test runner lives.
    */
   #drain(): Promise<void> {
     return new Promise((resolve) => {
@@ -287,7 +287,7 @@ export class World {
     if (++this.#eventsOfInstant > EVENTS_PER_INSTANT_MAX) throw this.#error('time stands still');
   }
 
-  /** Takes over from the test runner's listeners for the time of the run: here it is known which event was at fault. */
+  /** Replaces the test runner's error listeners during the run, because only the world knows which event failed. */
   #catchUnhandled(): () => void {
     const listener = (reason: unknown) => {
       this.#trap.disarm(); // Node uses a timer of its own to go on

@@ -1,15 +1,18 @@
 /**
- * What clients were told, against the history and its model, when both are complete. The zxid in every reply says where in the
- * history it stands, so nothing has to be searched:
+ * Checks the clients' replies and events against the complete history and its model. The zxid of each reply gives its
+ * position in the history, so no search is needed:
  *
- * - B1 an acknowledged write is in the history, at that zxid; B2 behind everything that was acknowledged before it was asked for;
- * - B3 with the result that it has there; B4 no request is in it twice; B8 a multi is there as a whole, or not at all;
- * - B5 a read shows exactly the state at its zxid; B7 behind a sync, at least what was acknowledged when the sync was asked for;
- * - B6 the zxids of a session never fall, on whatever servers, and its writes are in the order in which they were asked for;
+ * - B1 an acknowledged write is in the history, at that zxid; B2 it follows all writes that were acknowledged before it
+ *   was sent;
+ * - B3 its result matches the history; B4 no request is in it twice; B8 a multi is there as a whole, or not at all;
+ * - B5 a read shows exactly the state at its zxid; B7 after a sync, it shows all writes that were acknowledged before
+ *   the sync was sent;
+ * - B6 the zxids of a session never fall, on any server, and its writes are in the order in which they were sent;
  * - B9 the name of a sequential znode has the number of creates below its parent before it;
- * - C1 ephemerals live as long as their sessions (in the model); D1 D2 a watch tells, once, before any reply that shows the change;
- * - D3 a watch that is set again on another connection tells at once what has changed meanwhile, and nothing else;
- * - D4 when all is quiet, everything has been told; E2 every call has an end.
+ * - C1 ephemerals live as long as their sessions (in the model); D1 D2 a watch fires once, before any reply that shows
+ *   the change;
+ * - D3 a watch that is set again on another connection reports at once what has changed meanwhile, and nothing else;
+ * - D4 when the system is idle, all due events have arrived; E2 every call ends.
  */
 import {
   CreateMode,
@@ -26,11 +29,11 @@ import { isWrite, watchLeftBy } from '../workload.ts';
 import type { HistoryChecker } from './history.ts';
 import type { HistoryModel } from './model.ts';
 
-/** Refused without a place in the history. */
+/** Errors that create no transaction. */
 const WITHOUT_TXN: readonly number[] = [ErrorCode.SESSION_MOVED, ErrorCode.SESSION_EXPIRED, ErrorCode.THROTTLED_OP];
 
 type Reply = Extract<Outcome, { readonly kind: 'replied' }>;
-/** A watch that has not told yet, and at which zxid it has to, if it has. */
+/** A watch that has not fired, and the zxid at which it must fire, if any. */
 type LeftWatch = Watch & { readonly due: Zxid | undefined };
 type WatchEvent = Pick<Extract<Item, { readonly kind: 'event' }>, 'path' | 'type'>;
 
@@ -72,7 +75,7 @@ export class CallChecker {
       if (other !== undefined)
         throw new Error(`B4: ${toHex(other.header.zxid)} and ${toHex(zxid)} are the same request ${key}`);
       this.#written.set(key, txn);
-      // What arrives late from a server that the session has left is refused there, and has its place all the same.
+      // A late request from the session's previous server is refused, but still gets an error transaction.
       if (txn.body.type === OpCode.error) continue;
       if (cxid < (lastXid.get(sessionId) ?? 0)) throw new Error(`B6: request ${key} comes behind a later one`);
       lastXid.set(sessionId, cxid);
@@ -158,7 +161,7 @@ export class CallChecker {
     if (err !== 0 || !isRight) throw new Error(`B5: ${describe(call)} shows ${show(answer)} for ${show(state)}`);
   }
 
-  /** One-shot watches: what the first change behind their reply is, they tell before any reply that shows it. */
+  /** A one-shot watch must report the first change after it was set, before any reply shows that change. */
   #checkWatches({ carried, items }: Attachment): void {
     const watched = new Map<string, LeftWatch>();
     const leave = (watch: Watch, since: Zxid): void => {
@@ -181,7 +184,7 @@ export class CallChecker {
         case 'rewatched':
           isCatchingUp = false;
           this.#mark('watches set again');
-          // A znode that has come and gone meanwhile shows nothing of that, and is waited for again.
+          // A znode that was created and deleted meanwhile causes no event, and its watch stays.
           for (const watch of [...watched.values()])
             if (!watch.wasThere && this.#model.at(watch.path, item.zxid) === undefined) leave(watch, item.zxid);
           this.#requireTold(watched, item.zxid, () => 'D3: watches are set again');
@@ -213,7 +216,7 @@ export class CallChecker {
     this.#mark(wasThere ? 'watch told' : 'creation told');
   }
 
-  /** Of what has changed while the client was away, the state tells it that there is when the watch is set again. */
+  /** An event for a change during a disconnection must match the state at the time when the watch is set again. */
   #checkLateEvent({ path, type }: WatchEvent, { wasThere, due }: LeftWatch, rewatchedAt: Zxid | undefined): void {
     if (due === undefined) throw new Error(`D3: an event about ${path}, which does not change`);
     // The connection ended before that was known.

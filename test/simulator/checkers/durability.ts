@@ -1,23 +1,22 @@
 /**
- * A8: where the history ends is in durable files of a quorum of voters when it gets there, and stays there, with all that is before
- * it. What is durable is read from the simulated media: bytes that a power loss leaves, under names that it leaves, in a log or
- * covered by a snapshot.
+ * A8: each committed transaction is durable on a quorum of voters when it is committed, and stays so. The checker reads
+ * the simulated media: only logs and snapshots whose bytes and names would survive a power loss count.
  */
 import { type Txn, toHex, type Zxid } from 'zookeeper-protocol-ts';
 import type { DurableFile, SimulatedDisk } from '../disk.ts';
 import { DATA_FOLDER, type ObservedServer, type Onlooker } from '../ensemble.ts';
 import type { World } from '../world.ts';
 
-/** What has been agreed on. */
+/** The committed transactions. */
 type AgreedHistory = Readonly<{ last: Zxid; txns: readonly Txn[] }>;
 
 export interface DurabilityOptions {
   readonly world: Pick<World, 'disk'>;
-  /** So many are there, `s1`, `s2` … */
+  /** The number of voters, named `s1`, `s2` … */
   readonly voters: number;
-  /** Asked before this checker is told of the same. */
+  /** It must receive each event before this checker does. */
   readonly history: AgreedHistory;
-  /** Of a disk that may have lost what it had said was saved: such a server counts as one that has everything. */
+  /** Whether the server's disk may have lost synced data. Such a server counts as having everything. */
   readonly isExcused: (name: string) => boolean;
 }
 
@@ -39,11 +38,11 @@ export class DurabilityChecker implements Onlooker {
 
   readonly onDelivered = (server: ObservedServer): void => {
     const { last } = this.#history;
-    // What is before it was looked at when its holders got their roles.
+    // Earlier transactions were checked when the servers got their roles.
     if (last > this.#checked) this.#require((medium) => medium.has(last), `when ${server.name} delivers it`);
   };
 
-  /** A server has a role again: its files may be others than before. */
+  /** A role change may have replaced or truncated the server's files. */
   readonly onRole = (server: ObservedServer): void => this.check(`when ${server.name} has got or lost its role`);
 
   /** @param when for the message */
@@ -65,7 +64,7 @@ export class DurabilityChecker implements Onlooker {
   }
 }
 
-/** How far a log has been looked through. */
+/** How far a log has been scanned. */
 interface LookedThrough {
   readonly file: DurableFile;
   readonly cuts: number;
@@ -74,12 +73,12 @@ interface LookedThrough {
   offset: number;
 }
 
-/** The disk of one server, as it is behind all caches. Logs only grow, so each byte is looked at once. */
+/** The durable content of one server's disk. Each byte of a growing log is scanned once. */
 class Medium {
   readonly name: string;
   readonly #disk: SimulatedDisk;
   readonly #logs = new Map<string, LookedThrough>();
-  /** The one that something was found in last. */
+  /** The log of the latest match. */
   #newestLog = '';
 
   constructor(name: string, disk: SimulatedDisk) {
@@ -100,7 +99,7 @@ class Medium {
     return false;
   }
 
-  /** Whether it would recover all of the history: a snapshot, and the transactions behind it. */
+  /** Whether it would recover all of the history: a snapshot, and the transactions after it. */
   hasAll({ txns }: AgreedHistory): boolean {
     const logged = new Set<Zxid>();
     let covered = 0n;
@@ -134,7 +133,7 @@ class Medium {
     let at = 0;
     while (at + ENTRY_HEAD_BYTES + ZXID_OFFSET + 8 < bytes.length) {
       const end = at + ENTRY_HEAD_BYTES + bytes.readInt32BE(at + 8);
-      // A length of zeros is room for later; what is torn is no transaction either.
+      // A zero length marks pre-allocated space. A torn entry is not a transaction either.
       if (end <= at + ENTRY_HEAD_BYTES || bytes[end] !== ENTRY_END) break;
       known.zxids.add(bytes.readBigInt64BE(at + ENTRY_HEAD_BYTES + ZXID_OFFSET) as Zxid);
       at = end + 1;
@@ -148,7 +147,8 @@ class Medium {
 const isWhole = (file: DurableFile): boolean =>
   Buffer.compare(file.read(file.size - SNAPSHOT_END.length, SNAPSHOT_END.length), SNAPSHOT_END) === 0;
 
-// storage.md: a header, then for each transaction checksum long, record buffer, "B"; a snapshot ends with the string "/".
+// storage.md: a header, then for each transaction checksum long, record buffer, "B"; a snapshot ends with the string
+// "/".
 const HEADER_BYTES = 16;
 const ENTRY_HEAD_BYTES = 12;
 const ZXID_OFFSET = 12;

@@ -1,20 +1,20 @@
 /**
- * C2: nobody's session is over too early. A leader decides so only when, by its own clock, it has heard nothing of the session for
- * all of its timeout, since it leads, and not counting the time for which it was frozen: what came meanwhile it could not read.
- * And no session is closed but by its client, or by such a decision.
+ * C2: no session expires early. A leader may expire a session only after a full timeout of silence during its own
+ * leadership, by its own clock. Time in which the leader was frozen does not count, because it could not read. Only its
+ * client or such an expiry closes a session.
  */
 import { OpCode, type SessionId, type Txn, toHex } from 'zookeeper-protocol-ts';
 import type { Role } from '../../../server/src/quorum-peer.ts';
 import type { ObservedServer, Onlooker } from '../ensemble.ts';
 
-/** A leader while it leads, with its own times. */
+/** One period of leadership, with times from the leader's clock. */
 interface Reign {
   readonly since: number;
   readonly heard: Map<SessionId, Heard>;
   readonly pauses: { readonly end: number; readonly ms: number }[];
 }
 
-/** When a client was heard last; what came in the same instant as something else may be behind it. */
+/** The last two times of contact with a client. A contact in the same instant as an expiry may have come after it. */
 interface Heard {
   readonly at: number;
   readonly before: number | undefined;
@@ -23,9 +23,9 @@ interface Heard {
 interface Decision {
   readonly session: SessionId;
   readonly server: string;
-  /** So long it was silent. */
+  /** How long the session was silent. */
   readonly silentMs: number;
-  /** Of which the leader was frozen for so long. */
+  /** How much of that time the leader was frozen. */
   readonly frozenMs: number;
 }
 
@@ -34,7 +34,10 @@ export class ExpiryChecker implements Onlooker {
   readonly #reigns = new Map<ObservedServer, Reign>();
   readonly #decisions: Decision[] = [];
 
-  /** @param tickMs a leader that is late by a tick at the most need not notice, and it looks at the clock twice in a tick */
+  /**
+   * @param tickMs the tolerance: a leader checks its clock twice per tick, and need not notice a pause of up to one
+   *   tick
+   */
   constructor({ tickMs }: { readonly tickMs: number }) {
     this.#tickMs = tickMs;
   }
@@ -74,7 +77,7 @@ export class ExpiryChecker implements Onlooker {
       if (body.type === OpCode.createSession) timeouts.set(header.sessionId, body.timeoutMs);
     for (const { session, server, silentMs, frozenMs } of this.#decisions) {
       const timeoutMs = timeouts.get(session);
-      // It was never agreed on.
+      // The session's creation was never committed.
       if (timeoutMs === undefined) continue;
       if (silentMs >= timeoutMs && silentMs - frozenMs >= timeoutMs - this.#tickMs) continue;
       const silence = `${silentMs} ms of silence, ${frozenMs} of them frozen`;

@@ -2,14 +2,15 @@
  * The one history that the servers of an ensemble agree on, and the checks that need nothing else:
  *
  * - A1 every server applies it in order and without a hole;
- * - A2 the same zxid is the same tree everywhere, also after a snapshot or a truncation; an established leader has all of it;
+ * - A2 the same zxid is the same tree everywhere, also after a snapshot or a truncation; an established leader has all
+ *   of it;
  * - A3 nothing is logged that an established leader has not proposed in its epoch, to the byte;
  * - A4 A5 the counters of an epoch have no gap, and epochs rise;
  * - A6 an epoch has one leader; A7 the epochs of a server rise;
  * - A9 what a server has when it begins to serve is the state at the zxid that it claims.
  *
- * It grows by what a leader has delivered, and by what had been proposed before a reign and is in its leader's log when it begins:
- * that becomes history then.
+ * The history grows when a leader delivers a transaction. It also gains the earlier proposals in a new leader's log
+ * when that leader is established.
  */
 import {
   counterOf,
@@ -32,7 +33,7 @@ export class HistoryChecker implements Onlooker {
   readonly txns: Txn[] = [];
   readonly marks = new Map<string, number>();
   readonly #index = new Map<Zxid, number>();
-  /** Whatever became of it: only established leaders propose, so a zxid is one proposal. */
+  /** All proposals, committed or not. Only established leaders propose, so a zxid identifies one proposal. */
   readonly #proposed = new Map<Zxid, Uint8Array>();
   readonly #digests = new Map<Zxid, bigint>();
   readonly #leaders = new Map<number, string>();
@@ -40,7 +41,7 @@ export class HistoryChecker implements Onlooker {
   readonly #epochs = new Map<string, number>();
   readonly #beginning: Zxid;
 
-  /** @param beginning where the history ends that all have from the start */
+  /** @param beginning the last zxid of the history that all servers start with */
   constructor(beginning: Zxid = ZERO_ZXID) {
     this.#beginning = beginning;
   }
@@ -50,7 +51,7 @@ export class HistoryChecker implements Onlooker {
     return index === undefined ? undefined : this.txns[index];
   }
 
-  /** Where it ends. */
+  /** The last zxid of the history. */
   get last(): Zxid {
     return this.txns.at(-1)?.header.zxid ?? this.#beginning;
   }
@@ -88,7 +89,7 @@ export class HistoryChecker implements Onlooker {
   };
 
   readonly onDelivered = (server: ObservedServer, { zxid, bytes }: Proposal, before: bigint): void => {
-    // What is delivered before the reign begins is looked at when it does.
+    // Transactions that are delivered before the server has a role are checked when it gets one.
     if (server.role === undefined) return;
     if (!this.#index.has(zxid)) {
       if (server.role !== 'leader')
@@ -104,7 +105,7 @@ export class HistoryChecker implements Onlooker {
     this.#compareDigest(server);
   };
 
-  /** A leader that was held up may be established when others have gone on, in later epochs. */
+  /** A delayed leader may become established after the others have moved on to later epochs. */
   #onLeader(server: ObservedServer, { epoch, lastZxid }: { readonly epoch: number; readonly lastZxid: Zxid }): void {
     const other = this.#leaders.get(epoch);
     if (other !== undefined) throw new Error(`A6: ${other} and ${server.name} lead in epoch ${epoch}`);
@@ -114,7 +115,7 @@ export class HistoryChecker implements Onlooker {
       throw new Error(`A2: ${server.name} leads from ${toHex(lastZxid)}, and ${toHex(inherited)} was agreed on`);
     if (lastZxid <= this.last) return;
     this.#mark('history from a log');
-    // Of one epoch at the most: what is before that became history when that epoch began.
+    // The missing transactions belong to one epoch. Earlier ones joined the history when that epoch began.
     while (this.last < lastZxid) {
       const isSameEpoch = epochOf(this.last) === epochOf(lastZxid);
       this.#extend(server, isSameEpoch ? ((this.last + 1n) as Zxid) : makeZxid(toEpoch(epochOf(lastZxid)), 1));

@@ -1,7 +1,7 @@
 /**
- * What every znode was at every point of a history: a small replay that shares nothing with the server's tree. Znodes are looked
- * up by path and zxid. A history that can't be replayed is wrong: B3 (what is changed exists, in that version), B9 (the numbers of
- * sequential children), C1 (ephemerals), C4 (sessions).
+ * The state of every znode at every point of a history: a small replay that shares nothing with the server's tree.
+ * Znodes are looked up by path and zxid. A history that can't be replayed is wrong: B3 (what is changed exists, in that
+ * version), B9 (the numbers of sequential children), C1 (ephemerals), C4 (sessions).
  */
 import { nameOf, OpCode, parentOf, type SessionId, type Txn, type TxnBody, type Zxid } from 'zookeeper-protocol-ts';
 
@@ -23,7 +23,7 @@ interface Version {
 
 export class HistoryModel {
   readonly #versions = new Map<string, Version[]>();
-  /** Of each parent: how many children were created in its present life. */
+  /** The number of children created under each parent since its own creation. */
   readonly #created = new Map<string, number>();
   /** Live ephemerals, by session. */
   readonly ephemerals = new Map<SessionId, Set<string>>();
@@ -47,7 +47,7 @@ export class HistoryModel {
     return [...this.#versions.keys()].filter((path) => this.now(path) !== undefined);
   }
 
-  /** The first change of the data of a znode, or of its existence, behind `zxid`. */
+  /** The first change of the data of a znode, or of its existence, after `zxid`. */
   nextDataChange(path: string, zxid: Zxid): Zxid | undefined {
     const before = this.at(path, zxid);
     const later = this.#versions.get(path) ?? [];
@@ -90,7 +90,7 @@ export class HistoryModel {
     }
   }
 
-  /** B9: the number that the name of a sequential child would have had counts the children before it. */
+  /** B9: a child's sequence number is the number of children created before it. */
   #count(path: string, parentCversion: number): void {
     const parent = parentOf(path);
     const count = (this.#created.get(parent) ?? 0) + 1;
