@@ -1,6 +1,6 @@
 /**
- * The last step of `npm run build`, behind `tsc -b`: makes each package's `dist` what is published. Files that the present sources don't
- * give are removed, for the compiler leaves them; and `dist/commonjs` is marked as CommonJS.
+ * The last step of `npm run build`, after `tsc -b`. It prepares each package's `dist` for publishing: it removes output
+ * whose source is gone, and marks `dist/commonjs` as CommonJS.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

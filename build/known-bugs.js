@@ -11,9 +11,9 @@ import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-/** From the top of the tree. */
+/** Relative to the repository's root. */
 export const VITEST = 'node_modules/vitest/vitest.mjs';
-/** What tests need of the tree. */
+/** The files and folders that the tests need. */
 const COPIED = [
   'protocol',
   'client',
@@ -25,9 +25,9 @@ const COPIED = [
   'vitest.config.ts',
 ];
 const LEFT_OUT = /(^|[\\/])(node_modules|dist)([\\/]|$)|\.tsbuildinfo$/;
-/** A checker's name at the beginning of what it says: A8, LIVENESS, LOG-3. */
+/** A checker's name at the beginning of its message: A8, LIVENESS, LOG-3. */
 const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d)\b(?=:)/;
-/** Enough for the slowest of them on a busy machine. */
+/** Enough for the slowest test on a busy machine. */
 const TIMEOUT_MS = 30 * 60_000;
 
 /** @param {'server' | 'recipes'} area */
@@ -146,7 +146,7 @@ async function runTests(tree, { test, seeds, story }, seed) {
     if (failed === undefined && status === 'failed') return { cause: message.split('\n')[0] };
     if (failed === undefined) continue;
     const text = failed.failureMessages.join('\n');
-    // Too few seeds meet not everything; that is no bug found.
+    // With few seeds, a run may fail only for missing coverage. That does not count as catching the bug.
     if (seeds === undefined || /seed \d+/.test(text)) return { failure: { name: failed.fullName, text } };
   }
   return {};

@@ -1,9 +1,10 @@
 /**
  * Makes the package `curator-ts`, the folder `dist`, out of `entry` and the sources of the four packages.
  *
- * - `dist`: ES modules and commands. The code of the four packages is joined into few files: a program starts in half the time.
- * - `dist/commonjs`: the same entry points for `require`, and all declarations. The declarations beside the ES modules pass these on,
- *   so a client has one type, also in a program that is compiled partly as CommonJS.
+ * - `dist`: ES modules and commands. The code of the four packages is joined into few files: a program starts in half
+ *   the time.
+ * - `dist/commonjs`: the same entry points for `require`, and all declarations. The declarations beside the ES modules
+ *   pass these on, so a client has one type, also in a program that is compiled partly as CommonJS.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,10 +16,10 @@ import { rolldown } from 'rolldown';
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const read = (path) => readFileSync(toFile(path), 'utf8');
 
-/** Where the compiler writes to, for a while. */
+/** The compiler's temporary output folder. */
 const COMPILED = 'dist/compiled';
 const CONFIG = 'entry/tsconfig.package.json';
-/** What an import of a package means, without `.js` or `.d.ts`. */
+/** The compiled file behind each package name, without `.js` or `.d.ts`. */
 const PACKAGES = Object.fromEntries(
   Object.entries(JSON.parse(read(CONFIG)).compilerOptions.paths).map(([name, [source]]) => [
     name,
@@ -32,7 +33,7 @@ const COMMANDS = {
   zksnapshot: 'server/bin/zksnapshot.js',
   zkcli: 'client/bin/zkcli.js',
 };
-/** What several files need goes into one file for each package, `protocol` first: the others import it. */
+/** Shared code goes into one file for each package, `protocol` first: the others import it. */
 const SHARED = ['protocol', 'client', 'server'].map((name, index) => ({
   name,
   test: new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/]`),

@@ -1,6 +1,6 @@
 /**
- * npm runs this when it installs this repository, from a git URL too, and before it packs or publishes `curator-ts`: makes `dist`.
- * `npm ci --omit=dev` leaves out what this needs; then there is nothing to build with, and nothing to fail.
+ * Builds `dist`. npm runs this on install (also from a git URL), pack and publish. After `npm ci --omit=dev` the build
+ * tools are missing, so it skips the build without failing.
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

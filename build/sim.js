@@ -16,9 +16,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkKnownBugs, VITEST } from './known-bugs.js';
 
-/** With fewer, the profiles don't insist on having met everything. */
+/** With fewer seeds, the profiles do not require full coverage. */
 const SEEDS_AT_A_TIME = 25;
-/** Marks that are no situation, but a figure of the run. */
+/** Marks that are statistics of the run, not situations to cover. */
 const FIGURES = ['simulated seconds', 'fault events', 'operations'];
 
 const { values } = parseArgs({
@@ -35,7 +35,7 @@ const { values } = parseArgs({
 });
 
 const files = values.only === undefined ? [] : [`test/scenarios/${values.only}`];
-// Not by npx, which is no program on Windows.
+// Avoid npx, which is not an executable on Windows.
 const command = [VITEST, 'run', '--project', 'simulation', ...files];
 const profile = values.profile === undefined ? {} : { SIM_PROFILE: values.profile };
 const environmentOf = (environment) => ({ ...process.env, ...profile, ...environment });
@@ -69,7 +69,7 @@ async function runSeeds(first, count) {
   );
 }
 
-/** Shows what its seeds say, and all of its output only if it can't run. */
+/** Prints only the results of the seeds, or the whole output if the run cannot start. */
 function runQuietly(environment) {
   return new Promise((resolve) => {
     const child = spawn(
