@@ -1,6 +1,6 @@
 /**
- * One client in a process of its own: `client-process.js CLIENT HOST:PORT`. Runs what its parent tells it to, one run after the other, and
- * answers with what it came to. The CPU time is that of the whole process: a native client has threads of its own.
+ * One client in a process of its own: `client-process.js CLIENT HOST:PORT`. It executes its parent's runs in order, and
+ * reports each result. The CPU time is that of the whole process: a native client has threads of its own.
  */
 import { type ClientName, type MeasuredClient, openClient } from './clients.ts';
 import { VALUE } from './load.ts';
@@ -20,7 +20,7 @@ export interface RunResult {
 /** From the child: it is connected, or a run is over. */
 export type Report = { readonly kind: 'ready' } | { readonly kind: 'result'; readonly result: RunResult };
 
-/** Before anything is counted. */
+/** The warm-up is not measured. */
 const WARM_UP_SECONDS = 0.3;
 
 const [name, connectString = ''] = process.argv.slice(2);

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- client`: our two clients beside those of others, on the same server in the same run: each client in a process of its
- * own, one after the other in turns. CPU time per operation is the steadier figure: the server takes most of the machine.
+ * `npm run bench -- client`: compares our two clients with others on the same server. Each client has its own process,
+ * and they take turns. CPU time per operation is the steadier figure: the server takes most of the machine.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,7 +41,7 @@ class ClientProcess {
     this.#child.disconnect();
   }
 
-  /** What it says next; rejects if it ends instead. */
+  /** Resolves to the child's next report. Rejects if the child exits first. */
   async #report(): Promise<Report> {
     const gone = new AbortController();
     const ended = once(this.#child, 'exit', { signal: gone.signal }).then(([code]) => {

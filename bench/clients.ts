@@ -1,6 +1,6 @@
 /**
- * The clients that are measured, behind one face: ours, and those of others that the folder PEERS holds
- * (`npm install node-zookeeper-client zookeeper` there). Each is used as its own documentation does.
+ * One interface for the measured clients: ours, and those installed in the folder PEERS
+ * (`npm install node-zookeeper-client zookeeper` there). Each is used as its own documentation shows.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface MeasuredClient {
   close(): void;
 }
 
-/** What of `node-zookeeper-client` is used. */
+/** The part of `node-zookeeper-client` that the benchmark uses. */
 interface CallbackClient {
   once(event: 'connected', listener: () => void): void;
   connect(): void;
@@ -29,7 +29,7 @@ interface CallbackClient {
   create(path: string, data: Buffer, done: Done): void;
 }
 
-/** What of `zookeeper` is used: the C client's functions. */
+/** The part of `zookeeper` that the benchmark uses: the C client's functions. */
 interface NativeClient {
   once(event: 'connect', listener: () => void): void;
   init(options: object): void;
@@ -42,7 +42,7 @@ type NativeDone = (code: number, error: string) => void;
 
 const peers = process.env.PEERS;
 
-/** Which of them can be measured here. */
+/** Returns the clients that are installed. */
 export function availableClients(): ClientName[] {
   return CLIENTS.filter((name) => name === 'ZooKeeper' || name === 'CuratorFramework' || isInstalled(name));
 }
@@ -53,7 +53,7 @@ function isInstalled(name: ClientName): boolean {
     createRequire(join(peers, 'package.json')).resolve(name);
     return true;
   } catch {
-    // Not there: it is left out, and the bench says so.
+    // The benchmark skips a missing client and reports that.
     return false;
   }
 }
@@ -97,7 +97,7 @@ async function openFramework(connectString: string): Promise<MeasuredClient> {
   };
 }
 
-/** From the folder of the peers; what it exports is as its documentation says. */
+/** Loads a package from the folder PEERS. */
 const peer = (name: string): unknown => createRequire(join(peers ?? '.', 'package.json'))(name);
 
 async function openCallbackClient(connectString: string): Promise<MeasuredClient> {

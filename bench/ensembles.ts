@@ -1,10 +1,10 @@
 /**
- * Three servers of ours beside three Apache ZooKeepers, in turns, on the loopback and one disk: what a server-CPU-second does, how
- * long a write by itself takes, how long nobody can write when the leader is killed, how long a follower needs that was away, and
- * memory. Five rounds take about a quarter of an hour.
+ * Compares an ensemble of three of our servers with one of Apache ZooKeeper, in turns, on loopback and one disk. It
+ * measures operations per CPU second, write latency, failover time, a follower's catch-up time, and memory. Five rounds
+ * take about a quarter of an hour.
  *
- * The load comes from the program that ZKLOAD names (`load-program.ts`). A single connection is one to a follower; others go to all
- * three in turns.
+ * The load comes from the program that ZKLOAD names (`load-program.ts`). A single connection goes to a follower;
+ * several are spread over all three servers.
  */
 import { atMost, GoalTable, partOfTheirs, timesTheirs } from './goal-table.ts';
 import { type LoadOptions, runLoad } from './load-program.ts';
@@ -16,7 +16,7 @@ const TIMES: LoadOptions = { seconds: 2, warmup: 0.5 };
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Ensembles of all makes, which run side by side: who is not measured does next to nothing. */
+/** Starts one ensemble per implementation. They run side by side, because an idle one costs almost nothing. */
 async function withEnsembles(
   tickTimeMs: number,
   work: (ensembles: readonly MeasuredEnsemble[]) => Promise<void>,
@@ -52,7 +52,7 @@ async function throughput(ensemble: MeasuredEnsemble, table: GoalTable): Promise
   }
 }
 
-/** From the kill of the leader to the next write that anybody is told of: three sessions, one on each server at first. */
+/** Measures the time from killing the leader to the next acknowledged write. One session starts on each server. */
 async function failover(ensemble: MeasuredEnsemble, tickTimeMs: number, table: GoalTable): Promise<void> {
   const leader = await ensemble.leader();
   const load = runLoad(await ensemble.target(), {
@@ -86,7 +86,7 @@ async function memory(ensemble: MeasuredEnsemble, when: string, table: GoalTable
   table.add(ensemble.make, await ensemble.residentMb(), { name, unit: 'MB', ...partOfTheirs(1) });
 }
 
-/** Java compiles while it runs: it gets as much time as it needs for that, and so do we. */
+/** Warms up the JIT compiler, equally long for both implementations. */
 async function warmUp(ensemble: MeasuredEnsemble): Promise<void> {
   for (const op of ['get', 'set']) await runLoad(await ensemble.target(), { op, ...MANY, seconds: 6 });
 }

@@ -1,4 +1,4 @@
-/** A table of figures that there are goals for: ours beside Apache ZooKeeper's, medians, and whether each goal is met. */
+/** A table of our medians beside Apache ZooKeeper's, which shows whether each goal is met. */
 import type { Make } from './servers.ts';
 
 /** One row of the table. */
@@ -36,7 +36,7 @@ export class GoalTable {
     console.log('| --- | --- | --- | --- | --- | --- |');
   }
 
-  /** What was added since the last call. */
+  /** Prints the rows added since the last call. */
   printRows(): void {
     for (const { goal, values } of this.#rows.values()) {
       const [ours, theirs] = [median(values.ours), median(values['Apache ZooKeeper'])];

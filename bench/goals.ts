@@ -1,6 +1,6 @@
 /**
- * The server's goals in one table: every figure that there is a goal for, ours and Apache ZooKeeper's in turns, medians, and
- * whether the goal is met. Five rounds take about ten minutes.
+ * Measures each performance goal of the server, in turns with Apache ZooKeeper, and prints one table of medians. Five
+ * rounds take about ten minutes.
  *
  * The load comes from the program that ZKLOAD names (`load-program.ts`).
  */
@@ -51,7 +51,7 @@ async function throughput(server: MeasuredServer, table: GoalTable): Promise<voi
   }
 }
 
-/** Java compiles while it runs: it gets as much time as it needs for that, and so do we. */
+/** Warms up the JIT compiler, equally long for both implementations. */
 async function warmUp(server: MeasuredServer): Promise<void> {
   for (const op of ['get', 'set', 'create']) await runLoad(server, { op, ...MANY, seconds: 4 });
 }
@@ -87,7 +87,7 @@ async function million(make: Make, rounds: number, table: GoalTable): Promise<vo
   const resident = { name: '1,000,000 znodes: resident after they were made', unit: 'MB', ...atMost(450) };
   table.add(make, (await server.usage()).residentMb, resident);
   for (let round = 0; round < rounds; round++) {
-    // Half of it writes: snapshots are taken meanwhile.
+    // Half of the requests are writes, so the server takes snapshots during the run.
     const load = { ...MILLION, 'no-prefill': true, op: 'mixed:0.5', ...MANY, seconds: 4 } as const;
     const { max_gap_ms } = await runLoad(server, load);
     table.add(make, max_gap_ms, { name: 'the same under load: longest pause', unit: 'ms', ...partOfTheirs(1) });

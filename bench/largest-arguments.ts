@@ -1,8 +1,9 @@
 /**
  * How long one client's largest requests delay another: `node bench/dist/largest-arguments.js [FILTER]`.
  *
- * Each case sends 1 MiB of requests, the size of the largest frame, while another client reads in a loop. Its longest wait is compared
- * with the time that the server needs for equally many bytes of ordinary requests. Exits with 1 if a ratio is above 2.
+ * Each case sends 1 MiB of requests, the size of the largest frame, while another client reads in a loop. Its longest
+ * wait is compared with the time that the server needs for equally many bytes of ordinary requests. Exits with 1 if a
+ * ratio is above 2.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

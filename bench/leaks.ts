@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- leaks`: what remains of watches that are gone. A client leaves 50,000 persistent watches and subscribes to 10,000 watch
- * streams, hears of a change by each, and takes them away again; the heap behind a full collection must be the same after every round.
+ * `npm run bench -- leaks`: checks that removed watches free their memory. A client sets 50,000 persistent watches and
+ * 10,000 watch streams, receives a change from each, and removes them. After a full collection, the heap must have the
+ * same size in every round.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -11,7 +12,7 @@ import { MeasuredServer } from './servers.ts';
 const WATCHES = 50_000;
 const SUBSCRIPTIONS = 10_000;
 const ROUNDS = 20;
-/** Until then caches fill: shapes, optimised code, buffers of the socket. */
+/** In these first rounds, caches still fill: shapes, optimised code, buffers of the socket. */
 const SETTLING_ROUNDS = 5;
 /** How much the heap may differ afterwards: less than a byte for each watch and subscription that there was. */
 const GROWTH_BYTES_MAX = 500_000;
@@ -22,7 +23,7 @@ setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 async function heapBytes(): Promise<number> {
-  // What finalizers and the socket let go of comes free in the collection after theirs.
+  // Memory that finalizers and the socket release is freed only by a later collection.
   for (let i = 0; i < 3; i++) {
     collectGarbage();
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -49,9 +50,9 @@ async function until(isTrue: () => boolean | Promise<boolean>, what: string): Pr
 const watched = (i: number): string => `/watched/n${i}`;
 const streamed = (i: number): string => `/streamed/n${i}`;
 
-/** @returns the heap with all of them there */
+/** @returns the heap size while all watches exist */
 async function round(client: CuratorFramework, server: MeasuredServer): Promise<number> {
-  // The client has one of its own: on the configuration.
+  // The client itself watches the ensemble's configuration.
   const own = await server.watchCount();
   let events = 0;
   let changes = 0;
@@ -59,7 +60,7 @@ async function round(client: CuratorFramework, server: MeasuredServer): Promise<
   const onChange = (): void => void changes++;
   await forAll(WATCHES, (i) => client.zookeeper.addWatch(watched(i), onEvent));
   const subscriptions = Array.from({ length: SUBSCRIPTIONS }, (_, i) =>
-    // That it ends is seen by what it doesn't tell.
+    // A failed stream shows up as a missing change.
     watch(client, streamed(i)).data$.subscribe({ next: onChange, error: () => undefined }),
   );
   await until(() => changes === SUBSCRIPTIONS, 'each stream tells what there is');

@@ -1,10 +1,10 @@
 /**
- * The program that makes the load, named by ZKLOAD: one that takes nearly nothing of the machine from what it measures, unlike a
- * load generator in Node. What it must understand is in the callers; its answer is one line of JSON.
+ * Runs the load generator that ZKLOAD names. It must use very little CPU, unlike one written in Node. The callers show
+ * the options that it must accept; it prints one line of JSON.
  */
 import { spawn } from 'node:child_process';
 
-/** What the load program answers, as far as it is looked at here. */
+/** The fields of the load program's report that the benchmarks read. */
 export interface LoadReport {
   readonly ops_per_s: number;
   readonly ops_per_cpu_s: number;
@@ -17,9 +17,9 @@ export interface LoadReport {
 /** Options of the load program, without their dashes. */
 export type LoadOptions = Readonly<Record<string, string | number | true>>;
 
-/** Whom the load is for, and whose CPU time counts. */
+/** The servers that receive the load, and whose CPU time is measured. */
 export interface LoadTarget {
-  /** `host:port`, one after the other, with commas. Connections go to them in turns. */
+  /** A comma-separated list of `host:port`. Connections are spread over them. */
   readonly hosts: string;
   readonly pids: readonly number[];
 }

@@ -1,7 +1,7 @@
 /**
- * A load generator for any server that speaks ZooKeeper's client protocol: real sessions, a window of requests in flight on each,
- * replies checked for their order and their error codes. One thread, requests of one turn in one write: it costs a fraction of
- * what a server spends on the same requests.
+ * A load generator for any server that speaks ZooKeeper's client protocol: real sessions, a window of requests in
+ * flight on each, replies checked for their order and their error codes. One thread, requests of one turn in one write:
+ * it costs a fraction of what a server spends on the same requests.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -30,7 +30,7 @@ export interface LoadOptions {
   /** Requests in flight on each connection. */
   readonly window: number;
   readonly seconds: number;
-  /** Before anything is counted. */
+  /** The warm-up is not measured. */
   readonly warmUpSeconds: number;
 }
 
@@ -47,7 +47,7 @@ export const VALUE = Buffer.alloc(100, 'v');
 const ROOT = '/bench';
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A request as it leaves, but for its xid. */
+/** Encodes a request with a placeholder for its xid. */
 const frameOf = <Request>(operation: Operation<Request, unknown>, request: Request): Buffer => {
   const writer = new JuteWriter();
   const frame = writer.startFrame();

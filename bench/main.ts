@@ -1,8 +1,8 @@
 /**
- * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`: the server's figures, beside
- * Apache ZooKeeper's in the same run where that is installed (Debian's package `libzookeeper-java`), those of three servers
- * (`ensembles.ts`), the client's, beside those of others (`client.ts`), and the recipes', beside Java Curator's (`recipes.ts`).
- * Quote the ratios: machines differ, and are shared.
+ * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`.
+ * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
+ * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
+ * be shared.
  */
 import { clients } from './client.ts';
 import { ensembles } from './ensembles.ts';
@@ -32,7 +32,7 @@ interface Figure {
   readonly more: boolean;
 }
 
-/** One figure of each make, a value for each round. */
+/** Collects one value per figure, implementation and round. */
 class Table {
   readonly #rows = new Map<string, { readonly figure: Figure; readonly values: Map<Make, number[]> }>();
 
@@ -61,7 +61,7 @@ const median = (values: readonly number[]): number =>
 const format = (value: number): string =>
   value.toLocaleString('en', { maximumFractionDigits: value < 100 ? 2 : 0 }).padStart(10);
 
-/** Runs a measurement in turns, so that a change of the machine's mood meets all makes. */
+/** Runs a measurement in turns, so that changes in the machine's load affect all implementations. */
 async function inTurns(rounds: number, measure: (make: Make, table: Table) => Promise<void>): Promise<void> {
   const table = new Table();
   for (let round = 0; round < rounds; round++) for (const make of makes()) await measure(make, table);
@@ -96,7 +96,7 @@ async function throughput(): Promise<void> {
   const servers = await Promise.all(makes().map((make) => MeasuredServer.start(make)));
   for (const { port } of servers) {
     await prepare(port);
-    // Java compiles while it runs: it gets as much time as it needs for that, and so do we.
+    // Warm up the JIT compiler, equally long for both implementations.
     for (const operation of ['get', 'set', 'create'] as const) {
       await runLoad({ port, operation, connections: 50, window: 20, seconds: 5, warmUpSeconds: 0 });
     }

@@ -1,4 +1,7 @@
-/** An ensemble that is measured: three servers of one make on the loopback, each in a process and a folder of its own. */
+/**
+ * An ensemble that is measured: three servers of one implementation on the loopback, each in a process and a folder of
+ * its own.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -9,9 +12,9 @@ import type { LoadTarget } from './load-program.ts';
 import { ask, launch, type Make, usageOf } from './servers.ts';
 
 const IDS = [1, 2, 3];
-/** Below those that the system gives to whoever asks for any: a server that was killed must find its ports free. */
+/** Below the range of ephemeral ports, so that a killed server finds its ports free again. */
 const PORTS = { first: 12_000, last: 32_000 };
-/** How long a server may take to serve. */
+/** How long a server may take to start serving. */
 const PATIENCE_MS = 60_000;
 
 /** One server, over all its restarts. */
@@ -49,7 +52,7 @@ class Member {
     await exited;
   }
 
-  /** As `srvr` says it; undefined while it serves nobody. */
+  /** The mode that `srvr` reports; undefined while the server is not serving. */
   async mode(): Promise<string | undefined> {
     return /Mode: (\w+)/.exec((await ask(this.clientPort, 'srvr')) ?? '')?.[1];
   }
@@ -99,13 +102,13 @@ export class MeasuredEnsemble implements AsyncDisposable {
     return ensemble;
   }
 
-  /** All of them; the first one, which a single connection goes to, is a follower. */
+  /** All servers, with a follower first, because a single connection uses the first. */
   async target(): Promise<LoadTarget> {
     const leader = await this.leader();
     return this.#targetOf([...this.#members.filter((member) => member !== leader), leader]);
   }
 
-  /** Without one of them, which doesn't run. */
+  /** All servers except a stopped one. */
   targetWithout(gone: Member): LoadTarget {
     return this.#targetOf(this.#members.filter((member) => member !== gone));
   }
@@ -124,7 +127,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
     for (const member of this.#members) await member.untilServing();
   }
 
-  /** Of one server, on average. */
+  /** The average resident memory per server. */
   async residentMb(): Promise<number> {
     const usages = await Promise.all(this.#members.map(({ pid }) => usageOf(pid)));
     return usages.reduce((sum, { residentMb }) => sum + residentMb, 0) / usages.length;

@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- recipes`: our recipes beside Java Curator's, on the same server in the same run, in turns, each warmed up. Curator's figures
- * come from the program that CURATOR_BENCH names (a `CuratorBench.java`) and from `LockingQueue.java` beside this file, which are compiled here
- * and print a line of JSON for each case; its jars are where Debian's package `libcurator-recipes-java` puts them. Without them there are only ours.
+ * `npm run bench -- recipes`: our recipes beside Java Curator's, on the same server in the same run, in turns, each
+ * warmed up. Curator's figures come from the program that CURATOR_BENCH names (a `CuratorBench.java`) and from
+ * `LockingQueue.java` beside this file, which are compiled here and print a line of JSON for each case; its jars are
+ * where Debian's package `libcurator-recipes-java` puts them. Without them there are only ours.
  *
- * The figures of one process with all contenders in it, as in the Java program: each contender has a session of its own. Both also over a
- * link that delays, where round trips count and the load of the machine doesn't.
+ * All contenders run in one process with a session each, as in the Java program. Both programs also run over a slow
+ * link, where round trips matter more than the machine's load.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,17 +34,17 @@ const CLASS_PATH = [
 const lockingQueue = fileURLToPath(new URL('../LockingQueue.java', import.meta.url));
 const slowLink = fileURLToPath(new URL('slow-link.js', import.meta.url));
 
-/** Of one measurement, and how many there are in each turn. */
+/** The length of one measurement. `TIMES` is their number per turn. */
 const SECONDS = 1;
 const TIMES = 3;
 const MESSAGES = 2000;
-/** As Curator takes a lock for each, fewer. */
+/** Fewer messages, because Curator takes a lock for each. */
 const LOCKED_MESSAGES = 500;
 const PREFETCH = 100;
 const WAITERS = 1000;
 const CONTENDERS = 8;
 const HAND_OVERS = 7;
-/** One way. */
+/** The one-way delay. */
 const LINK_MS = 5;
 
 const ALONE = 'InterProcessMutex pairs, 1 client';
@@ -51,7 +52,7 @@ const CONTENDED = `InterProcessMutex pairs, ${CONTENDERS} contenders`;
 const HAND_OVER = 'LeaderLatch hand-over after close';
 const AT_MOST_ONCE = 'DistributedQueue, at most once';
 const AT_LEAST_ONCE = 'DistributedQueue, at least once';
-/** In the names of the Java programs what is not ours is renamed. */
+/** Maps the case names of the Java programs to ours. */
 const JAVA_NAMES: Readonly<Record<string, string>> = { [`DistributedQueue, ${MESSAGES} messages`]: AT_MOST_ONCE };
 const far = (name: string): string => `${name}, ${2 * LINK_MS} ms away`;
 
@@ -167,7 +168,7 @@ async function consumedByCallback(queue: DistributedQueue): Promise<number> {
   return perSecond(MESSAGES, startedAt);
 }
 
-/** A thousand who wait, in ten sessions, each letting go at once: how long a hand-over takes, and how many requests of all of them. */
+/** Measures the time and requests per hand-over with a thousand waiters in ten sessions. Each releases at once. */
 async function longLine(server: MeasuredServer, clients: readonly CuratorFramework[]): Promise<Record<string, number>> {
   const [own] = clients;
   if (own === undefined) throw new Error('it takes one');
@@ -193,7 +194,7 @@ async function longLine(server: MeasuredServer, clients: readonly CuratorFramewo
   };
 }
 
-/** A turn of ours. */
+/** Runs one turn of our recipes. */
 async function ours(connectString: string, turn: number, figures: Figures): Promise<void> {
   await withClients(connectString, CONTENDERS, async (clients) => {
     const one = clients.slice(0, 1);
@@ -300,7 +301,7 @@ async function output(command: string, args: readonly string[]): Promise<string>
   return text;
 }
 
-/** To the server, over a link that delays. */
+/** Starts a proxy that delays the traffic to the server. */
 async function startSlowLink(
   port: number,
 ): Promise<{ readonly process: ChildProcess; readonly connectString: string }> {
@@ -309,9 +310,9 @@ async function startSlowLink(
   return { process: child, connectString: `127.0.0.1:${Number(String(printed))}` };
 }
 
-// All of it.
+// The whole benchmark.
 
-/** Where both do the same thing with the same guarantee: Curator's queue with a path for locks is the one that delivers at least once. */
+/** Compares cases with equal guarantees. Curator's queue delivers at least once only with a lock path. */
 function print(mine: Figures, javas: Figures): void {
   for (const [name, figure] of mine.names()) {
     const value = mine.median(name, figure) ?? Number.NaN;
@@ -325,7 +326,7 @@ function print(mine: Figures, javas: Figures): void {
 }
 
 export async function recipes(rounds: number): Promise<void> {
-  // The last: Apache ZooKeeper where it is installed, so that both are on a server that is neither's own.
+  // Prefer Apache ZooKeeper, so that our recipes get no advantage from our server.
   const make = makes().at(-1) ?? 'ours';
   await using server = await MeasuredServer.start(make);
   await using curator = await CuratorPrograms.compile();
@@ -333,7 +334,7 @@ export async function recipes(rounds: number): Promise<void> {
   try {
     const connectString = `127.0.0.1:${server.port}`;
     const [mine, javas] = [new Figures(), new Figures()];
-    // What is compiled as it runs, here and in the server.
+    // Warm up the JIT compilers of this process and the server.
     await ours(connectString, -1, new Figures());
     for (let turn = 0; turn < rounds; turn++) {
       await ours(connectString, turn, mine);

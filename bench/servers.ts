@@ -1,4 +1,7 @@
-/** The servers that are measured: ours, and Apache ZooKeeper where it is installed. Each in a process and a folder of its own. */
+/**
+ * The servers that are measured: ours, and Apache ZooKeeper where it is installed. Each in a process and a folder of
+ * its own.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -13,10 +16,10 @@ export type Make = 'ours' | 'Apache ZooKeeper';
 /** Where Debian's packages of Apache ZooKeeper put it; JAVA_CLASS_PATH names another place. */
 const classPath = process.env.JAVA_CLASS_PATH ?? '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
-/** Clock ticks of the kernel's accounting, a second. */
+/** Clock ticks per second in the kernel's CPU accounting. */
 const TICKS_PER_SECOND = 100;
 
-/** What can be measured here. */
+/** Returns the server implementations that are installed. */
 export const makes = (): Make[] => {
   const [jar = ''] = classPath.split(':');
   return existsSync(jar) ? ['ours', 'Apache ZooKeeper'] : ['ours'];
@@ -92,7 +95,7 @@ export class MeasuredServer implements AsyncDisposable {
     return usageOf(this.pid);
   }
 
-  /** How many watches its clients have left. */
+  /** How many watches its clients have set. */
   async watchCount(): Promise<number> {
     return Number(/zk_watch_count\t(\d+)/.exec((await ask(this.port, 'mntr')) ?? '')?.[1]);
   }

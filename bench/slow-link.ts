@@ -1,6 +1,6 @@
 /**
- * A program that stands between clients and a server, and passes everything on so many ms later: `node slow-link.js PORT MS`. It prints the
- * port that it listens on. What takes few round trips shows behind it, whatever else the machine has to do.
+ * A proxy that delays all traffic: `node slow-link.js PORT MS`. It prints the port that it listens on. Behind it,
+ * timings depend on the number of round trips rather than on the machine's load.
  */
 import { connect, createServer, type Socket } from 'node:net';
 
@@ -10,7 +10,7 @@ function pass(from: Socket, to: Socket): void {
   from.setNoDelay(true);
   from.on('data', (bytes) => setTimeout(() => to.write(bytes), delayMs));
   from.on('close', () => setTimeout(() => to.destroy(), delayMs));
-  // It is closed then, and the other side with it.
+  // An error closes this socket, which closes the other one.
   from.on('error', () => undefined);
 }
 

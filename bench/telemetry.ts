@@ -1,6 +1,7 @@
 /**
- * `node bench/dist/telemetry.js`: the client's CPU time for one acquire and release of a mutex, with logs, metrics and traces off and on.
- * Each variant runs in a process of its own, so the server's time doesn't count. Lines and spans are built, and then dropped.
+ * `node bench/dist/telemetry.js`: the client's CPU time for one acquire and release of a mutex, with logs, metrics and
+ * traces off and on. Each variant runs in a process of its own, so the server's time doesn't count. Lines and spans are
+ * built, and then dropped.
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
