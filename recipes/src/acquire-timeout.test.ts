@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 import { AcquireTimeoutError, withinTime } from './acquire-timeout.ts';
-import { VirtualClock } from './fake-client.fixture.ts';
 
 /** Waits for nothing but the signal. */
 const forEver = (signal: AbortSignal): Promise<never> =>
@@ -61,7 +61,7 @@ describe('withinTime', () => {
     await withinTime({ client: onlineClient(clock), path: '/lock', timeoutMs: 50 }, () =>
       Promise.reject(new Error('no')),
     ).catch(() => 'no');
-    expect(clock.alarms).toBe(0);
+    expect(clock.timers).toBe(0);
   });
 
   it('says why nobody could be asked, where there is no connection', async () => {

@@ -4,7 +4,6 @@
  */
 import {
   BadVersionError,
-  type Clock,
   type ConnectionState,
   CreateMode,
   type CuratorFramework,
@@ -25,14 +24,13 @@ import {
   type SessionId,
   type Stat,
   sequenceSuffix,
-  type Timer,
   type TransactionOp,
   toSessionId,
-  toZxid,
   type WatchedEvent,
   type Watcher,
-  type Zxid,
 } from 'zookeeper-client-ts';
+import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
+import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 
 export const SESSION_TIMEOUT_MS = 10_000;
 
@@ -47,81 +45,33 @@ export async function settle(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-export class VirtualClock implements Clock {
-  #now = 1_000;
-  readonly #alarms = new Set<{ readonly at: number; readonly run: () => void }>();
-
-  now(): number {
-    return this.#now;
-  }
-
-  wallTime(): number {
-    return this.#now;
-  }
-
-  after(ms: number, run: () => void): Timer {
-    const alarm = { at: this.#now + ms, run };
-    this.#alarms.add(alarm);
-    return { cancel: () => void this.#alarms.delete(alarm) };
-  }
-
-  soon(run: () => void): void {
-    queueMicrotask(run);
-  }
-
-  /** Alarms that have not been cancelled and have not rung. */
-  get alarms(): number {
-    return this.#alarms.size;
-  }
-
-  /** Time passes while nothing of this process runs. */
-  freeze(ms: number): void {
-    this.#now += ms;
-  }
-
-  async advance(ms: number): Promise<void> {
-    const end = this.#now + ms;
-    for (;;) {
-      const [next] = [...this.#alarms].filter(({ at }) => at <= end).sort((a, b) => a.at - b.at);
-      if (next === undefined) break;
-      this.#alarms.delete(next);
-      this.#now = Math.max(this.#now, next.at);
-      next.run();
-      await settle();
-    }
-    this.#now = Math.max(this.#now, end);
-  }
-}
-
-interface FakeStat {
-  readonly czxid: Zxid;
-  readonly mtime: number;
-  readonly version: number;
-  readonly ephemeralOwner: SessionId;
-}
-
-interface FakeZnode {
-  readonly data: Buffer;
-  readonly stat: FakeStat;
-}
-
 interface Watch {
   readonly path: string;
   readonly watcher: Watcher;
   readonly sessionId: SessionId;
 }
 
-/** What the servers know. */
-export class FakeServers {
-  readonly clock = new VirtualClock();
-  readonly znodes = new Map<string, FakeZnode>();
+const errorClasses = { NO_NODE: NoNodeError, NODE_EXISTS: NodeExistsError, BAD_VERSION: BadVersionError };
+
+/** The tree, with sessions and one-shot watches. */
+export class FakeServers extends FakeTree {
+  readonly clock: VirtualClock;
   /** Set by getData and exists, and not used up. */
   watches: Watch[] = [];
   /** Set by getChildren, and not used up. */
   childWatches: Watch[] = [];
-  #lastZxid = 0n;
   #lastSession = 0n;
   #nextSequence = 0;
+
+  constructor() {
+    const clock = new VirtualClock(1_000);
+    super({
+      clock,
+      notify: (type, path) => this.#notify(type, path),
+      toError: (code, path) => new errorClasses[code](`${code}: ${path}`, { path }),
+    });
+    this.clock = clock;
+  }
 
   newClient(): FakeClient {
     return new FakeClient(this);
@@ -132,51 +82,14 @@ export class FakeServers {
     return toSessionId(this.#lastSession);
   }
 
-  childrenOf(path: string): string[] {
-    return [...this.znodes.keys()].filter((child) => parentOf(child) === path).map(nameOf);
-  }
-
-  read(path: string): FakeZnode {
-    const znode = this.znodes.get(path);
-    if (znode === undefined) throw new NoNodeError(`no such znode: ${path}`, { path });
-    return znode;
-  }
-
-  createSequential(path: string, data: string, ephemeralOwner: SessionId): { path: string; stat: FakeStat } {
+  createSequential(path: string, data: string, ephemeralOwner: SessionId): { path: string; stat: Stat } {
     return this.create(`${path}${sequenceSuffix(this.#nextSequence++)}`, data, ephemeralOwner);
-  }
-
-  /** Parents are there by themselves. */
-  create(path: string, data: string, ephemeralOwner: SessionId = NO_SESSION): { path: string; stat: FakeStat } {
-    if (this.znodes.has(path)) throw new NodeExistsError(`there is one: ${path}`, { path });
-    this.#lastZxid++;
-    const stat = { czxid: toZxid(this.#lastZxid), mtime: this.clock.wallTime(), version: 0, ephemeralOwner };
-    this.znodes.set(path, { data: Buffer.from(data), stat });
-    this.#trigger(path, EventType.NodeCreated);
-    this.#triggerChildren(path);
-    return { path, stat };
-  }
-
-  delete(path: string): void {
-    this.read(path);
-    this.znodes.delete(path);
-    this.#trigger(path, EventType.NodeDeleted);
-    this.#triggerChildren(path);
-  }
-
-  setData(path: string, data: string): FakeStat {
-    const { stat } = this.read(path);
-    const mtime = this.clock.wallTime();
-    const written = { data: Buffer.from(data), stat: { ...stat, mtime, version: stat.version + 1 } };
-    this.znodes.set(path, written);
-    this.#trigger(path, EventType.NodeDataChanged);
-    return written.stat;
   }
 
   /** Ends a session, as the servers do when they have not heard of it for its timeout. */
   expire(sessionId: SessionId): void {
     this.forgetWatches(sessionId);
-    for (const [path, { stat }] of [...this.znodes]) if (stat.ephemeralOwner === sessionId) this.delete(path);
+    this.deleteEphemerals(sessionId);
   }
 
   forgetWatches(sessionId: SessionId): void {
@@ -184,17 +97,10 @@ export class FakeServers {
     this.childWatches = this.childWatches.filter((watch) => watch.sessionId !== sessionId);
   }
 
-  #triggerChildren(path: string): void {
-    const parent = parentOf(path);
-    const triggered = this.childWatches.filter((watch) => watch.path === parent);
-    this.childWatches = this.childWatches.filter((watch) => watch.path !== parent);
-    const event = { type: EventType.NodeChildrenChanged, path: parent, state: KeeperState.SyncConnected };
-    for (const { watcher } of triggered) watcher(event);
-  }
-
-  #trigger(path: string, type: EventType): void {
-    const triggered = this.watches.filter((watch) => watch.path === path);
-    this.watches = this.watches.filter((watch) => watch.path !== path);
+  #notify(type: EventType, path: string): void {
+    const table = type === EventType.NodeChildrenChanged ? 'childWatches' : 'watches';
+    const triggered = this[table].filter((watch) => watch.path === path);
+    this[table] = this[table].filter((watch) => watch.path !== path);
     const event: WatchedEvent = { type, path, state: KeeperState.SyncConnected };
     for (const { watcher } of triggered) watcher(event);
   }
@@ -333,11 +239,11 @@ export class FakeClient {
     });
   }
 
-  setData(path: string, data: string | Uint8Array = 'default'): Promise<FakeStat> {
+  setData(path: string, data: string | Uint8Array = 'default'): Promise<Stat> {
     return this.#execute('setData', path, () => this.#servers.setData(path, toText(data)));
   }
 
-  checkExists(path: string, { watcher }: { watcher?: Watcher } = {}): Promise<FakeStat | undefined> {
+  checkExists(path: string, { watcher }: { watcher?: Watcher } = {}): Promise<Stat | undefined> {
     return this.#execute('exists', path, () => {
       if (watcher !== undefined) this.#servers.watches.push({ path, watcher, sessionId: this.sessionId });
       return this.#servers.znodes.get(path)?.stat;
@@ -350,11 +256,7 @@ export class FakeClient {
     { quietly, signal, version = -1 }: { quietly?: boolean; signal?: AbortSignal; version?: number } = {},
   ): Promise<void> {
     const deleted = this.#execute('delete', path, () => {
-      const stat = this.#servers.znodes.get(path)?.stat;
-      if (stat !== undefined && version !== -1 && version !== stat.version) {
-        throw new BadVersionError(`not version ${version}: ${path}`, { path });
-      }
-      if (!quietly || this.#servers.znodes.has(path)) this.#servers.delete(path);
+      if (!quietly || this.#servers.znodes.has(path)) this.#servers.delete(path, version);
     });
     const aborted = new Promise<void>((_resolve, reject) => {
       if (signal?.aborted) reject(signal.reason);
@@ -381,8 +283,7 @@ export class FakeClient {
       }
       return ops.map((op): MultiResult => {
         if (op.kind === 'setData') {
-          // Recipes read no other member of it than those which it has.
-          return { kind: 'setData', stat: this.#servers.setData(op.path, String(op.data)) as unknown as Stat };
+          return { kind: 'setData', stat: this.#servers.setData(op.path, String(op.data)) };
         }
         if (op.kind === 'create') this.#servers.create(op.path, String(op.data ?? 'default'), this.sessionId);
         return { kind: 'check' };
@@ -433,7 +334,7 @@ type RunCreate = (
   path: string,
   data: string | Uint8Array | undefined,
   create: FakeCreate,
-) => Promise<{ path: string; stat: FakeStat }>;
+) => Promise<{ path: string; stat: Stat }>;
 
 /** EPHEMERAL_SEQUENTIAL, unless it is told otherwise. The other modifiers are taken as given. */
 class FakeCreateBuilder {
@@ -444,7 +345,7 @@ class FakeCreateBuilder {
     this.#run = run;
   }
 
-  forPath(path: string, data?: string | Uint8Array): Promise<{ path: string; stat: FakeStat }> {
+  forPath(path: string, data?: string | Uint8Array): Promise<{ path: string; stat: Stat }> {
     return this.#run(path, data, this.#create);
   }
 

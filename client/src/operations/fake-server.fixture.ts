@@ -1,8 +1,6 @@
 /**
- * For the unit tests of the framework: a clock that the test moves, and one server in memory that speaks the protocol over
- * the client's own ports. The client above them is the real one, down to the bytes. The server does only what the tests
- * need, never expires a session by itself, accepts no credentials, and fails the way the test says. Not part of the package's
- * public API.
+ * An in-memory server for unit tests. It speaks the wire protocol over the client's ports, so the real client runs on it.
+ * It implements only what the tests need, never expires a session by itself, and fails when the test says so.
  */
 import {
   AddWatchMode,
@@ -18,7 +16,6 @@ import {
   JuteWriter,
   KeeperState,
   NO_SESSION,
-  nameOf,
   OpCode,
   type Operation,
   opCodeName,
@@ -37,76 +34,9 @@ import {
   watcherEvent,
   type Xid,
 } from 'zookeeper-protocol-ts';
-import type { Clock, Connection, ConnectionHandler, HostAddress, Ports, Timer } from '../session/transport.ts';
-
-interface Alarm {
-  readonly at: number;
-  readonly run: () => void;
-}
-
-/** Time that passes by the test's hand alone. */
-export class VirtualClock implements Clock {
-  #now = 0;
-  #soon = 0;
-  readonly #alarms = new Set<Alarm>();
-
-  now(): number {
-    return this.#now;
-  }
-
-  wallTime(): number {
-    return this.#now;
-  }
-
-  after(ms: number, run: () => void): Timer {
-    const alarm = { at: this.#now + ms, run };
-    this.#alarms.add(alarm);
-    return { cancel: () => void this.#alarms.delete(alarm) };
-  }
-
-  soon(run: () => void): void {
-    this.#soon++;
-    setImmediate(() => {
-      this.#soon--;
-      run();
-    });
-  }
-
-  /** How many timers are running. */
-  get timers(): number {
-    return this.#alarms.size;
-  }
-
-  /** Lets everything run that needs no time to pass. */
-  async settle(): Promise<void> {
-    do await new Promise((resolve) => setImmediate(resolve));
-    while (this.#soon > 0);
-    // What the last turn settled may have asked for another one.
-    await new Promise((resolve) => setImmediate(resolve));
-    if (this.#soon > 0) await this.settle();
-  }
-
-  async advance(ms: number): Promise<void> {
-    const end = this.#now + ms;
-    await this.settle();
-    for (let next = this.#next(end); next !== undefined; next = this.#next(end)) {
-      this.#alarms.delete(next);
-      this.#now = Math.max(this.#now, next.at);
-      next.run();
-      await this.settle();
-    }
-    this.#now = end;
-  }
-
-  /** Time passes, and nothing of this process runs. */
-  freeze(ms: number): void {
-    this.#now += ms;
-  }
-
-  #next(end: number): Alarm | undefined {
-    return [...this.#alarms].filter(({ at }) => at <= end).sort((a, b) => a.at - b.at)[0];
-  }
-}
+import type { Connection, ConnectionHandler, HostAddress, Ports } from '../session/transport.ts';
+import { FakeTree } from './fake-tree.fixture.ts';
+import { VirtualClock } from './virtual-clock.fixture.ts';
 
 /** What becomes of a request. A number is an error code to refuse it with. */
 export type Fate =
@@ -123,20 +53,6 @@ export interface ReceivedRequest {
   readonly operation: string;
   readonly path: string;
   readonly sessionId: SessionId;
-}
-
-interface Znode {
-  data: Buffer;
-  version: number;
-  children: number;
-  readonly mode: CreateMode;
-  readonly czxid: bigint;
-  mzxid: bigint;
-  /** Of the last child that came or went. */
-  pzxid: bigint;
-  /** How many children came or went. */
-  cversion: number;
-  readonly owner: SessionId;
 }
 
 type WatchMode = 'once' | 'persistent' | 'recursive';
@@ -185,11 +101,16 @@ export class FakeServer {
   readonly credentials: string[] = [];
   /** All requests but pings and those of the ensemble tracker, oldest first: `create2 /a`. */
   readonly received: string[] = [];
-  readonly #znodes = new Map<string, Znode>([['/', newZnode(CreateMode.PERSISTENT, NO_SESSION, 0n, Buffer.alloc(0))]]);
+  readonly #tree = new FakeTree({
+    clock: this.clock,
+    notify: (type, path) => this.#notify(type, path),
+    toError: (code) => new Refusal(ErrorCode[code]),
+  });
+  /** The mode of the latest create at each path. */
+  readonly #modes = new Map<string, CreateMode>([['/', CreateMode.PERSISTENT]]);
   readonly #sessions = new Map<SessionId, number>();
   readonly #connections = new Set<ServerConnection>();
   #lastSessionId = 0n;
-  #zxid = 0n;
   #random = 1;
 
   readonly ports: Ports = {
@@ -205,7 +126,7 @@ export class FakeServer {
 
   /** Paths of all znodes but the root, sorted. */
   get paths(): string[] {
-    return [...this.#znodes.keys()].filter((path) => path !== '/').sort();
+    return [...this.#tree.znodes.keys()].sort();
   }
 
   /** All that is watched, over all connections, but for the ensemble tracker's: `data /a once`. */
@@ -217,15 +138,15 @@ export class FakeServer {
   }
 
   modeOf(path: string): CreateMode | undefined {
-    return this.#znodes.get(path)?.mode;
+    return this.#tree.find(path) && this.#modes.get(path);
   }
 
   dataOf(path: string): string | undefined {
-    return this.#znodes.get(path)?.data.toString();
+    return this.#tree.find(path)?.data.toString();
   }
 
   ownerOf(path: string): SessionId | undefined {
-    return this.#znodes.get(path)?.owner;
+    return this.#tree.find(path)?.stat.ephemeralOwner;
   }
 
   /** Somebody else's create. */
@@ -235,7 +156,7 @@ export class FakeServer {
 
   /** Somebody else's setData. */
   write(path: string, data = ''): void {
-    this.#setData(path, Buffer.from(data), -1);
+    this.#tree.setData(path, data);
   }
 
   /** Somebody else's delete. */
@@ -260,7 +181,7 @@ export class FakeServer {
   /** Ends a session, and its ephemeral znodes with it. The client hears of it when it connects again. */
   expire(sessionId: SessionId): void {
     this.#sessions.delete(sessionId);
-    for (const [path, { owner }] of [...this.#znodes]) if (owner === sessionId) this.#delete(path);
+    this.#tree.deleteEphemerals(sessionId);
     for (const connection of [...this.#connections]) if (connection.sessionId === sessionId) this.#drop(connection);
   }
 
@@ -376,7 +297,7 @@ export class FakeServer {
 
   #reply(connection: ServerConnection, xid: Xid, err: number, body?: (writer: JuteWriter) => void): void {
     this.#send(connection, (writer) => {
-      replyHeader.write(writer, { xid, zxid: toZxid(this.#zxid), err });
+      replyHeader.write(writer, { xid, zxid: this.#tree.lastZxid, err });
       body?.(writer);
     });
   }
@@ -425,10 +346,7 @@ export class FakeServer {
           return { path: created, stat: this.#stat(created) };
         });
       case OpCode.delete:
-        return decoded(operations.delete, ({ path, version }) => {
-          this.#checkVersion(path, version);
-          return this.#delete(path);
-        });
+        return decoded(operations.delete, ({ path, version }) => this.#delete(path, version));
       case OpCode.exists:
         return decoded(operations.exists, (request) => {
           watch('data', request);
@@ -442,17 +360,17 @@ export class FakeServer {
           }
           const stat = this.#stat(request.path);
           watch('data', request);
-          return { data: this.#znodes.get(request.path)?.data ?? null, stat };
+          return { data: this.#tree.find(request.path)?.data ?? null, stat };
         });
       case OpCode.getChildren2:
         return decoded(operations.getChildren2, (request) => {
           const stat = this.#stat(request.path);
           watch('child', request);
-          return { children: this.#childrenOf(request.path), stat };
+          return { children: this.#tree.childrenOf(request.path).sort(), stat };
         });
       case OpCode.setData:
         return decoded(operations.setData, ({ path, data, version }) => {
-          this.#setData(path, Buffer.from(data ?? []), version);
+          this.#tree.setData(path, Buffer.from(data ?? []), version);
           return { stat: this.#stat(path) };
         });
       case OpCode.sync:
@@ -463,7 +381,7 @@ export class FakeServer {
           run: () => {
             const { sessionId } = connection;
             this.#sessions.delete(sessionId);
-            for (const [path, { owner }] of [...this.#znodes]) if (owner === sessionId) this.#delete(path);
+            this.#tree.deleteEphemerals(sessionId);
             return undefined;
           },
         };
@@ -499,73 +417,22 @@ export class FakeServer {
   }
 
   #create(path: string, data: Buffer, mode: CreateMode, owner: SessionId): string {
-    const parentPath = parentOf(path);
-    const parent = this.#znodes.get(parentPath);
-    if (parent === undefined) throw new Refusal(ErrorCode.NO_NODE);
-    const created = isSequential(mode) ? path + sequenceSuffix(parent.children) : path;
-    if (this.#znodes.has(created)) throw new Refusal(ErrorCode.NODE_EXISTS);
-    parent.children++;
-    this.#znodes.set(created, newZnode(mode, owner, ++this.#zxid, data));
-    this.#touchParent(created);
-    this.#notify(EventType.NodeCreated, created);
-    this.#notify(EventType.NodeChildrenChanged, parentPath);
+    const { cversion, numChildren } = this.#stat(parentOf(path));
+    // cversion is creates plus deletes, and numChildren is creates minus deletes.
+    const creates = (cversion + numChildren) / 2;
+    const created = isSequential(mode) ? path + sequenceSuffix(creates) : path;
+    this.#tree.create(created, data, owner);
+    this.#modes.set(created, mode);
     return created;
   }
 
-  #delete(path: string): undefined {
-    if (!this.#znodes.has(path)) throw new Refusal(ErrorCode.NO_NODE);
-    if (this.#childrenOf(path).length > 0) throw new Refusal(ErrorCode.NOT_EMPTY);
-    this.#znodes.delete(path);
-    this.#zxid++;
-    this.#touchParent(path);
-    this.#notify(EventType.NodeDeleted, path);
-    this.#notify(EventType.NodeChildrenChanged, parentOf(path));
-    return undefined;
-  }
-
-  /** A child came or went. */
-  #touchParent(path: string): void {
-    const parent = this.#znodes.get(parentOf(path));
-    if (parent === undefined) return;
-    parent.cversion++;
-    parent.pzxid = this.#zxid;
-  }
-
-  #setData(path: string, data: Buffer, version: number): void {
-    const znode = this.#checkVersion(path, version);
-    znode.data = data;
-    znode.version++;
-    znode.mzxid = ++this.#zxid;
-    this.#notify(EventType.NodeDataChanged, path);
-  }
-
-  #checkVersion(path: string, version: number): Znode {
-    const znode = this.#znodes.get(path);
-    if (znode === undefined) throw new Refusal(ErrorCode.NO_NODE);
-    if (version !== -1 && version !== znode.version) throw new Refusal(ErrorCode.BAD_VERSION);
-    return znode;
-  }
-
-  #childrenOf(path: string): string[] {
-    return this.paths.filter((each) => parentOf(each) === path).map(nameOf);
+  #delete(path: string, version?: number): undefined {
+    if (this.#tree.read(path, version).stat.numChildren > 0) throw new Refusal(ErrorCode.NOT_EMPTY);
+    this.#tree.delete(path);
   }
 
   #stat(path: string): Stat {
-    const znode = this.#znodes.get(path);
-    if (znode === undefined) throw new Refusal(ErrorCode.NO_NODE);
-    return {
-      czxid: toZxid(znode.czxid),
-      mzxid: toZxid(znode.mzxid),
-      ctime: 0,
-      mtime: 0,
-      version: znode.version,
-      cversion: znode.cversion,
-      aversion: 0,
-      ephemeralOwner: znode.owner,
-      dataLength: znode.data.length,
-      numChildren: this.#childrenOf(path).length,
-      pzxid: toZxid(znode.pzxid),
-    };
+    return this.#tree.read(path).stat;
   }
 
   #notify(type: EventType, path: string): void {
@@ -606,17 +473,17 @@ export class FakeServer {
       else this.#sendEvent(connection, missed, path);
     };
     for (const path of watches.dataWatches) {
-      const znode = this.#znodes.get(path);
+      const znode = this.#tree.find(path);
       const missed = znode === undefined ? EventType.NodeDeleted : EventType.NodeDataChanged;
-      restore('data', path, znode === undefined || znode.mzxid > relativeZxid ? missed : undefined);
+      restore('data', path, znode === undefined || znode.stat.mzxid > relativeZxid ? missed : undefined);
     }
     for (const path of watches.existWatches) {
-      restore('data', path, this.#znodes.has(path) ? EventType.NodeCreated : undefined);
+      restore('data', path, this.#tree.find(path) ? EventType.NodeCreated : undefined);
     }
     for (const path of watches.childWatches) {
-      const znode = this.#znodes.get(path);
+      const znode = this.#tree.find(path);
       const missed = znode === undefined ? EventType.NodeDeleted : EventType.NodeChildrenChanged;
-      restore('child', path, znode === undefined || znode.pzxid > relativeZxid ? missed : undefined);
+      restore('child', path, znode === undefined || znode.stat.pzxid > relativeZxid ? missed : undefined);
     }
     for (const [mode, paths] of [
       ['persistent', watches.persistentWatches],
@@ -632,15 +499,3 @@ export class FakeServer {
     return this.#random / 0x7fff_ffff;
   }
 }
-
-const newZnode = (mode: CreateMode, owner: SessionId, czxid: bigint, data: Buffer): Znode => ({
-  data,
-  version: 0,
-  children: 0,
-  mode,
-  czxid,
-  mzxid: czxid,
-  pzxid: czxid,
-  cversion: 0,
-  owner,
-});

@@ -241,7 +241,7 @@ describe('CuratorCache', () => {
     await scripted.stream.tell(current(znode('/a')), current(znode('/a/d', '', { czxid: 1, mzxid: 3 })), synced);
     expect(events.slice(1)).toEqual(['changed /a/d', 'deleted /a/b/c', 'deleted /a/b', 'synced']);
     await cache.close();
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('waits for a client that is not started yet', async () => {

@@ -149,7 +149,7 @@ describe('PersistentWatcher', () => {
     expect(asked).toEqual(['add /a/**', 'remove /a']);
     expect(watchers).toEqual([]);
     expect(events).toEqual(['reset']);
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('closed while it is being set, it removes its watch', async () => {

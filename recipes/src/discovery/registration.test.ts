@@ -390,7 +390,7 @@ describe('when the connection comes back', () => {
     expect(client.requests).toHaveLength(2);
     await client.clock.advance(8_000);
     expect(client.requests).toHaveLength(3);
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('what is said meanwhile does not wait', async () => {
@@ -525,7 +525,7 @@ describe('closing', () => {
     expect(paths()).toEqual(['/base/s/PERMANENT']);
     client.requests = [];
     await loseSession();
-    expect([client.requests, client.clock.alarms]).toEqual([[], 0]);
+    expect([client.requests, client.clock.timers]).toEqual([[], 0]);
   });
 
   it('while something is refused that is wanted no more, ends without a word', async () => {

@@ -186,7 +186,7 @@ describe('LeaderSelector', () => {
         .slice(-3),
     ).toEqual([25_600, 30_000, 30_000]);
     await selector.close();
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('can await close() inside takeLeadership; the next leader and other callers wait until that returns', async () => {

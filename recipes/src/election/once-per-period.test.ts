@@ -41,7 +41,7 @@ describe('oncePerPeriod', () => {
     expect([a.runs, b.runs]).toEqual([['00:00', '01:00'], ['02:00']]);
     await b.stop();
     expect([...a.errors, ...b.errors]).toEqual([]);
-    expect(servers.clock.alarms).toBe(0);
+    expect(servers.clock.timers).toBe(0);
   });
 
   it('runs it again in the same period where it has thrown, also by another instance', async () => {

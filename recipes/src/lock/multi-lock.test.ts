@@ -86,7 +86,7 @@ describe('InterProcessMultiLock', () => {
     expect(held.parts.map((part) => part.isHeld())).toEqual([true, false, true]);
     await held.release();
     expect(servers.znodes.size).toBe(0);
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('is over at the first question after the process was frozen for longer than the lease', async () => {

@@ -60,7 +60,7 @@ describe('InterProcessMutex', () => {
     expect(waiting.error).toBeInstanceOf(AcquireTimeoutError);
     expect([...servers.znodes.keys()]).toEqual([held.path]);
     await held.release();
-    expect(servers.clock.alarms).toBe(0);
+    expect(servers.clock.timers).toBe(0);
     expect(servers.watches).toEqual([]);
   });
 

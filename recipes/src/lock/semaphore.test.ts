@@ -157,7 +157,7 @@ describe('InterProcessSemaphoreV2', () => {
       expect(leasesOf(servers)).toHaveLength(2);
       expect(lineOf(servers)).toEqual([]);
       await held.release();
-      expect(servers.clock.alarms).toBe(0);
+      expect(servers.clock.timers).toBe(0);
       expect(servers.childWatches).toEqual([]);
     });
 

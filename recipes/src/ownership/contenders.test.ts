@@ -635,6 +635,6 @@ describe('Contender', () => {
     second.stop.abort();
     await first.waiting.ownership?.release();
     await settle();
-    expect(servers.clock.alarms).toBe(0);
+    expect(servers.clock.timers).toBe(0);
   });
 });

@@ -79,8 +79,8 @@ it('a latch logs how long it waited and led, and why that ended', async () => {
     'info lost leadership /a (id "me", token 1) after 50 ms: the connection to the servers is gone',
     'info won leadership /a (id "me", token 1) after waiting 70 ms',
     'info released leadership /a (id "me", token 1) after 0 ms: the latch was paused',
-    'info won leadership /a (id "me", token 2) after waiting 0 ms',
-    'info released leadership /a (id "me", token 2) after 0 ms: the latch was closed',
+    'info won leadership /a (id "me", token 3) after waiting 0 ms',
+    'info released leadership /a (id "me", token 3) after 0 ms: the latch was closed',
   ]);
 });
 

@@ -230,9 +230,9 @@ describe('Ownership', () => {
     const client = connectedClient();
     const on = vi.spyOn(client, 'on');
     const ownership = grant(client);
-    expect(client.clock.alarms).toBe(1);
+    expect(client.clock.timers).toBe(1);
     ownership.end('RELEASED');
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
     client.enter('SUSPENDED');
     expect(on).toHaveBeenCalledTimes(2);
     expect(ownership.signal.reason).toMatchObject({ reason: 'RELEASED' });

@@ -48,7 +48,7 @@ describe('PersistentNode', () => {
     await Promise.all([node.close(), node.close()]);
     expect(servers.znodes.size).toBe(0);
     expect(node.state).toBe('CLOSED');
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('makes it again when somebody deletes it', async () => {
@@ -167,7 +167,7 @@ describe('PersistentNode', () => {
     node.start();
     expect(await waiting).toBe('/forgotten/node');
     await node.close();
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
   });
 
   it('waits for the end of another session that owns it, and closed before that, leaves it to that', async () => {

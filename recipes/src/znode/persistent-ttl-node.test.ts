@@ -55,7 +55,7 @@ describe('PersistentTtlNode', () => {
     await client.clock.advance(60_000);
     expect(touches(servers)).toBe(0);
     expect(servers.znodes.has(PATH)).toBe(true);
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
     expect(() => node.setData('late')).toThrow(RecipeStateError);
   });
 
@@ -85,7 +85,7 @@ describe('PersistentTtlNode', () => {
     client.close();
     await settle();
     expect(node.state).toBe('CLOSED');
-    expect(client.clock.alarms).toBe(0);
+    expect(client.clock.timers).toBe(0);
     await node.close();
   });
 });
