@@ -46,7 +46,7 @@ export function json<T>(parse: (value: unknown) => T = unchecked): Serializer<T>
   return {
     serialize(value) {
       const text: string | undefined = JSON.stringify(value);
-      if (text === undefined) throw new TypeError(`JSON has no words for ${typeof value}`);
+      if (text === undefined) throw new TypeError(`JSON can't represent a value of type ${typeof value}`);
       return string.serialize(text);
     },
     deserialize: (data) => parse(JSON.parse(string.deserialize(data))),

@@ -45,7 +45,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
     const { name, id, address, port, sslPort, registrationTimeUTC, serviceType, uriSpec, enabled } = instance;
     if (compatible && !enabled) {
       // A missing `enabled` would mean true.
-      throw new InvalidArgumentError('enabled', `false can't be said in the compatible form: ${name}/${id}`);
+      throw new InvalidArgumentError('enabled', `false can't be stored in the compatible form: ${name}/${id}`);
     }
     return this.#json.serialize({
       name,
@@ -64,7 +64,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
 
   deserialize(data: Uint8Array): ServiceInstance<T> {
     const members = this.#json.deserialize(data);
-    if (!isObject(members)) throw new TypeError('an instance is an object');
+    if (!isObject(members)) throw new TypeError('an instance must be an object');
     const { name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec, enabled, ...others } =
       members;
     return {
@@ -123,7 +123,7 @@ function text(member: string, value: unknown): string {
 }
 
 function whole(member: string, value: unknown): number {
-  if (!Number.isSafeInteger(value)) throw new TypeError(`${member} is no whole number`);
+  if (!Number.isSafeInteger(value)) throw new TypeError(`${member} is not a whole number`);
   return value as number; // isSafeInteger is true of numbers alone
 }
 
@@ -150,6 +150,6 @@ function toUriSpec(value: unknown): UriSpec {
 }
 
 function toPart(part: unknown): UriSpecPart {
-  if (!isObject(part)) throw new TypeError('a part of uriSpec is no object');
+  if (!isObject(part)) throw new TypeError('a part of uriSpec is not an object');
   return { value: text('uriSpec', part.value), variable: truth('uriSpec', part.variable) };
 }

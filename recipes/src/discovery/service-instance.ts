@@ -101,7 +101,7 @@ export function checkNames({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): 
     ['id', id],
   ] as const) {
     if (typeof value !== 'string' || value === '' || value.includes('/')) {
-      throw new InvalidArgumentError(argument, `'${String(value)}' is no name of a znode`);
+      throw new InvalidArgumentError(argument, `'${String(value)}' is not a valid znode name`);
     }
   }
 }

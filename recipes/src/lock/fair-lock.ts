@@ -214,7 +214,9 @@ export class FairLock implements InterProcessLock<Ownership> {
       throw new OwnershipLostError(place.path, 'LOST');
     }
     if (options.owner === undefined) return undefined;
-    throw new RecipeStateError(`${options.owner.path} gives no place in the line at ${this.path}`, { path: this.path });
+    throw new RecipeStateError(`${options.owner.path} is not an owner of the lock at ${this.path}`, {
+      path: this.path,
+    });
   }
 
   async #stand<Granted extends Ownership | undefined>(

@@ -77,7 +77,9 @@ export class InterProcessReadWriteLock {
 
   #refuseReader({ owner }: LockAcquireOptions): undefined {
     if (this.readLock.holdOf(owner) === undefined) return;
-    throw new LockUpgradeError(`who reads at ${this.path} can't wait for all readers to leave`, { path: this.path });
+    throw new LockUpgradeError(`release the read lock of ${this.path} before acquiring its write lock`, {
+      path: this.path,
+    });
   }
 
   #placeForReader(options: LockAcquireOptions): Promise<OwnedZnode> | undefined {

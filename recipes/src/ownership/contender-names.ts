@@ -102,7 +102,7 @@ export class UnknownContenderError extends ZooKeeperError {
   readonly children: readonly string[];
 
   constructor(path: string, children: readonly string[]) {
-    super(`${path} has children that are no contenders of this line: ${children.join(', ')}`, { path });
+    super(`${path} has children that are not contenders of this recipe: ${children.join(', ')}`, { path });
     this.children = children;
   }
 }

@@ -393,7 +393,10 @@ export class ItemQueue<T> implements AsyncDisposable {
     checkWhole('maxAttempts', maxAttempts, { min: 1, max: ATTEMPTS_MAX });
     if (retryPauseMs !== undefined) checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
     if (this.errorPath === undefined)
-      throw new InvalidArgumentError('maxAttempts', 'the queue has no errorPath for what has failed so often');
+      throw new InvalidArgumentError(
+        'maxAttempts',
+        'the queue has no errorPath for messages that use up their attempts',
+      );
     return { maxAttempts, retryPauseMs: retryPauseMs ?? RETRY_PAUSE_MS };
   }
 

@@ -9,7 +9,7 @@ import type { Serializer } from '../serializer.ts';
 export const int32: Serializer<number> = {
   serialize(value) {
     if (typeof value !== 'number' || (value | 0) !== value) {
-      throw new InvalidArgumentError('value', `${String(value)} is no whole number of 32 bits`);
+      throw new InvalidArgumentError('value', `${String(value)} is not a whole number of 32 bits`);
     }
     const data = new Uint8Array(4);
     viewOf(data).setInt32(0, value);
@@ -22,7 +22,7 @@ export const int32: Serializer<number> = {
 export const int64: Serializer<bigint> = {
   serialize(value) {
     if (typeof value !== 'bigint' || BigInt.asIntN(64, value) !== value) {
-      throw new InvalidArgumentError('value', `${String(value)} is no bigint of 64 bits`);
+      throw new InvalidArgumentError('value', `${String(value)} is not a bigint of 64 bits`);
     }
     const data = new Uint8Array(8);
     viewOf(data).setBigInt64(0, value);

@@ -172,7 +172,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     if (this.#end !== undefined) return;
     this.#end = end;
     for (const stop of this.#stopListening) stop();
-    this.#ending.abort(new ClientClosedError(`nothing is consumed any more: ${this.#queue.path}`));
+    this.#ending.abort(new ClientClosedError(`the consumer has ended: ${this.#queue.path}`));
     for (const slot of this.#pending.splice(0)) this.#giveBack(slot);
     this.#wakeUp.call();
     this.#handOut();

@@ -151,7 +151,7 @@ export class ExactlyOnce {
 
   #unknown(cause: unknown): ConnectionLossError {
     return new ConnectionLossError(
-      `the session ended before it was known what became of a transaction (${this.#queuePath})`,
+      `the session ended before the outcome of a transaction was known (${this.#queuePath})`,
       {
         path: this.#queuePath,
         cause,

@@ -29,7 +29,7 @@ export class ItemNotWaitingError extends ZooKeeperError {
   readonly reason: NotWaitingReason;
 
   constructor(path: string, reason: NotWaitingReason) {
-    super(`${path} ${reason === 'GONE' ? 'is not in the queue any more' : 'is in the hands of a consumer'}`, { path });
+    super(`${path} ${reason === 'GONE' ? 'is not in the queue any more' : 'is held by a consumer'}`, { path });
     this.reason = reason;
   }
 }
