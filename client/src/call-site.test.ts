@@ -82,7 +82,7 @@ describe('the stack of an error', () => {
         await zk.getData('not a path');
       });
     });
-    expect(error.stack).toMatch(/zookeeper-arguments\.ts[\s\S]*theAttempt[\s\S]*readTheConfiguration/);
+    expect(error.stack).toMatch(/zookeeper[\\/]arguments\.ts[\s\S]*theAttempt[\s\S]*readTheConfiguration/);
   });
 
   it('names the caller when all retries have failed', async () => {
