@@ -1,8 +1,8 @@
 /**
- * `npm run bench [-- start-up|throughput|tls|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`: the server's figures, beside
- * Apache ZooKeeper's in the same run where that is installed (Debian's package `libzookeeper-java`), those of three servers
- * (`ensembles.ts`), the client's, beside those of others (`client.ts`), and the recipes', beside Java Curator's (`recipes.ts`).
- * Quote the ratios: machines differ, and are shared.
+ * `npm run bench [-- start-up|throughput|tls|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`.
+ * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
+ * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
+ * be shared.
  */
 import { clients } from './client.ts';
 import { ensembles } from './ensembles.ts';
@@ -21,7 +21,6 @@ import {
 } from './load.ts';
 import { recipes } from './recipes.ts';
 import { type Make, MeasuredServer, makes } from './servers.ts';
-import { measureTlsReads } from './tls.ts';
 import { waiters } from './waiters.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 5);
@@ -33,7 +32,7 @@ interface Figure {
   readonly more: boolean;
 }
 
-/** One figure of each make, a value for each round. */
+/** Collects one value per figure, implementation and round. */
 class Table {
   readonly #rows = new Map<string, { readonly figure: Figure; readonly values: Map<Make, number[]> }>();
 
@@ -62,7 +61,7 @@ const median = (values: readonly number[]): number =>
 const format = (value: number): string =>
   value.toLocaleString('en', { maximumFractionDigits: value < 100 ? 2 : 0 }).padStart(10);
 
-/** Runs a measurement in turns, so that a change of the machine's mood meets all makes. */
+/** Runs a measurement in turns, so that changes in the machine's load affect all implementations. */
 async function inTurns(rounds: number, measure: (make: Make, table: Table) => Promise<void>): Promise<void> {
   const table = new Table();
   for (let round = 0; round < rounds; round++) for (const make of makes()) await measure(make, table);
@@ -97,7 +96,7 @@ async function throughput(): Promise<void> {
   const servers = await Promise.all(makes().map((make) => MeasuredServer.start(make)));
   for (const { port } of servers) {
     await prepare(port);
-    // Java compiles while it runs: it gets as much time as it needs for that, and so do we.
+    // Warm up the JIT compiler, equally long for both implementations.
     for (const operation of ['get', 'set', 'create'] as const) {
       await runLoad({ port, operation, connections: 50, window: 20, seconds: 5, warmUpSeconds: 0 });
     }
@@ -199,20 +198,9 @@ async function million(): Promise<void> {
   });
 }
 
-async function tls(): Promise<void> {
-  const name = 'get over TLS, 50 x 20';
-  await inTurns(1, async (make, table) => {
-    for await (const { perSecond, perCpuSecond } of measureTlsReads(make, ROUNDS)) {
-      table.add({ name, unit: 'ops/s', more: true }, make, perSecond);
-      table.add({ name: `${name}, a CPU second`, unit: 'ops', more: true }, make, perCpuSecond);
-    }
-  });
-}
-
 const measurements: Record<string, () => Promise<void>> = {
   'start-up': startUp,
   throughput,
-  tls,
   sessions,
   watchers,
   million,

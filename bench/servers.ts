@@ -1,4 +1,7 @@
-/** The servers that are measured: ours, and Apache ZooKeeper where it is installed. Each in a process and a folder of its own. */
+/**
+ * The servers that are measured: ours, and Apache ZooKeeper where it is installed. Each in a process and a folder of
+ * its own.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -23,10 +26,10 @@ const classPath =
     .map((name) => `/usr/share/java/${name}.jar`)
     .join(':');
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
-/** Clock ticks of the kernel's accounting, a second. */
+/** Clock ticks per second in the kernel's CPU accounting. */
 const TICKS_PER_SECOND = 100;
 
-/** What can be measured here. */
+/** Returns the server implementations that are installed. */
 export const makes = (): Make[] => {
   const [jar = ''] = classPath.split(':');
   return existsSync(jar) ? ['ours', 'Apache ZooKeeper'] : ['ours'];
@@ -102,7 +105,7 @@ export class MeasuredServer implements AsyncDisposable {
     return usageOf(this.pid);
   }
 
-  /** How many watches its clients have left. */
+  /** How many watches its clients have set. */
   async watchCount(): Promise<number> {
     return Number(/zk_watch_count\t(\d+)/.exec((await ask(this.port, 'mntr')) ?? '')?.[1]);
   }
