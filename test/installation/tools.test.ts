@@ -68,7 +68,9 @@ it.each([
 it('vite, for a server, into one file', async () => {
   const cwd = await project('vite', {
     'main.js': MODULE,
-    'vite.config.mjs': 'export default { ssr: { noExternal: true } };',
+    // The server imports its TLS code on demand, and by default Vite writes a separate file for that.
+    'vite.config.mjs':
+      'export default { ssr: { noExternal: true }, build: { rolldownOptions: { output: { codeSplitting: false } } } };',
   });
   await run(binary('vite'), ['build', '--ssr', 'main.js', '--outDir', '.', '--emptyOutDir=false'], { cwd });
   expect(await runAlone(cwd, 'main.mjs')).toBe(`${RIGHT}\n`);
