@@ -21,6 +21,7 @@ import {
 } from './load.ts';
 import { recipes } from './recipes.ts';
 import { type Make, MeasuredServer, makes } from './servers.ts';
+import { measureTlsReads } from './tls.ts';
 import { waiters } from './waiters.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 5);
@@ -198,9 +199,20 @@ async function million(): Promise<void> {
   });
 }
 
+async function tls(): Promise<void> {
+  const name = 'get over TLS, 50 x 20';
+  await inTurns(1, async (make, table) => {
+    for await (const { perSecond, perCpuSecond } of measureTlsReads(make, ROUNDS)) {
+      table.add({ name, unit: 'ops/s', more: true }, make, perSecond);
+      table.add({ name: `${name}, a CPU second`, unit: 'ops', more: true }, make, perCpuSecond);
+    }
+  });
+}
+
 const measurements: Record<string, () => Promise<void>> = {
   'start-up': startUp,
   throughput,
+  tls,
   sessions,
   watchers,
   million,
