@@ -44,7 +44,7 @@ function toConnection(socket: TLSSocket, handler: ConnectionHandler, handshake: 
       handshake.own = socket.getCertificate?.() ?? undefined;
     })
     .prependOnceListener('secure', () => {
-      handshake.peer = socket.getPeerCertificate(true);
+      handshake.peer = socket.getPeerCertificate(true) ?? undefined;
     })
     .once('secureConnect', () => {
       handshake.stage = 'secured';

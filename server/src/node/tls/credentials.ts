@@ -36,7 +36,8 @@ export function loadCredentials(name: string, given: ServerTlsOptions): Credenti
         usableProtocols(name, enabledProtocols, ciphersuites, certificate),
       ),
       ...(ciphersuites && { ciphers: toOpenSslCiphers(`${name}.ciphersuites`, [...ciphersuites]) }),
-      dhparam: 'auto',
+      // Bun has no DHE suites, and refuses this option.
+      ...(process.versions.bun === undefined && { dhparam: 'auto' }),
       // A resumed session would skip the check of a certificate that has expired since.
       secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
     };

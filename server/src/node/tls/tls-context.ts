@@ -177,5 +177,6 @@ function reportOf(socket: TLSSocket, { trusted }: Credentials): TlsReport {
   const isCurrent = Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
   const isTrusted = socket.authorized || (isCurrent && trusted.some((each) => each.raw.equals(raw)));
   const problem = isTrusted ? undefined : String(socket.authorizationError);
-  return { certificate: { ...certificateNames(raw), validFrom, validTo, problem } };
+  // In Deno, `raw` is a plain Uint8Array.
+  return { certificate: { ...certificateNames(Buffer.from(raw)), validFrom, validTo, problem } };
 }
