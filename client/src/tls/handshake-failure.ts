@@ -33,6 +33,8 @@ export function explainFailure(handshake: Handshake, cause: Error | undefined): 
 }
 
 function describeDistrust({ name, peer = {} }: Handshake, cause: Error): string {
+  // Bun and Deno don't always report the certificate that they refuse.
+  if (peer.subject === undefined) return `the server's certificate was refused: ${cause.message}`;
   const certificate = `the server's certificate ${toText(peer.subject)}`;
   const code = String(codeOf(cause));
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {

@@ -1,7 +1,7 @@
 /** Connections over TLS. Node verifies the server's chain and name before a connection opens, and nothing falls back to plain text. */
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { toError } from 'zookeeper-protocol-ts';
+import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
 import { SocketConnection, systemClock, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
@@ -56,7 +56,9 @@ function toConnection(socket: TLSSocket, handler: ConnectionHandler, handshake: 
     onOpen: () => handler.onOpen(),
     onBytes: (bytes) => handler.onBytes(bytes),
     onClose: (error) => {
-      if (handshake.stage === 'handshake' && socket.authorizationError) handshake.stage = 'distrusted';
+      // Deno reports a bad chain only by the error's code.
+      const isDistrusted = socket.authorizationError || /^(CERT_|UNABLE_TO_)|SELF_SIGNED/.test(String(codeOf(error)));
+      if (handshake.stage === 'handshake' && isDistrusted) handshake.stage = 'distrusted';
       handler.onClose(explainFailure(handshake, error));
     },
   });
