@@ -4,7 +4,7 @@
  * belong to a server without a quorum.
  */
 import { isError } from 'zookeeper-protocol-ts';
-import type { Connection, ConnectionHandler, HostAddress, Transport } from './transport.ts';
+import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from './transport.ts';
 
 export interface DialHandler extends ConnectionHandler {
   /**
@@ -34,6 +34,16 @@ export class Dialer {
   hasUntried(host: string): boolean {
     const known = this.#hosts.get(host);
     return known !== undefined && known.tried.size < known.count;
+  }
+
+  /** A transport that resolves the host only to the address of the last attempt. */
+  pinnedTo(host: string, clock: Clock): Transport {
+    const address = [...(this.#hosts.get(host)?.tried ?? [])].at(-1);
+    if (address === undefined) return this.#transport;
+    return {
+      connect: (...args) => this.#transport.connect(...args),
+      resolve: (_host, done) => clock.soon(() => done([address])),
+    };
   }
 
   /** An address that refuses the connection costs no attempt if the host has another. */

@@ -82,6 +82,7 @@ const WRITE_BYTES_MAX = 1 << 20;
 const REPLY_ENVELOPE_BYTES = 16 + 4 + 68;
 
 export class Session {
+  readonly #options: SessionOptions;
   readonly #hosts: HostList;
   readonly #ports: Ports;
   readonly #dialer: Dialer;
@@ -127,6 +128,7 @@ export class Session {
 
   /** Starts connecting. Nothing is called back before it has returned. */
   constructor(options: SessionOptions) {
+    this.#options = options;
     this.#ports = options.ports;
     this.#dialer = new Dialer(options.ports);
     this.#handler = options.handler;
@@ -208,6 +210,19 @@ export class Session {
   /** Sets watches for reads that were already answered. */
   leaveWatches(watches: readonly SetWatches2Request[]): void {
     for (const each of watches) this.submit(this.#toWatchRequest(each));
+  }
+
+  /** Opens another session on the current server, with the same credentials. Undefined without a connection. */
+  openSibling(handler: SessionHandler): Session | undefined {
+    if (this.#phase.kind !== 'connected' || this.#closing !== undefined) return undefined;
+    const { address } = this.#phase.link;
+    const ports = { ...this.#ports, transport: this.#dialer.pinnedTo(address.host, this.#ports.clock) };
+    const fresh = { namedHosts: undefined, session: undefined, former: undefined };
+    const sibling = new Session({ ...this.#options, ...fresh, hosts: [address], ports, handler });
+    for (const { scheme, auth } of this.#credentials) {
+      sibling.addCredential({ scheme, auth, onAccepted: () => undefined, onFailure: () => undefined });
+    }
+    return sibling;
   }
 
   #toWatchRequest(watches: SetWatches2Request): SessionRequest {

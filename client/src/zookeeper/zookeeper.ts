@@ -83,6 +83,7 @@ import {
   type VersionOptions,
   type WatchOptions,
 } from './options.ts';
+import { PersistentWatchProbe } from './persistent-watch-probe.ts';
 
 export interface ZooKeeperOptions {
   /** `host[:port],host[:port],…[/chroot]`. The chroot is not created. */
@@ -172,6 +173,7 @@ export class ZooKeeper implements AsyncDisposable {
   readonly #chroot: Chroot;
   readonly #watches = new WatchRegistry();
   readonly #persistentWatches: PersistentWatchSupport;
+  readonly #watchProbe: PersistentWatchProbe;
   readonly #deliveries: Deliveries;
   readonly #events: EventSource<{ session: [state: KeeperState] }>;
   readonly #logger: Logger;
@@ -238,6 +240,7 @@ export class ZooKeeper implements AsyncDisposable {
         },
       },
     });
+    this.#watchProbe = new PersistentWatchProbe(this.#session, this.#persistentWatches);
   }
 
   // The session.
@@ -521,6 +524,14 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   /**
+   * Whether the current server accepts {@link addWatch}. It asks in a separate, short session, because ZooKeeper 3.5
+   * closes the connection when it refuses. Resolves to false if the server can't be asked.
+   */
+  supportsPersistentWatches(): Promise<boolean> {
+    return this.#watchProbe.run();
+  }
+
+  /**
    * Removes watches. Their watchers receive no further changes, whatever the server does. Each receives one event
    * (`DataWatchRemoved`, `ChildWatchRemoved`, `PersistentWatchRemoved`), as in Java. Resolves when the server has
    * dropped the unneeded watch, or has lost it with the connection. A watch that a pending call is about to set is not
@@ -702,6 +713,7 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   #onState(state: KeeperState): void {
+    this.#watchProbe.reset();
     logSessionState(this.#logger, state, this);
     const { sessionId, server, connectString } = this;
     publishSession(() => ({ state: keeperStateName(state), sessionId, server, connectString }));
