@@ -108,6 +108,8 @@ export async function writeIfUnchanged(
       return true;
     } catch (error) {
       if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;
+      // The server checks the mark before the version. After an earlier success it would have refused the mark.
+      if (hasCode(error, 'BAD_VERSION')) return false;
       // The server orders a refused transaction like any other, so this read sees all earlier writes.
       return (await client.checkExists(mark, { signal })) !== undefined;
     }
