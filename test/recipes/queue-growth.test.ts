@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import {
+  DistributedAtomicLong,
   DistributedDelayQueue,
   DistributedIdQueue,
   DistributedPriorityQueue,
@@ -49,6 +50,29 @@ describe('ten consumers', () => {
       expect(requests.length / all.length).toBeLessThan(max);
     },
   );
+
+  // A write takes about 4 ms here. One worker finishes 25 jobs per second.
+  it.each([
+    ['at-least-once', 170],
+    ['at-most-once', 130],
+  ] as const)('with jobs of 20 to 50 ms all work, %s, and finish over %d per second', async (delivery, rate) => {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    await run.perform(() => Promise.all(numbers(400).map((value) => queue.put(value))));
+    const workers = (await moreClients(run, 10)).map((client) => {
+      const worker = { jobs: 0 };
+      const work = async (value: string) => {
+        await new Promise<void>((resolve) => client.clock.after(20 + ((Number(value) * 13) % 31), resolve));
+        worker.jobs++;
+      };
+      newQueue(client).queue.onMessage(work, { delivery });
+      return worker;
+    });
+    await run.runFor(1500);
+    const shares = workers.map(({ jobs }) => jobs);
+    expect(shares.reduce((sum, jobs) => sum + jobs) / 1.5).toBeGreaterThan(rate);
+    expect(Math.min(...shares)).toBeGreaterThanOrEqual(8);
+  });
 
   it('that are idle do not all try each new item, and the last of them needs a second at most', async () => {
     const run = await connected();
@@ -187,4 +211,17 @@ it('eight producers exceed maxItems by two items each at most, keep their order,
   for (const index of numbers(8))
     expect(got.filter((each) => each[0] === index)).toEqual(numbers(20).map((value) => `${index}:${value}`));
   expect(listsAmong(requests)).toBeLessThan(40);
+});
+
+it('a conflict over an atomic value costs two requests', async () => {
+  const run = await connected();
+  await run.perform(() => new DistributedAtomicLong(run.client, '/count').initialize(0n));
+  const counters = (await moreClients(run, 5)).map((client) => new DistributedAtomicLong(client, '/count'));
+  await run.runFor(100);
+  const requests = countRequests();
+  const results = await run.perform(() => Promise.all(counters.map((counter) => counter.increment())));
+  await run.runFor(100);
+  const conflicts = results.reduce((sum, { stats }) => sum + stats.optimisticTries - 1, 0);
+  expect(conflicts).toBeGreaterThan(0);
+  expect(requests.length).toBe(3 * counters.length + 2 * conflicts);
 });

@@ -66,6 +66,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   #hasNewPoll = false;
   /** The path of the item whose deletion is under way. */
   #deleting: string | undefined;
+  /** When the last item was handed out. The program works on it until its next call. */
+  #handedOutAt: number | undefined;
   #isClosed = false;
 
   constructor(client: CuratorFramework, path: string) {
@@ -175,6 +177,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     const { signal } = call;
     if (this.#isClosed) throw this.#closedError();
     this.#gauge.onUse();
+    if (this.#handedOutAt !== undefined) this.#view?.onWorked(this.#handedOutAt);
+    this.#handedOutAt = undefined;
     return new Promise((resolve, reject) => {
       let grace: Timer | undefined;
       const leaving =
@@ -250,6 +254,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
       await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
       isGone = true;
       view.onSuccess(startedAt);
+      this.#handedOutAt = client.clock.now();
       const [taker] = this.#takers;
       if (taker !== undefined) taker.resolve(data);
       // The reply came after the last taker had given up. The item gets a new name: the sequence may have restarted.

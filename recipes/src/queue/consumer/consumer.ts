@@ -81,6 +81,8 @@ interface Slot<T> {
   held: Ownership | undefined;
   /** Messages not delivered yet. Undefined until the server has replied. */
   messages: QueueMessage<T>[] | undefined;
+  /** When its first message was handed out, by the monotonic clock. */
+  handedOutAt?: number;
   /** Stores the last `count` messages again. Used when the znode is already deleted. */
   storeAgain: (count: number) => Promise<void>[];
 }
@@ -368,7 +370,11 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     slot.held = of.held;
     // The messages of a deleted znode can be settled independently.
     const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
-    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, items, hasErrorPath }).messages);
+    const settle: typeof of.settle = (settlement) => {
+      if (slot.handedOutAt !== undefined) slot.session.view.onWorked(slot.handedOutAt);
+      return of.settle(settlement);
+    };
+    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, settle, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
@@ -427,6 +433,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
         continue;
       }
       const value = slot.messages.shift();
+      slot.handedOutAt ??= this.#queue.client.clock.now();
       if (slot.messages.length === 0) {
         this.#shiftPending();
         if (slot.held === undefined) this.#vacate(slot);

@@ -20,6 +20,7 @@ import {
   type WatchedEvent,
 } from 'zookeeper-client-ts';
 import { Backoff } from '../../conflict-backoff.ts';
+import { WakeUp } from '../../wake-up.ts';
 import { removeWatcher } from './child-watch.ts';
 import { MARK_PREFIX } from './exactly-once.ts';
 import { QueueIndex } from './item-index.ts';
@@ -44,6 +45,12 @@ export interface ViewUser {
 
 /** A shorter list costs about as much as a few events. */
 const LONG_QUEUE_ITEMS = 32;
+/** A probe may fail for a passing reason, such as the server's limit of connections. */
+const PROBE_AGAIN_MS = 5_000;
+/** A slower probe continues in the background, so that it does not stop the queue. */
+const PROBE_WAIT_MS = 250;
+/** A client that has lost this many attempts and won none skips its next pauses. */
+const NEWCOMER_COLLISIONS = 8;
 
 const views = new WeakMap<CuratorFramework, Map<string, QueueView[]>>();
 
@@ -54,12 +61,15 @@ export class QueueView {
   readonly #users = new Set<ViewUser>();
   readonly #backoff: Backoff;
   readonly #stopListening: readonly (() => void)[];
-  /** Starts as `listing` on each connection. */
-  #mode: 'listing' | 'live' | 'refused' = 'listing';
+  /** Each connection starts at `listing`. In all modes but `live`, the view uses lists. */
+  #mode: 'listing' | 'probing' | 'supported' | 'live' | 'refused' = 'listing';
+  #nextProbeAt = Number.NEGATIVE_INFINITY;
   #outages = 0;
   #isOutdated = true;
   #isContended = false;
   #hasJustCollided = false;
+  #hasSucceeded = false;
+  #collisions = 0;
   #needsEveryChange = false;
   #refreshing: Promise<void> | undefined;
   /** Events that arrived while a list was under way. The list may be older than they are. */
@@ -69,7 +79,7 @@ export class QueueView {
     this.#client = client;
     this.#queue = queue;
     this.#backoff = new Backoff(client);
-    this.#stopListening = [client.on('state', this.#onOutage), client.on('lifecycle', this.#onOutage)];
+    this.#stopListening = [client.on('state', this.#onState), client.on('lifecycle', this.#onOutage)];
   }
 
   /** The user has to call {@link exit} in the end. */
@@ -109,7 +119,7 @@ export class QueueView {
 
   /** Whether {@link refresh} has to finish before the next item is chosen. */
   get needsRefresh(): boolean {
-    return this.#refreshing !== undefined || this.#shouldBecomeLive;
+    return this.#refreshing !== undefined || this.#shouldProbe || this.#mode === 'supported';
   }
 
   /** Whether another client has taken an item that this one tried to take. */
@@ -154,8 +164,8 @@ export class QueueView {
   /** How long to wait before trying the next free item: until it is due, then for the backoff. Infinite without one. */
   waitMsFor(item: ItemName | undefined): number {
     const dueInMs = (item?.dueAt ?? Number.POSITIVE_INFINITY) - this.#client.clock.wallTime();
-    // Only a live view learns during a pause what others take.
-    if (dueInMs <= 0) return this.#mode === 'live' ? this.#backoff.remainingMs() : 0;
+    // A pause helps only if the view learns meanwhile what others take.
+    if (dueInMs <= 0) return this.#mode === 'live' || this.#mode === 'probing' ? this.#backoff.remainingMs() : 0;
     this.#backoff.onIdle();
     return dueInMs;
   }
@@ -163,6 +173,7 @@ export class QueueView {
   /** An attempt has got its item. @param startedAt by the monotonic clock */
   onSuccess(startedAt: number): void {
     this.#hasJustCollided = false;
+    this.#hasSucceeded = true;
     this.#backoff.onSuccess(startedAt);
   }
 
@@ -171,6 +182,15 @@ export class QueueView {
     this.#isContended = true;
     this.#hasJustCollided = true;
     this.#backoff.onCollision(startedAt);
+    // Busy workers compete without pauses. Long pauses would keep a new worker from its first job.
+    if (this.#hasSucceeded) return;
+    this.#backoff.shorten();
+    if (++this.#collisions === NEWCOMER_COLLISIONS) this.#backoff.hurry();
+  }
+
+  /** The program has finished a message. @param startedAt when it received the message, by the monotonic clock */
+  onWorked(startedAt: number): void {
+    this.#backoff.onWorked(this.#client.clock.now() - startedAt);
   }
 
   /** Ends a claim. Unless the item is gone, it returns to its place. */
@@ -194,15 +214,16 @@ export class QueueView {
     return lockPath === undefined ? [path] : [path, lockPath];
   }
 
-  get #shouldBecomeLive(): boolean {
+  get #shouldProbe(): boolean {
     const isLong = this.#needsEveryChange && this.items.size >= LONG_QUEUE_ITEMS;
-    return this.#mode === 'listing' && (this.#isContended || isLong);
+    return this.#mode === 'listing' && (this.#isContended || isLong) && this.#client.clock.now() >= this.#nextProbeAt;
   }
 
   async #refresh(): Promise<void> {
     if (this.#users.size === 0) return;
     try {
-      if (this.#shouldBecomeLive) await this.#becomeLive();
+      if (this.#shouldProbe) await this.#probe();
+      if (this.#mode === 'supported') await this.#becomeLive();
       if (this.#isOutdated) await this.#list();
     } catch (error) {
       this.#isOutdated = true;
@@ -210,6 +231,21 @@ export class QueueView {
     } finally {
       this.#overtaking = undefined;
     }
+  }
+
+  async #probe(): Promise<void> {
+    const { zookeeper, clock } = this.#client;
+    const outages = this.#outages;
+    this.#mode = 'probing';
+    const answered = new WakeUp(clock);
+    void zookeeper.supportsPersistentWatches().then((isSupported) => {
+      answered.call();
+      if (outages !== this.#outages) return;
+      this.#mode = isSupported ? 'supported' : 'listing';
+      if (!isSupported) this.#nextProbeAt = clock.now() + PROBE_AGAIN_MS;
+      this.#notify();
+    });
+    await answered.sleep({ timeoutMs: PROBE_WAIT_MS });
   }
 
   async #becomeLive(): Promise<void> {
@@ -274,9 +310,18 @@ export class QueueView {
     if (this.#mode !== 'live') this.outdate();
   };
 
+  readonly #onState = (): void => {
+    this.#onOutage();
+    if (this.#client.connected) return;
+    // Otherwise the client would restore the watches on the next server, which may be an older one.
+    const removal = { watcher: this.#onEvent, report: (error: unknown) => this.#client.reportError(error) };
+    for (const folder of this.#folders) void removeWatcher(this.#client, folder, removal);
+  };
+
   readonly #onOutage = (): void => {
     this.#outages++;
     this.#mode = 'listing';
+    this.#nextProbeAt = Number.NEGATIVE_INFINITY;
     this.outdate();
   };
 
