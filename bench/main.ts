@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|leaks …]`.
+ * `npm run bench [-- start-up|throughput|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|workers|leaks …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -22,6 +22,7 @@ import {
 import { recipes } from './recipes.ts';
 import { type Make, MeasuredServer, makes } from './servers.ts';
 import { waiters } from './waiters.ts';
+import { workers } from './workers.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? 5);
 
@@ -208,6 +209,7 @@ const measurements: Record<string, () => Promise<void>> = {
   recipes: () => recipes(ROUNDS),
   growth,
   waiters,
+  workers,
   goals: () => goals(ROUNDS),
   ensemble: () => ensembles(ROUNDS),
   leaks: async () => {
