@@ -432,7 +432,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   #readOpening(): void {
-    if (startsTlsHandshake(this.#frames.peek(2))) return this.close(this.#owner.unexpectedTls);
+    if (startsTlsHandshake(this.#frames.peek(2))) return this.close(`unreadable bytes: ${this.#owner.unexpectedTls}`);
     const word = fourLetterWordIn(this.#frames.peek(FOUR_LETTER_WORD_BYTES));
     if (word !== undefined) return this.#readWord(word);
     const frame = this.#frames.nextReader();
