@@ -162,7 +162,7 @@ const dumpFile = async (script: string, ...args: string[]): Promise<string> =>
 
 const startOurs = (
   dataDir: string,
-  options: { snapshotCompression?: 'gz' | 'snappy' } = {},
+  options: { snapshotCompression?: 'gz' | 'snappy'; sessionSecretEnabled?: boolean } = {},
 ): Promise<ZooKeeperServer> =>
   ZooKeeperServer.start({
     dataDir,
@@ -271,32 +271,34 @@ describe.skipIf(missing !== undefined)('the data folder', () => {
     await java.restart();
   });
 
-  it.each([{}, { snapshotCompression: 'gz' as const }, { snapshotCompression: 'snappy' as const }])(
-    'of ours (%o) is opened by Java: same tree, stats, ACLs, sessions and digest',
-    async (options) => {
-      const folder = join(root, `ours-${options.snapshotCompression ?? 'plain'}`);
-      const ours = await startOurs(folder, options);
-      const { session } = await work(ours.address.port, 13);
-      const seen = await dump(ours.address.port);
-      // A copy is what kill -9 leaves; the server goes on.
-      await copyOf(folder, `${folder}-killed`);
-      await ours.close();
-      for (const left of [folder, `${folder}-killed`]) {
-        await openWithJava(left);
-        expect(await dump(java.port)).toEqual(seen);
-        const again = await RawConnection.open(java.port);
-        const { sessionId } = await again.connect({ ...session, timeoutMs: SESSION_MS });
-        expect(sessionId).toBe(session.sessionId);
-        again.destroy();
-        // It wrote a snapshot when it started: the digest in it is that of the tree which it made of our files.
-        const name = await newestSnapshot(javaFolder);
-        const written = snapshotIn(javaFolder, name);
-        const { database } = await recovered(left);
-        expect(written.zxid).toBe(database.lastZxid);
-        expect(written.digest).toEqual({ zxid: database.lastZxid, digest: database.tree.digest });
-      }
-    },
-  );
+  it.each([
+    {},
+    { snapshotCompression: 'gz', sessionSecretEnabled: false },
+    { snapshotCompression: 'snappy', sessionSecretEnabled: false },
+  ])('of ours (%o) is opened by Java: same tree, stats, ACLs, sessions and digest', async (options) => {
+    const folder = join(root, `ours-${options.snapshotCompression ?? 'plain'}`);
+    const ours = await startOurs(folder, options);
+    const { session } = await work(ours.address.port, 13);
+    const seen = await dump(ours.address.port);
+    // A copy is what kill -9 leaves; the server goes on.
+    await copyOf(folder, `${folder}-killed`);
+    await ours.close();
+    for (const left of [folder, `${folder}-killed`]) {
+      await openWithJava(left);
+      expect(await dump(java.port)).toEqual(seen);
+      const again = await RawConnection.open(java.port);
+      const { sessionId } = await again.connect({ ...session, timeoutMs: SESSION_MS });
+      // Java has the session, but can't check a password that comes from our secret.
+      expect(sessionId).toBe(options.sessionSecretEnabled === false ? session.sessionId : 0n);
+      again.destroy();
+      // It wrote a snapshot when it started: the digest in it is that of the tree which it made of our files.
+      const name = await newestSnapshot(javaFolder);
+      const written = snapshotIn(javaFolder, name);
+      const { database } = await recovered(left);
+      expect(written.zxid).toBe(database.lastZxid);
+      expect(written.digest).toEqual({ zxid: database.lastZxid, digest: database.tree.digest });
+    }
+  });
 
   /** What a tool of ours prints. */
   const printed = async (run: (output: ToolOutput) => number | Promise<number>): Promise<string> => {
