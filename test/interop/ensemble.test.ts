@@ -228,7 +228,7 @@ describe.skipIf(missing !== undefined).each([
     }
     const data = Buffer.from('nobody else has heard of this');
     const lonely = connection.call(operations.create, { path: '/lonely', data, acl: OPEN_ACL, flags: 0 });
-    await expect.poll(() => logsOf(three), { interval: 20 }).toContain(data.toString());
+    await expect.poll(() => hasLogged(three, data), { interval: 20 }).toBe(true);
     await three.kill();
     await expect(lonely).rejects.toThrow('closed');
     // They must not read it either, from what waits in their sockets.
@@ -241,7 +241,7 @@ describe.skipIf(missing !== undefined).each([
     const tree = await expectOneTree(ensemble, acknowledged);
     expect(tree['/lonely']).toBeUndefined();
     expect(await sinceThen(three, before)).toContain(LEARNS[third].trunc);
-    expect(await logsOf(three)).not.toContain(data.toString());
+    expect(await hasLogged(three, data)).toBe(false);
   });
 
   it('has the same digest on every disk in the end', async () => {
@@ -249,9 +249,9 @@ describe.skipIf(missing !== undefined).each([
   });
 });
 
-/** All that is in a member's transaction logs. */
-async function logsOf(member: EnsembleMember): Promise<string> {
+/** Returns only a verdict: a matcher that prints the preallocated logs crashes the test process. */
+async function hasLogged(member: EnsembleMember, data: Buffer): Promise<boolean> {
   const folder = join(member.folder, 'data', 'version-2');
   const names = (await readdir(folder)).filter((name) => name.startsWith('log.'));
-  return (await Promise.all(names.map((name) => readFile(join(folder, name), 'latin1')))).join('');
+  return (await Promise.all(names.map((name) => readFile(join(folder, name))))).some((log) => log.includes(data));
 }
