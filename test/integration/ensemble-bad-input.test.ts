@@ -82,7 +82,7 @@ describe('an ensemble of three processes', () => {
   it.each([
     ['the words of another protocol', HTTP, 'unreadable: '],
     ['an unknown version', introduction(-65_537n, 1), 'unreadable: an election protocol of version -65537'],
-    ['an address without end', introduction(-65_536n, 1, 2 ** 30), 'unreadable: an address'],
+    ['an address without end', introduction(-65_536n, 1, 2 ** 30), 'unreadable: an invalid address length'],
     ['a message without end', Buffer.concat([introduction(-65_536n, 9), Buffer.alloc(4, 0x7f)]), 'unreadable: '],
     [
       'a message that is none',
