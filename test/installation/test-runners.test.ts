@@ -77,8 +77,13 @@ test('opens', async () => {
   it('when it is killed', async () => {
     const hanging = `${open}\n  console.log('hangs');\n  await new Promise(() => undefined);\n});`;
     const cwd = await writeTests(`killed-${name.replace(':', '-')}`, runner, { a: hanging, b: hanging });
+    let isKilled = false;
     const { passes } = await runTests(runner.command, cwd, (output, pid) => {
-      if (output.includes('hangs')) process.kill(pid, 'SIGKILL');
+      if (isKilled || !output.includes('hangs')) return;
+      isKilled = true;
+      // vitest 3 leaves its worker behind if it dies while the two exchange messages, even in a project without our package.
+      if (name === 'vitest') setTimeout(() => process.kill(pid, 'SIGKILL'), 1000);
+      else process.kill(pid, 'SIGKILL');
     });
     expect(passes).toBe(false);
   });
