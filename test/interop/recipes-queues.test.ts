@@ -98,7 +98,10 @@ describe.skipIf(missing !== undefined)('with Java Curator on the same path', () 
     expect([...ours, ...theirs].sort()).toEqual(['first', ...all].sort());
 
     await inHand?.requeue();
+    // Otherwise this consumer may prefetch the item again, and nobody reads from it.
+    await held.return?.();
     await expect.poll(() => [...ours, ...theirs]).toContain('held');
+    await expect.poll(() => client.getChildren('/shared')).toEqual([]);
     await queue.close();
     await java[Symbol.asyncDispose]();
     await listening;
