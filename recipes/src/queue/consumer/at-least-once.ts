@@ -17,7 +17,6 @@
  * - Unreadable items are not lost: they go to `errorPath`, or stay. (Curator's consumer deletes them.)
  */
 import {
-  type CuratorFramework,
   EventType,
   hasCode,
   isRetryable,
@@ -34,14 +33,12 @@ import { refusedAt } from '../item/exactly-once.ts';
 import { decodeAttempts, encodeItems } from '../item/item-format.ts';
 import type { ItemName } from '../item/item-names.ts';
 import type { Settlement } from '../item/message.ts';
+import { deleteLock } from './delete-lock.ts';
 import { type DeliveryScope, type ItemTaker, storeAgain, storeItem, type Taken } from './delivery.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
 /** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
 const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED']);
-
-/** The pause between attempts to delete a lock while disconnected, in ms. */
-const PAUSE_MS = 1_000;
 
 export class AtLeastOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
@@ -143,15 +140,9 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
   /** Deletes the lock that a request with an unknown outcome may have created. */
   async #clear({ path }: ItemLock<T>): Promise<void> {
     const { client } = this.#scope;
-    for (;;) {
-      try {
-        if (this.#isOurs(await client.getData(path, { decompressed: false }))) await client.delete(path);
-        return;
-      } catch (error) {
-        if (!isRetryable(error)) return;
-        await pause(client);
-      }
-    }
+    const isOurs = async () => this.#isOurs(await client.getData(path, { decompressed: false }));
+    // There is no such lock, or it ends with its session. The caller reports the original error.
+    await deleteLock(client, path, isOurs).catch(() => undefined);
   }
 
   #isOurs({ data, stat }: ZnodeData): boolean {
@@ -181,9 +172,6 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
     }
   }
 }
-
-const pause = ({ clock }: CuratorFramework): Promise<void> =>
-  new Promise((resolve) => void clock.after(PAUSE_MS, resolve));
 
 const isSessionOver = (error: unknown): boolean => hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED');
 
@@ -220,7 +208,7 @@ class ItemLock<T> {
   /** Lock and item are gone. */
   #isOver = false;
   #retryAt: number | undefined;
-  /** We may have released the item for a retry, so a lock of this name may belong to another consumer. */
+  /** We may have deleted our lock already, so a lock of this name may belong to another consumer. */
   #mayBeOthers = false;
 
   constructor(scope: DeliveryScope<T>, item: ItemName, ending: TransactionBatches) {
@@ -293,7 +281,7 @@ class ItemLock<T> {
     const reason: unknown = this.#held?.signal.reason;
     if (hasCode<OwnershipLostError>(reason, 'OWNERSHIP_LOST') && !doubts.has(reason.reason)) throw reason;
     this.#isEnding = true;
-    this.#mayBeOthers = retry !== undefined;
+    this.#mayBeOthers ||= retry !== undefined;
     this.#underWay = this.#end(storing, retry);
     try {
       await this.#underWay;
@@ -342,34 +330,26 @@ class ItemLock<T> {
   async #delete(): Promise<void> {
     const { client, onLeft, report } = this.#scope;
     this.#isEnding = true;
-    const deleted = this.#deleteUnlessOver(client)
+    const deleted = this.#deleteUnlessOver()
       // The lock has expired with its session, or stays until it does. We can only report the error.
       .catch((error: unknown) => (isSessionOver(error) ? undefined : report(error, this.itemPath)))
       .then(() => onLeft(this.item.name, this.#retryAt));
     await doneUnlessOffline(client, deleted);
   }
 
-  async #deleteUnlessOver(client: CuratorFramework): Promise<void> {
+  async #deleteUnlessOver(): Promise<void> {
     // The caller that settled the message receives this error.
     await this.#underWay?.catch(() => undefined);
     // Once our lock is gone, a lock of that name may belong to another consumer.
-    if (!this.#isOver && this.#fired !== EventType.NodeDeleted) await this.#deleteInSession(client);
+    if (!this.#isOver && this.#fired !== EventType.NodeDeleted) await this.#deleteOurs();
   }
 
-  async #deleteOurs(): Promise<void> {
+  #deleteOurs(): Promise<void> {
     const { client } = this.#scope;
-    const stat = await client.checkExists(this.path);
-    if (stat?.czxid === this.#held?.token) await client.delete(this.path, { quietly: true });
-  }
-
-  async #deleteInSession(client: CuratorFramework): Promise<void> {
-    for (;;) {
-      try {
-        return await (this.#mayBeOthers ? this.#deleteOurs() : client.delete(this.path, { quietly: true }));
-      } catch (error) {
-        if (!isRetryable(error)) throw error;
-        await pause(client);
-      }
-    }
+    return deleteLock(client, this.path, async () => {
+      const mayBeOthers = this.#mayBeOthers;
+      this.#mayBeOthers = true;
+      return !mayBeOthers || (await client.checkExists(this.path))?.czxid === this.#held?.token;
+    });
   }
 }

@@ -1,0 +1,29 @@
+import { type CuratorFramework, isRetryable } from 'zookeeper-client-ts';
+
+/** The pause between attempts while disconnected, in ms. */
+const PAUSE_MS = 1_000;
+
+/**
+ * Deletes the lock of an item, and asks `isOurs` before each attempt. The client must not retry by itself: after a lost
+ * reply our lock may be gone, and another consumer may have created one of the same name.
+ */
+export async function deleteLock(
+  client: CuratorFramework,
+  path: string,
+  isOurs: () => Promise<boolean>,
+): Promise<void> {
+  for (;;) {
+    const connection = new AbortController();
+    const stopListening = client.zookeeper.on('session', () => connection.abort());
+    try {
+      if (await isOurs()) await client.delete(path, { quietly: true, signal: connection.signal });
+      return;
+    } catch (error) {
+      if (error === connection.signal.reason) continue;
+      if (!isRetryable(error)) throw error;
+      await new Promise<void>((resolve) => client.clock.after(PAUSE_MS, resolve));
+    } finally {
+      stopListening();
+    }
+  }
+}
