@@ -327,9 +327,9 @@ describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s'
     const marks: Marks = new Map();
     const problems: string[] = [];
     for (const message of messages) {
-      // The way falls silent, and the next connection is of no use either. The server may not have noticed yet when the client is back.
+      // The connection falls silent, and so do the next two. The server may not have noticed yet when the client is back.
       const silence = { direction: 'request', message: 1, connection: 2, kind: 'half-open' } as const;
-      const faults: MessageFault[] = [{ ...message, kind: 'half-open' }, silence];
+      const faults: MessageFault[] = [{ ...message, kind: 'half-open' }, silence, { ...silence, connection: 3 }];
       const report = await runProgram(mode, faults, marks);
       for (const problem of report.problems) problems.push(`${describeFaults(faults)}: ${problem}`);
     }

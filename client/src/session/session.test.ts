@@ -506,6 +506,40 @@ describe('time', () => {
   });
 });
 
+describe('the only server accepts a connection and does not answer', () => {
+  /** The handshake goes out with 27 s of the session left. */
+  function loseFirstHandshake({ machine }: ReturnType<typeof startConnected>) {
+    machine.link.fail();
+    machine.advance(3000);
+    const silent = machine.link;
+    silent.open();
+    machine.advance(8999);
+    expect(silent.closed).toBe(false);
+    machine.advance(1);
+    expect(silent.closed).toBe(true);
+    expect(machine.link).not.toBe(silent);
+  }
+
+  test('the client asks again after a third of the time left, in each outage, and keeps its session', () => {
+    const started = startConnected();
+    for (let outage = 0; outage < 2; outage++) {
+      loseFirstHandshake(started);
+      started.machine.link.accept();
+      expect(started.session.state).toBe('CONNECTED');
+    }
+  });
+
+  test('the second handshake may take the rest of the session', () => {
+    const started = startConnected();
+    loseFirstHandshake(started);
+    const slow = started.machine.link;
+    slow.open();
+    started.machine.advance(17_000);
+    slow.receive(accepted());
+    expect(started.session.state).toBe('CONNECTED');
+  });
+});
+
 describe('leaseEnd', () => {
   test('is -Infinity before the first connection', () => {
     const { machine, session } = startSession();

@@ -131,6 +131,8 @@ export class Session {
   /** Present while connected to a read-only server. */
   #probe: ReadWriteProbe | undefined;
   #hasReachedServer = false;
+  /** Whether an unanswered handshake was cut short since the last connection. */
+  #hasRepeatedHandshake = false;
   readonly #failures = new Map<string, Error>();
   #toldState: KeeperState | undefined;
   #timer: Timer | undefined;
@@ -330,7 +332,7 @@ export class Session {
     });
     const now = this.#ports.clock.now();
     link.connection.write(this.#writer.take());
-    this.#phase = { kind: 'handshake', link, sentAt: now, until: now + this.#connectTimeoutMs() };
+    this.#phase = { kind: 'handshake', link, sentAt: now, until: now + this.#handshakeTimeoutMs(now) };
     this.#arm();
   }
 
@@ -442,6 +444,7 @@ export class Session {
     this.#isEnsembleSession ||= !readOnly;
     this.#hosts.onConnected(link.address);
     this.#failures.clear();
+    this.#hasRepeatedHandshake = false;
     const connected: Connected = {
       kind: 'connected',
       link,
@@ -595,10 +598,25 @@ export class Session {
 
   /** The time limit for opening a connection. It applies again to the server's first reply. */
   #connectTimeoutMs(): number {
-    const addresses = this.#hosts.hosts.reduce((sum, { host }) => sum + this.#dialer.addressCount(host), 0);
     const isFirst = this.#lastContact === Number.NEGATIVE_INFINITY;
     const timeoutMs = isFirst ? Math.min(this.#timeoutMs, this.#connectionTimeoutMs) : this.#timeoutMs;
-    return Math.floor(timeoutMs / addresses);
+    return Math.floor(timeoutMs / this.#addressCount());
+  }
+
+  /**
+   * A starting Apache server can accept a connection and never answer. With a single address, that attempt would last
+   * longer than the session. Only one handshake per outage is cut short, so that a slow server still gets its time.
+   */
+  #handshakeTimeoutMs(now: number): number {
+    return this.#mayRepeatHandshake(now) ? Math.ceil((this.leaseEnd - now) / 3) : this.#connectTimeoutMs();
+  }
+
+  #mayRepeatHandshake(now: number): boolean {
+    return !this.#hasRepeatedHandshake && now < this.leaseEnd && this.#addressCount() === 1;
+  }
+
+  #addressCount(): number {
+    return this.#hosts.hosts.reduce((sum, { host }) => sum + this.#dialer.addressCount(host), 0);
   }
 
   #arm(): void {
@@ -674,10 +692,14 @@ export class Session {
       case 'opening':
       case 'closingFormer':
       case 'handshake':
-      case 'authenticating':
+      case 'authenticating': {
         if (now < phase.until) return false;
-        this.#drop(phase.link, new Error(`no ${phase.kind === 'opening' ? 'connection' : 'answer'} in time`));
+        const repeats = phase.kind === 'handshake' && this.#mayRepeatHandshake(now);
+        this.#hasRepeatedHandshake ||= repeats;
+        const error = new Error(`no ${phase.kind === 'opening' ? 'connection' : 'answer'} in time`);
+        this.#drop(phase.link, error, repeats ? phase.link.address : undefined);
         return true;
+      }
       case 'connected': {
         const stalledMs = Math.floor(now - this.#timerDueAt);
         const hasStalled = stalledMs > STALL_MS_MIN;
@@ -703,7 +725,7 @@ export class Session {
 
   /**
    * The connection, or the attempt, is over; the session is not.
-   * @param to the host to try next without a pause, for a deliberate move
+   * @param to the host to try next without a pause
    */
   #drop(link: Link, error: Error, to?: HostAddress): void {
     if (!this.#isCurrent(link)) return;
