@@ -1,4 +1,4 @@
-/** Each way to install the package, as each kind of user, in an empty folder: the README's program and the commands work there. */
+/** Installs the package in an empty folder, as root and as an ordinary user, and runs the README's program and commands. */
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,6 +39,10 @@ describe.each(users)('%s', (_, uid) => {
     'a tarball': () => inject('tarball'),
   };
 
+  // Each installation from git builds the whole package. Two users take one form of the URL each.
+  const leftToTheOther = uid === undefined ? 'a git URL with a commit' : 'a git URL';
+  const ways = Object.entries(sources).filter(([name]) => users.length === 1 || name !== leftToTheOther);
+
   beforeAll(async () => {
     await mkdir(home, { recursive: true });
     await run('git', ['clone', '--quiet', '--bare', root, repository], { cwd: folder });
@@ -46,7 +50,7 @@ describe.each(users)('%s', (_, uid) => {
     if (uid !== undefined) await run('chown', ['-R', String(uid), home], { cwd: folder });
   });
 
-  it.for(Object.entries(sources))('installs from %s', async ([name, source], context) => {
+  it.for(ways)('installs from %s', async ([name, source], context) => {
     const cwd = await write(join(home, name.replaceAll(' ', '-')), {
       'package.json': { private: true },
       'main.mjs': program,
