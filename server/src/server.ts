@@ -15,6 +15,7 @@ import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
 import type { ServerView } from './admin/server-view.ts';
 import { OWN_VERSION } from './admin/version.ts';
+import { toWatchesView, UNKNOWN_MACHINE } from './admin/view-parts.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
 import { ClientConnection, type ConnectionOwner } from './connection/client-connection.ts';
 import { ConnectionMemory } from './connection/connection-memory.ts';
@@ -23,7 +24,8 @@ import { RateLimitedLog } from './connection/rate-limited-log.ts';
 import type { Database } from './database.ts';
 import { Ensemble } from './ensemble.ts';
 import { assert } from './invariant.ts';
-import { Serving } from './pipeline/serving.ts';
+import { ReadOnlyTimer } from './pipeline/read-only-timer.ts';
+import { Serving, type ServingRole } from './pipeline/serving.ts';
 import {
   type Address,
   type Clock,
@@ -45,6 +47,7 @@ import { StoredHistory } from './quorum/stored-history.ts';
 import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
 import type { ClientRequest } from './request/request.ts';
+import { LocalSessions } from './session/local-sessions.ts';
 import { epochsOf, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
 import { SecretFile } from './storage/secret-file.ts';
 import type { Gzip } from './storage/snapshot-format.ts';
@@ -89,7 +92,7 @@ type Status =
       readonly kind: 'running';
       readonly agreement: QuorumDriver;
       readonly listener: Closeable;
-      /** Undefined while there is no leader. */
+      /** Undefined while there is no leader, except in read-only mode. */
       serving: Serving | undefined;
     }
   | { readonly kind: 'stopped' };
@@ -113,6 +116,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly #secretFile: SecretFile;
   readonly #watches: WatchTable<ClientConnection>;
   readonly #connections: Connections;
+  readonly #localSessions: LocalSessions;
+  readonly #readOnlyTimer: ReadOnlyTimer;
   readonly connectionMemory: ConnectionMemory;
   readonly #refusals: RateLimitedLog;
   readonly statistics = new ServerStatistics();
@@ -148,6 +153,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#secretFile = new SecretFile({ preferredDisk: noteDisk, fallbackDisk: snapshotDisk, random, runLog });
     this.#watches = new WatchTable(this.#config);
     this.#connections = new Connections(this.#config);
+    this.#localSessions = new LocalSessions(this.#config);
+    this.#readOnlyTimer = new ReadOnlyTimer(this.#config);
     this.connectionMemory = new ConnectionMemory(this.#config);
     this.#refusals = new RateLimitedLog(this.#runLog);
     const reporting = { refusals: this.#refusals, metrics: this.metrics, now: () => this.#clock.now() };
@@ -158,7 +165,6 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   /** The current state, for admin commands and metrics. */
   view(): ServerView {
     const serving = this.#serving;
-    const watches = this.#watches;
     return {
       config: this.#config,
       machine: this.#options.machine ?? UNKNOWN_MACHINE,
@@ -178,15 +184,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       sessionless: this.#connections.sessionless,
       connectionDropChance: serving?.sessions.dropChance ?? 0,
       sessionDeadlines: serving?.sessions.deadlines() ?? [],
-      watches: {
-        total: watches.counts.watches,
-        *byPath() {
-          for (const [path, watchers] of watches.byPath()) yield [path, watchers.map(({ sessionId }) => sessionId)];
-        },
-        *bySession() {
-          for (const [{ sessionId }, paths] of watches.byWatcher()) yield [sessionId, paths];
-        },
-      },
+      localSessions: this.#localSessions,
+      watches: toWatchesView(this.#watches),
       lastSnapshot: serving?.maintenance.lastSnapshot,
     };
   }
@@ -327,15 +326,27 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   // --- callbacks of the quorum driver ---
 
   onRoleChanged(role: Role | undefined, reason: string): void {
+    this.#serveAs(role, reason);
+  }
+
+  /** Read-only mode ends with the election, because the leader is about to change the database. */
+  #updateReadOnly({ peer }: QuorumDriver): void {
+    const isDue = this.#readOnlyTimer.step(peer.zabState === 'election' && this.#history.isOpen, this.#clock.now());
+    if (isDue && this.#serving === undefined) this.#serveAs('read-only', 'it has no quorum');
+    else if (!isDue && this.#serving?.role === 'read-only')
+      this.#serveAs(undefined, 'read-only mode ends with the election');
+  }
+
+  #serveAs(role: ServingRole | undefined, reason: string): void {
     if (this.#status.kind !== 'running') return;
     const { agreement, serving } = this.#status;
-    if (role === undefined) {
+    if (role === undefined || serving?.role === 'read-only') {
       serving?.pipeline.stop();
       this.#status.serving = undefined;
-      log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
       this.#connections.close('the server has no leader');
-      return;
     }
+    if (role === undefined)
+      return log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
     const { hash, random } = this.#options;
     const { database, snapshots } = this.#history;
     const { ensemble } = this.#config;
@@ -352,6 +363,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       refusals: this.#refusals,
       watches: this.#watches,
       secretFile: this.#secretFile,
+      localSessions: this.#localSessions,
       askForTurn: () => this.askForTurn(),
       // A save can fail synchronously, while the role is still being set up.
       onFailure: (error) => this.#clock.soon(() => this.onFailure(error)),
@@ -361,6 +373,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.statistics.proposalSizes.reset();
     const { maintenance } = next;
     if (role !== 'standalone') log(this.#runLog, 'info', `this server is ${role}: ${reason}`, { state: role });
+    if (role === 'read-only') return;
     if (this.#firstSnapshotMs !== undefined) maintenance.onSnapshotTaken(this.#firstSnapshotMs);
     this.#firstSnapshotMs = undefined;
     // A snapshot saves the next start this replay. It has to wait until now: it may hold only committed transactions.
@@ -588,6 +601,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#isWorking = true;
     try {
       run(agreement);
+      this.#updateReadOnly(agreement);
       agreement.flush();
       this.#flush();
     } finally {
@@ -621,7 +635,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     const { agreement, serving } = this.#status;
     const ofServing = serving && Math.min(serving.sessions.nextDeadline(), serving.maintenance.nextDeadline());
     const ofAgreement = agreement.nextDeadline() + this.#awayMs;
-    const at = Math.min(ofAgreement, ofServing ?? this.#connections.nextDeadline());
+    const at = Math.min(ofAgreement, ofServing ?? this.#readOnlyTimer.dueAt, this.#connections.nextDeadline());
     if (at >= this.#alarmAt) return;
     this.#alarmAt = at;
     this.#clock.setAlarm(at, () => this.#guard(() => this.#wake()));
@@ -640,7 +654,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#alarmAt = Number.POSITIVE_INFINITY;
     if (lateMs > this.#config.tickTimeMs) this.#awayMs += lateMs;
     agreement.wake(this.#presentMs());
-    // That step may have ended this server's role. It must then not expire sessions.
+    this.#updateReadOnly(agreement);
+    this.metrics.counters.sessionless_connections_expired += this.#connections.closeOverdue(now);
+    // The agreement may have ended this server's role. It must then not expire sessions.
     this.#serving?.sessions.wake(now, lateMs);
     this.#serving?.maintenance.wake(now);
     this.#serving?.secrets.wake();
@@ -671,12 +687,3 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 }
 
 shareClasses({ Server });
-
-/** The default for `ServerOptions.machine`. */
-const UNKNOWN_MACHINE: Machine = {
-  environment: () => [],
-  openFiles: () => ({ now: -1, max: -1 }),
-  usage: () => ({ residentBytes: 0, cpuSeconds: 0, startedAtSeconds: 0 }),
-  folderBytes: () => 0,
-  formatTime: (wallTime) => String(wallTime),
-};

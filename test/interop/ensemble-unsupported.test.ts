@@ -50,21 +50,4 @@ describe.skipIf(missing !== undefined)('a member of ours leaves an ensemble of A
     await back.sync('/');
     expect(await back.getChildren('/')).toEqual(expect.arrayContaining(['before', 'after']));
   });
-
-  it.each([
-    { role: 'follower', runners: [ours, java, java], own: 1, other: 2 },
-    { role: 'leader', runners: [java, java, ours], own: 3, other: 1 },
-  ])('in which clients have local sessions, as a $role', async ({ role, runners, own, other }) => {
-    const settings = settingsWith('localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true');
-    await using ensemble = await EnsembleOfProcesses.start({ runners, settings });
-    expect(await ensemble.member(own).mode()).toBe(role);
-    await using client = await connectThrough(ensemble.member(other).connectString);
-    const path = client.create('/written');
-    await expectToLeave(
-      ensemble.member(own),
-      /this server stops: session 0x[0-9a-f]+ is a local one of another server/,
-    );
-    await path.catch(() => client.create('/written'));
-    expect(await client.checkExists('/written')).not.toBeNull();
-  });
 });

@@ -109,7 +109,7 @@ const COMMANDS: readonly Command[] = [
     names: ['initial_configuration', 'icfg'],
     run: ({ config }) => fields({ initial_configuration: maskedConfiguration(config.initialConfiguration) }),
   },
-  { names: ['is_read_only', 'isro'], run: () => fields({ read_only: false }) },
+  { names: ['is_read_only', 'isro'], run: ({ mode }) => fields({ read_only: mode === 'read-only' }) },
   {
     names: ['last_snapshot', 'lsnp'],
     run: ({ lastSnapshot }) =>
@@ -242,7 +242,7 @@ function serverStatistics(view: ServerView): JsonObject {
   const { dataDirBytes, dataLogBytes } = foldersOf(view);
   return {
     version: FULL_VERSION,
-    read_only: false,
+    read_only: view.mode === 'read-only',
     server_stats: {
       packets_sent: statistics.packetsSent,
       packets_received: statistics.packetsReceived,

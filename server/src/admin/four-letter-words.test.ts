@@ -30,7 +30,6 @@ describe('a four-letter word', () => {
     'dirs',
     'dump',
     'hash',
-    'isro',
     'mntr',
     'srst',
     'srvr',

@@ -49,12 +49,12 @@ const WORDS = new Map<string, Word>([
   ['envi', { answer: environment, isAlwaysAnswered: true }],
   ['gtmk', { answer: ({ statistics }) => String(statistics.traceMask), isAlwaysAnswered: true }],
   ['hash', { answer: digests }],
-  ['isro', { answer: () => 'rw' }],
+  ['isro', { answer: readOnlyState, isAlwaysAnswered: true }],
   ['mntr', { answer: (view) => lines([...monitorValues(view)].map(([name, value]) => `zk_${name}\t${value}`)) }],
   ['ruok', { answer: () => 'imok', isAlwaysAnswered: true }],
   ['srst', { answer: resetServer }],
-  ['srvr', { answer: (view) => `Zookeeper version: ${FULL_VERSION}\n${figures(view)}` }],
-  ['stat', { answer: (view) => `Zookeeper version: ${FULL_VERSION}\n${clients(view)}${figures(view)}` }],
+  ['srvr', { answer: (view) => `${heading(view)}${figures(view)}` }],
+  ['stat', { answer: (view) => `${heading(view)}${clients(view)}${figures(view)}` }],
   ['stmk', { answer: setTraceMask, isAlwaysAnswered: true }],
   ['wchc', { answer: watchesBySession }],
   ['wchp', { answer: watchesByPath }],
@@ -70,15 +70,26 @@ export function fourLetterWordIn(start: Buffer | undefined): string | undefined 
 /** The answer to a known word, or the refusal of one that is not in the whitelist. */
 export function answerFourLetterWord(question: FourLetterWord, view: ServerView): string {
   const word = WORDS.get(question.word);
-  if (word === undefined || !isEnabled(question.word, view.config.fourLetterWords)) {
+  if (word === undefined || !isEnabled(question.word, view.config)) {
     return `${question.word} is not executed because it is not in the whitelist.\n`;
   }
   return view.mode !== undefined || word.isAlwaysAnswered ? word.answer(view, question) : `${NOT_SERVING}\n`;
 }
 
-/** `srvr` is always enabled, because `zkServer.sh status` needs it. */
-const isEnabled = (word: string, whitelist: ReadonlySet<string>): boolean =>
-  word === 'srvr' || whitelist.has(word) || whitelist.has('*');
+/** `zkServer.sh status` needs `srvr`, and read-only clients need `isro` to find a server with a quorum. */
+const isEnabled = (word: string, { fourLetterWords: whitelist, readOnlyModeEnabled }: ServerView['config']): boolean =>
+  word === 'srvr' || (word === 'isro' && readOnlyModeEnabled) || whitelist.has(word) || whitelist.has('*');
+
+function readOnlyState({ mode }: ServerView): string {
+  if (mode === undefined) return 'null';
+  return mode === 'read-only' ? 'ro' : 'rw';
+}
+
+const heading = ({ mode }: ServerView): string =>
+  lines(
+    `Zookeeper version: ${FULL_VERSION}`,
+    mode === 'read-only' ? 'READ-ONLY mode; serving only read-only clients' : [],
+  );
 
 function setTraceMask({ statistics }: ServerView, { traceMask }: FourLetterWord): string {
   if (traceMask !== undefined) statistics.traceMask = traceMask;
@@ -166,9 +177,9 @@ function configuration(view: ServerView): string {
 }
 
 /** The ensemble section of `conf`. Its last line has no newline. */
-function membership({ config, ensemble: view }: ServerView): string {
+function membership({ config, mode, ensemble: view }: ServerView): string {
   const member = view?.ensemble.member(view.self);
-  if (view === undefined || member === undefined) return '';
+  if (view === undefined || member === undefined || mode === 'read-only') return '';
   return lines(
     `initLimit=${config.initLimit}`,
     `syncLimit=${config.syncLimit}`,
@@ -190,17 +201,12 @@ function environment({ machine }: ServerView): string {
 }
 
 function dump(view: ServerView): string {
-  const { database, sessionDeadlines } = view;
-  const sessionCount = sessionDeadlines.reduce((count, [, sessions]) => count + sessions.length, 0);
+  const { database } = view;
   const owners = [...database.tree.sessionsWithEphemerals()];
   const byDeadline = connectionsByDeadline(view);
   return lines(
     'SessionTracker dump:',
-    `Session Sets (${sessionDeadlines.length})/(${sessionCount}):`,
-    sessionDeadlines.flatMap(([deadline, sessions]) => [
-      expiry(view, sessions.length, deadline),
-      ...sessions.map((sessionId) => `\t${toHex(sessionId)}`),
-    ]),
+    trackers(view),
     'ephemeral nodes dump:',
     `Sessions with Ephemerals (${owners.length}):`,
     owners.flatMap((sessionId) => [
@@ -216,14 +222,30 @@ function dump(view: ServerView): string {
   );
 }
 
+function trackers(view: ServerView): string[] {
+  const { config, database, mode, sessionDeadlines, localSessions } = view;
+  const sets = (title: string, deadlines: ServerView['sessionDeadlines']) => [
+    `${title} (${deadlines.length})/(${deadlines.reduce((count, [, sessions]) => count + sessions.length, 0)}):`,
+    ...deadlines.flatMap(([deadline, sessions]) => [
+      expiry(view, sessions.length, deadline),
+      ...sessions.map((sessionId) => `\t${toHex(sessionId)}`),
+    ]),
+  ];
+  const hasLocal = mode === 'read-only' || (config.localSessionsEnabled && mode !== 'standalone');
+  if (!hasLocal) return sets('Session Sets', sessionDeadlines);
+  const local = sets('Local Session Sets', localSessions?.deadlines() ?? []);
+  if (mode === 'leader') return local.concat(sets('Global Session Sets', sessionDeadlines));
+  const global = [...database.sessions].map(([sessionId, timeoutMs]) => `${toHex(sessionId)}\t${timeoutMs}ms`);
+  return local.concat(`Global Sessions(${global.length}):`, global);
+}
+
 const expiry = ({ machine, now, wallTime }: ServerView, count: number, deadline: number): string =>
   `${count} expire at ${machine.formatTime(wallTime + deadline - now)}:`;
 
 /** Groups connections by session deadline, or by handshake deadline if they have no session. Earliest first. */
 function connectionsByDeadline(view: ServerView): [deadline: number, connections: ConnectionView[]][] {
-  const deadlineOf = new Map(
-    view.sessionDeadlines.flatMap(([deadline, sessions]) => sessions.map((id) => [id, deadline])),
-  );
+  const deadlines = view.sessionDeadlines.concat(view.localSessions?.deadlines() ?? []);
+  const deadlineOf = new Map(deadlines.flatMap(([deadline, sessions]) => sessions.map((id) => [id, deadline])));
   const groups = new Map<number, ConnectionView[]>();
   for (const connection of view.connections) {
     // A session that is closing has no deadline left.

@@ -42,8 +42,7 @@ function gaugesOf(view: ServerView): Readonly<Record<string, number | Decimal>> 
     max_client_response_size: responseSizes.max,
     connection_drop_probability: new Decimal(view.connectionDropChance),
     ...view.metrics.security,
-    // All sessions are global.
-    local_sessions: 0,
+    local_sessions: view.localSessions?.count() ?? 0,
     watch_count: view.watches.total,
     min_latency: latency.min,
     max_file_descriptor_count: files.max,
@@ -82,7 +81,8 @@ function gaugesOfEnsemble({ ensemble, mode, now, servesSince, statistics }: Serv
 export function* monitorValues(view: ServerView): IterableIterator<readonly [string, string | number | Decimal]> {
   yield ['version', FULL_VERSION];
   yield ['server_state', view.mode ?? 'null'];
-  if (view.mode !== undefined && view.mode !== 'standalone') yield ['peer_state', PEER_STATES[view.mode]];
+  if (view.mode !== undefined && view.mode !== 'standalone' && view.mode !== 'read-only')
+    yield ['peer_state', PEER_STATES[view.mode]];
   for (const metric of metricsOf(view)) {
     if (metric.kind === 'summary') yield* partsOf(metric.name, metric.summary);
     else yield [metric.name, metric.value];

@@ -16,8 +16,8 @@ import { FULL_VERSION } from './version.ts';
 export interface ServerView {
   readonly config: ServerConfig;
   readonly machine: Machine;
-  /** `standalone`, or the role in an ensemble; undefined while the server doesn't serve. */
-  readonly mode: 'standalone' | 'leader' | 'follower' | 'observer' | undefined;
+  /** `standalone`, `read-only`, or the role in an ensemble; undefined while the server doesn't serve. */
+  readonly mode: 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only' | undefined;
   /** Undefined for a standalone server. */
   readonly ensemble: EnsembleView | undefined;
   /** The bound port. It differs from the configured port if that is 0. */
@@ -42,6 +42,8 @@ export interface ServerView {
   readonly connectionDropChance: number;
   /** Session expiry times on the monotonic clock, earliest first. */
   readonly sessionDeadlines: readonly (readonly [deadline: Millis, sessions: readonly SessionId[]])[];
+  /** The sessions that only this server keeps. */
+  readonly localSessions?: { count(): number; deadlines(): ServerView['sessionDeadlines'] };
   readonly watches: WatchesView;
   /** The last complete snapshot, if any. `takenAtSeconds` is -1 for a snapshot from an earlier run. */
   readonly lastSnapshot: { readonly zxid: Zxid; readonly takenAtSeconds: number } | undefined;

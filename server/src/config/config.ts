@@ -177,6 +177,12 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
    * setting. Default: true.
    */
   readonly sessionSecretEnabled: boolean;
+  /** Whether a member without a quorum serves reads (`readonlymode.enabled`). Default: false. */
+  readonly readOnlyModeEnabled: boolean;
+  /** Whether a member keeps new sessions to itself, without a transaction. Default: false. */
+  readonly localSessionsEnabled: boolean;
+  /** Whether an ephemeral znode makes a local session global. Otherwise it is refused. Default: false. */
+  readonly localSessionsUpgradingEnabled: boolean;
   /**
    * The digest identity that passes all ACL checks: `super:` and the base64 of a SHA-1
    * (`DigestAuthenticationProvider.superDigest`). Default: none.
@@ -332,6 +338,9 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     enforceQuota: options.enforceQuota ?? false,
     reconfigEnabled: options.reconfigEnabled ?? false,
     sessionSecretEnabled: options.sessionSecretEnabled ?? true,
+    readOnlyModeEnabled: options.readOnlyModeEnabled ?? false,
+    localSessionsEnabled: options.localSessionsEnabled ?? false,
+    localSessionsUpgradingEnabled: options.localSessionsUpgradingEnabled ?? false,
     skipAcl: options.skipAcl ?? false,
     superDigest: options.superDigest,
     sasl: options.sasl,

@@ -77,6 +77,7 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['connection_throttle_weight_enabled', lenientFlag((draft, value) => (draft.weightsEnabled = value))],
   ['connection_throttle_global_session_weight', weight('created')],
   ['connection_throttle_renew_session_weight', weight('renewed')],
+  ['connection_throttle_local_session_weight', weight('local')],
   ['throttled_op_wait_time', number('throttledOpWaitMs', 0)],
   // 0 or less means no threshold.
   ['largeRequestThreshold', lenientNumber((draft, value) => (draft.largeRequestThreshold = value > 0 ? value : -1))],
@@ -107,6 +108,7 @@ const OF_CONTAINERS: readonly [string, Reader<ConfigDraft>][] = [
  */
 export const JAVA_PROPERTIES: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<string, Reader<ConfigDraft>>([
   ['jute.maxbuffer', frameBytesMax],
+  ['readonlymode.enabled', lenientFlag((draft, value) => (draft.readOnlyModeEnabled = value))],
   ['fsync.warningthresholdms', number('syncWarningMs', 0)],
   ...OF_CONTAINERS,
   // Unlike Apache ZooKeeper, this server also reads the container settings from zoo.cfg.
@@ -133,7 +135,7 @@ function throttle(key: 'tokens' | 'fillTimeMs' | 'fillCount' | 'freezeTimeMs', l
   return lenientNumber((draft, value) => setThrottle(draft, { [key]: Math.max(value, least) }));
 }
 
-function weight(session: 'created' | 'renewed'): Reader<ConfigDraft> {
+function weight(session: 'created' | 'renewed' | 'local'): Reader<ConfigDraft> {
   return lenientNumber((draft, value) => {
     draft.weights = { ...draft.weights, [session]: Math.max(value, 1) };
   });

@@ -39,6 +39,8 @@ export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<st
   ['reconfigEnabled', strictFlag((draft, value) => (draft.reconfigEnabled = value))],
   // Not a ZooKeeper setting.
   ['sessionSecretEnabled', strictFlag((draft, value) => (draft.sessionSecretEnabled = value))],
+  ['localSessionsEnabled', strictFlag((draft, value) => (draft.localSessionsEnabled = value))],
+  ['localSessionsUpgradingEnabled', strictFlag((draft, value) => (draft.localSessionsUpgradingEnabled = value))],
   ['dynamicConfigFile', strictText((draft, value) => (draft.dynamicConfigFile = value))],
   ['peerType', peerType],
   // Fewer than 3 are raised to 3.

@@ -51,7 +51,6 @@ describe('what is said to a member of an ensemble', () => {
     const settings = 'leaderServes=no\nlocalSessionsEnabled=true\nsyncEnabled=true\nquorumCnxnTimeoutMs=-1\n';
     expect(parse(`${MEMBER}${settings}`).warnings).toEqual([
       'zoo.cfg:5: leaderServes: has no effect: a leader always serves clients, too',
-      'zoo.cfg:6: localSessionsEnabled: has no effect: local sessions come later; all sessions are global',
     ]);
     expect(parse(`${ALONE}${settings}`).warnings[0]).toBe(
       'zoo.cfg:3: leaderServes: has no effect: it is about an ensemble, and this server is alone',

@@ -21,7 +21,8 @@ export interface Setting {
 /** A warning about a setting. */
 export interface Remark {
   readonly setting: Pick<Setting, 'key' | 'place'>;
-  readonly what: string;
+  /** Undefined if only a standalone server warns. */
+  readonly what: string | undefined;
   /** Replaces `what` on a standalone server. */
   readonly ifAlone?: string;
 }
@@ -89,6 +90,7 @@ export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
   }
   try {
     const what = reader(value, draft);
+    if (ENSEMBLE_FLAGS.has(key) && /^true$/i.test(value)) return [{ setting, what, ifAlone: ALONE }];
     return what === undefined ? [] : [{ setting, what }];
   } catch (error) {
     if (!(error instanceof SettingError)) throw error;
@@ -96,6 +98,7 @@ export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
   }
 }
 
+const ENSEMBLE_FLAGS = new Set(['readonlymode.enabled', 'localSessionsEnabled', 'localSessionsUpgradingEnabled']);
 const ALONE = 'has no effect: it is about an ensemble, and this server is alone';
 
 /**

@@ -75,12 +75,6 @@ const REFUSED: readonly Unsupported[] = [
 
 /** Settings for the peer ports, elections and replication. */
 const OF_ENSEMBLES: readonly Unsupported[] = [
-  {
-    from: 'zoo.cfg',
-    keys: /^localSessions(Upgrading)?Enabled$/,
-    inOrder: FALSE,
-    why: 'has no effect: local sessions come later; all sessions are global',
-  },
   { from: 'zoo.cfg', keys: /^syncEnabled$/, inOrder: TRUE, why: 'has no effect: observers always keep a log' },
   {
     from: 'zoo.cfg',
@@ -114,12 +108,6 @@ const OF_ENSEMBLES: readonly Unsupported[] = [
   { from: 'property', keys: /^tcpKeepAlive$/, why: 'has no effect: connections to other servers always have it' },
   { from: 'property', keys: /^forceSnapshotSync$/, asksFor: TRUE, why: 'has no effect: a snapshot is sent if need be' },
   { from: 'property', keys: /^enableEagerACLCheck$/, asksFor: TRUE, why: 'has no effect: the leader checks ACLs' },
-  {
-    from: 'plain property',
-    keys: /^readonlymode\.enabled$/,
-    asksFor: TRUE,
-    why: 'has no effect: read-only mode comes later',
-  },
   {
     from: 'property',
     keys: /^quorumCnxnTimeoutMs$/,
@@ -209,10 +197,5 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     from: 'property',
     keys: /^(messageTracker\.|bitHashCacheSize$|intBufferStartingSizeBytes$|maxInProcessingDeadWatchers$)/,
     why: 'has no effect: it tunes internals of Apache ZooKeeper',
-  },
-  {
-    from: 'property',
-    keys: /^connection_throttle_local_session_weight$/,
-    why: 'has no effect: local sessions come later',
   },
 ];

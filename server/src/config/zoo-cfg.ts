@@ -102,8 +102,9 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
       initialConfiguration: text,
       systemProperties: propertiesOf(settings),
     });
-    const warnings = remarks.map(({ setting: { key, place }, what, ifAlone = what }) => {
-      return `${place}: ${key}: ${isAlone ? ifAlone : what}`;
+    const warnings = remarks.flatMap(({ setting: { key, place }, what, ifAlone = what }) => {
+      const warning = isAlone ? ifAlone : what;
+      return warning === undefined ? [] : `${place}: ${key}: ${warning}`;
     });
     return { config, warnings, places };
   } catch (error) {

@@ -62,6 +62,15 @@ export interface ConnectionOwner {
   wallTime(): number;
 }
 
+/** The answer to a connect request. */
+interface Grant {
+  readonly sessionId: SessionId;
+  readonly timeoutMs: number;
+  readonly password: Uint8Array;
+  /** The server has no quorum. Default: false. */
+  readonly isReadOnly?: boolean;
+}
+
 type Phase =
   /** Nothing understood yet: a four-letter word or a connect request is expected. */
   | { readonly kind: 'opening' }
@@ -248,7 +257,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /** Grants a session, and goes on reading. */
-  establish(session: { sessionId: SessionId; timeoutMs: number; password: Uint8Array }): void {
+  establish(session: Grant): void {
     if (this.#phase.kind !== 'joining') return;
     this.#writeConnectResponse(this.#phase.withReadOnly, session);
     this.#phase = { kind: 'serving', sessionId: session.sessionId, timeoutMs: session.timeoutMs };
@@ -256,12 +265,13 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /** Replies that the requested session has expired, and closes the connection. */
-  refuse(): void {
+  refuse({ isReadOnly = false } = {}): void {
     if (this.#phase.kind !== 'joining') return;
     this.#writeConnectResponse(this.#phase.withReadOnly, {
       sessionId: NO_SESSION,
       timeoutMs: 0,
       password: Buffer.alloc(PASSWORD_BYTES),
+      isReadOnly,
     });
     this.close('its session is gone');
   }
@@ -527,10 +537,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     if (!fits && more > 0) this.close('too many bytes of unfinished requests are kept already');
   }
 
-  #writeConnectResponse(
-    withReadOnly: boolean,
-    { sessionId, timeoutMs, password }: { sessionId: SessionId; timeoutMs: number; password: Uint8Array },
-  ): void {
+  #writeConnectResponse(withReadOnly: boolean, { sessionId, timeoutMs, password, isReadOnly = false }: Grant): void {
     const writer = this.#borrowedWriter();
     const frame = writer.startFrame();
     connectResponse.write(writer, {
@@ -538,7 +545,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
       timeoutMs,
       sessionId,
       password,
-      readOnly: withReadOnly ? false : undefined,
+      readOnly: withReadOnly ? isReadOnly : undefined,
     });
     this.#endFrame(writer, frame);
   }

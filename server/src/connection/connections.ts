@@ -100,9 +100,11 @@ export class Connections implements Iterable<ClientConnection> {
     return this.#sessionless.nextDeadline();
   }
 
-  /** Removes and returns the connections that missed their handshake deadline. The caller closes them. */
-  takeOverdue(now: Millis): ClientConnection[] {
-    return this.#sessionless.takeOverdue(now);
+  /** Closes the connections that missed their handshake deadline. @returns their number */
+  closeOverdue(now: Millis): number {
+    const overdue = this.#sessionless.takeOverdue(now);
+    for (const connection of overdue) connection.close(`no session within ${this.#limits.sessionlessTimeoutMs} ms`);
+    return overdue.length;
   }
 
   /** Closes all connections. */

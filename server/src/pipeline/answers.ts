@@ -102,6 +102,11 @@ export class Answers {
     connection.endReply(ErrorCode.THROTTLED_OP);
   }
 
+  /** Rejects a request without a transaction. */
+  reject(request: ClientRequest<ClientConnection>, error: ErrorCode): void {
+    if (!request.origin.cutOffIfOverrun()) this.#answer(request, () => error);
+  }
+
   /** Replies with the result of a write. */
   answerWrite(request: ClientRequest<ClientConnection>, applied: Applied): void {
     const { origin: connection, xid } = request;

@@ -26,6 +26,7 @@ import { FakeRunLog, FakeStream } from '../connection/fake-network.fixture.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import { Database } from '../database.ts';
 import type { Clock } from '../ports.ts';
+import { LocalSessions } from '../session/local-sessions.ts';
 import { SessionTracker } from '../session/session-tracker.ts';
 import { TouchedSessions } from '../session/touched-sessions.ts';
 import { WatchTable } from '../watch/watch-table.ts';
@@ -81,6 +82,9 @@ export class SessionsStage {
       random: { next: () => 0, bytes: (count) => new Uint8Array(count) },
       hash: { sha1: () => new Uint8Array(20) },
       passwords: { mode: 'constant', secret: new Uint8Array(32) },
+      localSessions: new LocalSessions(config),
+      newSessions: config.localSessionsEnabled ? 'local' : 'global',
+      servedZxid: () => database.lastZxid,
       leaseEnd: () => Number.POSITIVE_INFINITY,
       refusals: new RateLimitedLog(runLog),
       answers: new Answers({

@@ -87,9 +87,9 @@ describe('a client that wants a session', () => {
     const stage = new SessionsStage();
     const [silent, slow] = [stage.open(), stage.connect()];
     const deadline = stage.connections.nextDeadline();
-    stage.sessions.wake(deadline - 1);
+    stage.connections.closeOverdue(deadline - 1);
     expect(silent.connection.isClosed).toBe(false);
-    stage.sessions.wake(deadline);
+    stage.connections.closeOverdue(deadline);
     expect(silent.connection.isClosed).toBe(true);
     // Its session is being agreed on, however long that takes.
     expect(slow.connection.isClosed).toBe(false);
@@ -232,6 +232,7 @@ describe('where a session is at home', () => {
 
   it('is where the first request comes from, when a new leader has not seen it yet', () => {
     const { sessions } = new SessionsStage();
+    sessions.track(SESSION, 4000);
     expect(sessions.hasMoved(SESSION, B)).toBe(false);
     expect(sessions.hasMoved(SESSION, 'here')).toBe(true);
   });

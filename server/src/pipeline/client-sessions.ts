@@ -6,6 +6,7 @@ import {
   type Txn,
   toHex,
   toServerId,
+  type Zxid,
 } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -18,9 +19,11 @@ import { type Clock, type Hash, log, type Millis, type Random, type RunLog } fro
 import type { SecretExchange } from '../quorum/secret-exchange.ts';
 import type { Ask, Request } from '../request/request.ts';
 import { ConnectionThrottle } from '../session/connection-throttle.ts';
+import type { LocalSessionKind, LocalSessions } from '../session/local-sessions.ts';
 import type { SessionClock } from '../session/session-clock.ts';
-import { firstSessionId, nextSessionId, withProtection } from '../session/session-id.ts';
+import { firstSessionId, isIssuedBy, nextSessionId, withProtection } from '../session/session-id.ts';
 import { isPasswordOf, type PasswordKey, passwordOf } from '../session/session-password.ts';
+import { StraySessions } from '../session/stray-sessions.ts';
 import type { LinkId } from '../zab/contract.ts';
 import type { Answers } from './answers.ts';
 import type { ForwardedOrigin } from './forwarded-origin.ts';
@@ -37,10 +40,15 @@ export interface ClientSessionsOptions {
   readonly answers: Answers;
   readonly ask: Ask;
   readonly clockOfSessions: SessionClock;
+  readonly localSessions: LocalSessions;
+  /** The kind of new sessions. It is `readOnly` on a read-only server. */
+  readonly newSessions: 'global' | 'local' | 'readOnly';
   readonly hash: Hash;
   readonly passwords: Pick<SecretExchange, 'mode' | 'secret'>;
   /** Connect requests that arrive from this time on wait until the lease is renewed. */
   readonly leaseEnd: () => Millis;
+  /** A client that has seen a later zxid must use another server. */
+  readonly servedZxid: () => Zxid;
   /** Asks the leader whether a session is valid. Undefined on a leader or standalone server. */
   readonly revalidate?: ((sessionId: SessionId, timeoutMs: Millis) => void) | undefined;
 }
@@ -50,16 +58,20 @@ export type Home = 'here' | LinkId;
 
 /**
  * Creates, resumes and ends client sessions (Apache ZooKeeper's `ZooKeeperServer.processConnectRequest`,
- * `finishSessionInit` and `closeSession`). Creating and closing a session are replicated like writes. Only the session
- * tracker knows the expiry deadlines.
+ * `finishSessionInit` and `closeSession`). Creating and closing a global session are replicated like writes. Only the
+ * session tracker knows the expiry deadlines.
  */
 export class ClientSessions {
+  readonly local: LocalSessions;
   readonly #options: ClientSessionsOptions;
   readonly #clock: Clock;
   readonly #runLog: RunLog;
   readonly #connections: Connections;
   readonly #tracker: SessionClock;
   readonly #throttle: ConnectionThrottle;
+  /** Present after an election, if the ensemble has local sessions. */
+  readonly #strays: StraySessions | undefined;
+  readonly #isReadOnly: boolean;
   /** Connections whose session is being created. */
   readonly #joining = new Map<SessionId, ClientConnection>();
   /** Connections that wait for the leader to validate their session. */
@@ -83,6 +95,11 @@ export class ClientSessions {
     const { config, clock, random } = options;
     const now = clock.now();
     this.#tracker = options.clockOfSessions;
+    this.#isReadOnly = options.newSessions === 'readOnly';
+    this.local = options.localSessions;
+    this.local.onRoleBegun(now);
+    if (config.localSessionsEnabled && this.local.hasChangedRole)
+      this.#strays = new StraySessions({ electedAt: now, countMax: config.sessionsMax });
     this.#throttle = new ConnectionThrottle(config.connectionThrottle, { now, random: () => random.next() });
     this.#nextSessionId = firstSessionId(toServerId(config.serverId), clock.wallTime());
   }
@@ -97,7 +114,16 @@ export class ClientSessions {
    * @returns whether the session exists
    */
   touch(sessionId: SessionId, arrivedAt: Millis): boolean {
-    return this.#tracker.touch(sessionId, arrivedAt) || this.#tracker.has(sessionId);
+    return (
+      this.#tracker.touch(sessionId, arrivedAt) ||
+      this.#tracker.has(sessionId) ||
+      this.local.touch(sessionId, arrivedAt)
+    );
+  }
+
+  /** Starts the timeout of a global session. */
+  track(sessionId: SessionId, timeoutMs: Millis): void {
+    this.#tracker.add(sessionId, timeoutMs, this.#clock.now());
   }
 
   isClosing(sessionId: SessionId): boolean {
@@ -109,11 +135,11 @@ export class ClientSessions {
     this.#tracker.setClosing(sessionId);
   }
 
-  /** Whether the session may still write: it exists and is not closing. */
+  /** Whether a global session may still write: it exists and is not closing. */
   readonly isOpen = (sessionId: SessionId): boolean =>
     this.#tracker.has(sessionId) && !this.#tracker.isClosing(sessionId);
 
-  /** Whether the session exists or ended recently. */
+  /** Whether a global session exists or ended recently. */
   isKnown(sessionId: SessionId): boolean {
     return this.#tracker.has(sessionId) || this.#endedAt.has(sessionId);
   }
@@ -127,7 +153,7 @@ export class ClientSessions {
   hasMoved(sessionId: SessionId, home: Home): boolean {
     const known = this.#homes.get(sessionId);
     // After a leader change, the first server to submit a write owns the session.
-    if (known === undefined) this.#homes.set(sessionId, home);
+    if (known === undefined && this.#tracker.has(sessionId)) this.#homes.set(sessionId, home);
     return known !== undefined && known !== home;
   }
 
@@ -138,7 +164,9 @@ export class ClientSessions {
 
   onConnectRequest(connection: ClientConnection, request: ConnectRequest): void {
     const arrivedAt = this.#clock.now();
-    if (this.#mayAnswer(request, arrivedAt)) this.#connect(connection, request);
+    if (this.#isReadOnly && request.readOnly !== true)
+      connection.close('this server is read-only, and the client does not accept that');
+    else if (this.#mayAnswer(request, arrivedAt)) this.#connect(connection, request);
     else this.#held.set(connection, { request, arrivedAt });
   }
 
@@ -158,7 +186,7 @@ export class ClientSessions {
   }
 
   #connect(connection: ClientConnection, request: ConnectRequest): void {
-    const { config, metrics, database, refusals } = this.#options;
+    const { config, metrics, refusals } = this.#options;
     const now = this.#clock.now();
     const isNew = request.sessionId === NO_SESSION;
     const limit = this.#limitInTheWay(isNew, now);
@@ -170,7 +198,7 @@ export class ClientSessions {
     }
     metrics.summaries.connection_token_deficit.record(this.#throttle.deficit);
     metrics.counters.connection_request_count++;
-    const { lastZxid } = database;
+    const lastZxid = this.#options.servedZxid();
     if (request.lastZxidSeen > lastZxid) {
       if (!isNew && config.endsSessionsAhead) return this.#refuse(connection, request.sessionId);
       connection.close(`it has seen zxid ${toHex(request.lastZxidSeen)}, and this server is at ${toHex(lastZxid)}`);
@@ -189,18 +217,20 @@ export class ClientSessions {
   onCreated({ header, body }: Txn, request: Request<ClientConnection | ForwardedOrigin> | undefined): void {
     const { sessionId } = header;
     assert(body.type === OpCode.createSession, 'SES-1: a session is created by its own transaction');
-    if (!this.#tracker.has(sessionId)) this.#tracker.add(sessionId, body.timeoutMs, this.#clock.now());
+    const isUpgrade = this.local.remove(sessionId);
+    if (isUpgrade) this.#log(sessionId, `is global now, zxid ${toHex(header.zxid)}`);
+    // A learner has not reported the requests that arrived during the upgrade.
+    if (isUpgrade || !this.#tracker.has(sessionId)) this.track(sessionId, body.timeoutMs);
     const connection = this.#joining.get(sessionId);
     this.#joining.delete(sessionId);
     if (connection === undefined || connection.isClosed) return;
     this.#join(connection, sessionId, body.timeoutMs);
     const { answers, metrics } = this.#options;
     if (request !== undefined) answers.record(request, connection, metrics.summaries.updatelatency);
-    log(
-      this.#runLog,
-      'info',
-      `session ${toHex(sessionId)} established for ${connection.remote}, timeout ${body.timeoutMs} ms, zxid ${toHex(header.zxid)}`,
-      { session: toHex(sessionId), client: connection.remote },
+    this.#log(
+      sessionId,
+      `established for ${connection.remote}, timeout ${body.timeoutMs} ms, zxid ${toHex(header.zxid)}`,
+      connection,
     );
   }
 
@@ -213,6 +243,13 @@ export class ClientSessions {
     this.#homes.delete(sessionId);
     this.#rememberEnd(sessionId);
     return this.#connections.of(sessionId);
+  }
+
+  /** Forgets a session of {@link local}, and closes its connection. */
+  endLocal(sessionId: SessionId, what: string): void {
+    this.local.remove(sessionId);
+    this.#homes.delete(sessionId);
+    this.#connections.of(sessionId)?.close(`session ${toHex(sessionId)} ${what}`);
   }
 
   /** Remembers the session for as long as a learner could still follow without knowing that it ended. */
@@ -231,48 +268,59 @@ export class ClientSessions {
    * @returns false if there is no such session, or its end is under way
    */
   expire(sessionId: SessionId): boolean {
-    if (!this.isOpen(sessionId)) return false;
-    log(this.#runLog, 'info', `session ${toHex(sessionId)} expires, because that was asked for`, {
-      session: toHex(sessionId),
-    });
+    const kind = this.local.kindOf(sessionId);
+    const isLocal = (kind === 'local' || kind === 'readOnly') && !this.local.isClosing(sessionId);
+    if (!isLocal && !this.isOpen(sessionId)) return false;
+    this.#log(sessionId, 'expires, because that was asked for');
     this.#tracker.setClosing(sessionId);
-    this.#options.ask(OpCode.closeSession, sessionId);
+    if (isLocal) this.endLocal(sessionId, 'has expired');
+    else this.#options.ask(OpCode.closeSession, sessionId);
     return true;
   }
 
   /** When {@link wake} should be called next. */
   nextDeadline(): Millis {
-    return Math.min(this.#tracker.nextDeadline(), this.#connections.nextDeadline());
+    return Math.min(this.#tracker.nextDeadline(), this.local.nextDeadline());
   }
 
   /**
-   * Expires silent sessions, and closes connections that got no session in time.
+   * Expires silent sessions.
    * @param lateMs how late this call is because the process was stalled. Default: 0
    */
   wake(now: Millis, lateMs: Millis = 0): void {
-    const { config, metrics, ask } = this.#options;
+    const { metrics, ask } = this.#options;
     this.#tracker.onHeldUp(lateMs);
     for (const sessionId of this.#tracker.expired(now)) {
-      log(this.#runLog, 'info', `session ${toHex(sessionId)} expires`, { session: toHex(sessionId) });
+      this.#log(sessionId, 'expires');
       metrics.counters.stale_sessions_expired++;
       ask(OpCode.closeSession, sessionId);
     }
-    for (const connection of this.#connections.takeOverdue(now)) {
-      metrics.counters.sessionless_connections_expired++;
-      connection.close(`no session within ${config.sessionlessTimeoutMs} ms`);
+    for (const sessionId of this.local.expired(now, lateMs)) {
+      if (this.local.kindOf(sessionId) !== 'visiting') {
+        this.#log(sessionId, 'expires (local)');
+        metrics.counters.stale_sessions_expired++;
+      }
+      this.endLocal(sessionId, 'was silent for its whole timeout');
     }
   }
 
   /** Returns the limit that prevents creating or resuming a session, if any. */
   #limitInTheWay(isNew: boolean, now: Millis): 'connection_throttle_tokens' | 'sessionsMax' | undefined {
-    if (isNew && this.#tracker.size >= this.#options.config.sessionsMax) return 'sessionsMax';
-    return this.#throttle.take(isNew ? 'created' : 'renewed', now) ? undefined : 'connection_throttle_tokens';
+    if (isNew && this.#tracker.size + this.local.size >= this.#options.config.sessionsMax) return 'sessionsMax';
+    const ifNew = this.#options.newSessions === 'global' ? 'created' : 'local';
+    return this.#throttle.take(isNew ? ifNew : 'renewed', now) ? undefined : 'connection_throttle_tokens';
   }
 
   #create(connection: ClientConnection, timeoutMs: number): void {
     const sessionId = this.#newSessionId();
-    this.#tracker.add(sessionId, timeoutMs, this.#clock.now());
+    const { newSessions: kind } = this.#options;
     this.#connections.hasAsked(connection);
+    if (kind !== 'global') {
+      this.local.add(sessionId, kind, timeoutMs, this.#clock.now());
+      this.#log(sessionId, `established for ${connection.remote}, timeout ${timeoutMs} ms, local`, connection);
+      return this.#join(connection, sessionId, timeoutMs);
+    }
+    this.track(sessionId, timeoutMs);
     this.#joining.set(sessionId, connection);
     this.#options.ask(OpCode.createSession, sessionId, (writer) => writer.writeInt(timeoutMs));
   }
@@ -282,8 +330,15 @@ export class ClientSessions {
     for (;;) {
       const sessionId = withProtection(this.#nextSessionId, this.#options.passwords.mode === 'secret');
       this.#nextSessionId = nextSessionId(this.#nextSessionId);
-      if (!this.#tracker.has(sessionId)) return sessionId;
+      if (!this.#tracker.has(sessionId) && this.#localKindOf(sessionId) === undefined) return sessionId;
     }
+  }
+
+  /** The kind that the session has in {@link local}, or gets there when its client connects. */
+  #localKindOf(sessionId: SessionId): LocalSessionKind | undefined {
+    return this.#isReadOnly && this.#options.database.sessions.has(sessionId)
+      ? 'visiting'
+      : this.local.kindOf(sessionId);
   }
 
   get #key(): PasswordKey {
@@ -295,6 +350,13 @@ export class ClientSessions {
     metrics.counters.connection_revalidate_count++;
     this.#connections.hasAsked(connection);
     if (!isPasswordOf(sessionId, password, this.#key)) return this.#refuse(connection, sessionId);
+    const kind = this.#localKindOf(sessionId);
+    if (kind === 'upgrading') return connection.close('its session is becoming global: the client should try again');
+    if (kind !== undefined) {
+      if (this.local.isClosing(sessionId)) return this.#refuse(connection, sessionId);
+      this.local.add(sessionId, kind, timeoutMs, this.#clock.now());
+      return this.#resume(connection, sessionId, timeoutMs);
+    }
     if (revalidate === undefined) return this.#continue(connection, sessionId, timeoutMs, this.isOpen(sessionId));
     this.#revalidating.get(sessionId)?.connection.close('another connection has asked for its session');
     this.#revalidating.set(sessionId, { connection, timeoutMs });
@@ -310,16 +372,28 @@ export class ClientSessions {
   }
 
   #continue(connection: ClientConnection, sessionId: SessionId, timeoutMs: Millis, isValid: boolean): void {
-    if (!isValid) return this.#refuse(connection, sessionId);
+    if (isValid) {
+      this.track(sessionId, timeoutMs);
+      return this.#resume(connection, sessionId, timeoutMs);
+    }
+    const isStray = !this.isKnown(sessionId) && !isIssuedBy(sessionId, this.#options.config.serverId);
+    if (isStray && this.#strays?.shouldSearch(sessionId, timeoutMs, this.#clock.now()))
+      connection.close(`session ${toHex(sessionId)} may be local to another server`);
+    else this.#refuse(connection, sessionId);
+  }
+
+  #resume(connection: ClientConnection, sessionId: SessionId, timeoutMs: Millis): void {
     this.#connections.of(sessionId)?.close(`session ${toHex(sessionId)} has moved to another connection`);
-    this.#tracker.add(sessionId, timeoutMs, this.#clock.now());
     this.#join(connection, sessionId, timeoutMs);
-    log(
-      this.#runLog,
-      'info',
-      `session ${toHex(sessionId)} continued for ${connection.remote}, timeout ${timeoutMs} ms`,
-      { session: toHex(sessionId), client: connection.remote },
-    );
+    this.#log(sessionId, `continued for ${connection.remote}, timeout ${timeoutMs} ms`, connection);
+  }
+
+  #log(sessionId: SessionId, what: string, connection?: ClientConnection): void {
+    const session = toHex(sessionId);
+    log(this.#runLog, 'info', `session ${session} ${what}`, {
+      session,
+      ...(connection && { client: connection.remote }),
+    });
   }
 
   #refuse(connection: ClientConnection, sessionId: SessionId): void {
@@ -332,12 +406,13 @@ export class ClientSessions {
         client: connection.remote,
       },
     );
-    connection.refuse();
+    connection.refuse({ isReadOnly: this.#isReadOnly });
   }
 
   #join(connection: ClientConnection, sessionId: SessionId, timeoutMs: number): void {
     this.#connections.serve(sessionId, connection);
     this.setHome(sessionId, 'here');
-    connection.establish({ sessionId, timeoutMs, password: passwordOf(sessionId, this.#key) });
+    const password = passwordOf(sessionId, this.#key);
+    connection.establish({ sessionId, timeoutMs, password, isReadOnly: this.#isReadOnly });
   }
 }

@@ -11,7 +11,6 @@ import {
   txn,
 } from 'zookeeper-protocol-ts';
 import type { Request } from '../request/request.ts';
-import { LocalSessionError } from '../session/local-session-error.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
 import type { Proposal } from '../zab/proposal.ts';
 import { Forwarding } from './forwarding.ts';
@@ -35,7 +34,7 @@ const proposalOf = (xid: number, body: TxnBody): Proposal => {
 };
 
 const forwardingTo = (sent: QuorumMessage[]) =>
-  new Forwarding<Request>({ toLeader: (message) => void sent.push(message) }, (sessionId) => sessionId === SESSION);
+  new Forwarding<Request>({ toLeader: (message) => void sent.push(message) });
 
 describe('forwarding', () => {
   it('finds the request that a transaction was asked for by', () => {
@@ -66,18 +65,5 @@ describe('forwarding', () => {
     expect(end.request).toBeUndefined();
     const refusal = proposalOf(1, { type: OpCode.error, err: ErrorCode.SESSION_EXPIRED });
     expect(forwarding.onDeliver(refusal).request).toBe(late);
-  });
-
-  it('takes no write of a session that only another server knows', () => {
-    const stranger = new Forwarding<Request>({ toLeader: () => undefined }, () => false);
-    const refusal: TxnBody = { type: OpCode.error, err: ErrorCode.SESSION_EXPIRED };
-    expect(stranger.onDeliver(proposalOf(1, refusal)).request).toBeUndefined();
-    expect(stranger.onDeliver(proposalOf(2, { type: OpCode.multi, txns: [refusal] })).request).toBeUndefined();
-    for (const write of [
-      { type: OpCode.delete, path: '/a' },
-      { type: OpCode.multi, txns: [{ type: OpCode.delete, path: '/a' }] },
-    ]) {
-      expect(() => stranger.onDeliver(proposalOf(3, write as TxnBody))).toThrow(LocalSessionError);
-    }
   });
 });

@@ -1,9 +1,8 @@
-import { JuteReader, NO_SESSION, OpCode, type SessionId, type Txn, txn as txnCodec } from 'zookeeper-protocol-ts';
+import { JuteReader, type SessionId, txn as txnCodec } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
 import type { Request } from '../request/request.ts';
-import { LocalSessionError } from '../session/local-session-error.ts';
 import type { Proposal } from '../zab/proposal.ts';
 import type { Delivered, Writes } from './writes.ts';
 
@@ -14,15 +13,12 @@ import type { Delivered, Writes } from './writes.ts';
  */
 export class Forwarding<R extends Request> implements Writes<R> {
   readonly #agreement: Pick<QuorumDriver, 'toLeader'>;
-  readonly #hasSession: (sessionId: SessionId) => boolean;
   /** Forwarded and not answered, by session, oldest first. */
   readonly #forwarded = new Map<SessionId, Fifo<R>>();
   readonly #syncs = new Fifo<R>();
 
-  /** @param hasSession whether a session exists after all transactions delivered so far */
-  constructor(agreement: Pick<QuorumDriver, 'toLeader'>, hasSession: (sessionId: SessionId) => boolean) {
+  constructor(agreement: Pick<QuorumDriver, 'toLeader'>) {
     this.#agreement = agreement;
-    this.#hasSession = hasSession;
   }
 
   submit(request: R): void {
@@ -47,11 +43,9 @@ export class Forwarding<R extends Request> implements Writes<R> {
     return request;
   }
 
-  /** @throws LocalSessionError */
   onDeliver({ bytes }: Proposal): Delivered<R> {
     const txn = txnCodec.read(new JuteReader(bytes));
     const { sessionId, cxid } = txn.header;
-    if (isWriteOfSession(txn) && !this.#hasSession(sessionId)) throw new LocalSessionError(sessionId);
     const line = this.#forwarded.get(sessionId);
     const oldest = line?.peek();
     const isOurs = oldest !== undefined && oldest.xid === cxid;
@@ -69,20 +63,5 @@ export class Forwarding<R extends Request> implements Writes<R> {
     const identities = origin?.identities ?? [];
     const request = { sessionId, cxid: xid, type, body: body.peekRemaining(), identities };
     this.#agreement.toLeader({ kind: 'request', request });
-  }
-}
-
-/** Whether the transaction proves that its session existed. */
-function isWriteOfSession({ header: { sessionId }, body }: Txn): boolean {
-  if (sessionId === NO_SESSION) return false;
-  switch (body.type) {
-    case OpCode.error:
-    case OpCode.createSession:
-    case OpCode.closeSession:
-      return false;
-    case OpCode.multi:
-      return body.txns.some(({ type }) => type !== OpCode.error);
-    default:
-      return true;
   }
 }

@@ -1,4 +1,13 @@
-import { JuteReader, JuteWriter, OpCode, requestKindOf, type SessionId, toHex, toXid } from 'zookeeper-protocol-ts';
+import {
+  type ErrorCode,
+  JuteReader,
+  JuteWriter,
+  OpCode,
+  requestKindOf,
+  type SessionId,
+  toHex,
+  toXid,
+} from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
@@ -16,6 +25,7 @@ import type { Answers } from './answers.ts';
 import type { ClientAuthentication } from './client-authentication.ts';
 import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
+import { type LocalRules, localRouteOf } from './local-route.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
 import type { Writes } from './writes.ts';
 
@@ -34,6 +44,7 @@ export interface PipelineOptions {
   /** Requests of clients that arrive from this time on wait until the lease is renewed. */
   readonly leaseEnd: () => Millis;
   readonly sessions: ClientSessions;
+  readonly localRules: LocalRules;
   readonly connections: Connections;
   readonly connectionMemory: ConnectionMemory;
   readonly answers: Answers;
@@ -59,6 +70,7 @@ export class Pipeline {
   readonly #flushProposals: () => void;
   readonly #leaseEnd: () => Millis;
   readonly #sessions: ClientSessions;
+  readonly #localRules: LocalRules;
   readonly #connections: Connections;
   readonly #connectionMemory: ConnectionMemory;
   readonly #answers: Answers;
@@ -76,8 +88,8 @@ export class Pipeline {
    * expired.
    */
   readonly #held = new Fifo<PipelineRequest>();
-  /** Requests that are answered with THROTTLEDOP when their turn comes. */
-  readonly #late = new Set<ClientRequest<ClientConnection>>();
+  /** Requests whose outcome was decided at admission, each with the function that answers it in session order. */
+  readonly #decided = new Map<ClientRequest<ClientConnection>, () => void>();
   /** Connections with a dropped request. Their later requests must not run. Cleared when the inbox drains. */
   readonly #dropped = new Set<ClientConnection>();
   #stopped = false;
@@ -93,6 +105,7 @@ export class Pipeline {
     this.#flushProposals = options.flushProposals;
     this.#leaseEnd = options.leaseEnd;
     this.#sessions = options.sessions;
+    this.#localRules = options.localRules;
     this.#connections = options.connections;
     this.#connectionMemory = options.connectionMemory;
     this.#answers = options.answers;
@@ -131,10 +144,14 @@ export class Pipeline {
 
   /** Submits a request on the server's own behalf. */
   ask(type: OpCode, sessionId: SessionId, writeBody: (writer: JuteWriter) => void = nothingToWrite): void {
+    this.add(this.#ownRequest(type, sessionId, writeBody));
+  }
+
+  #ownRequest(type: OpCode, sessionId: SessionId, writeBody: (writer: JuteWriter) => void): PipelineRequest {
     const writer = new JuteWriter(64);
     writeBody(writer);
     const body = new JuteReader(writer.take());
-    this.add({ origin: undefined, sessionId, xid: toXid(0), type, body, arrivedAt: this.#clock.now() });
+    return { origin: undefined, sessionId, xid: toXid(0), type, body, arrivedAt: this.#clock.now() };
   }
 
   /** Admits the queued requests, as far as the throttle allows. */
@@ -217,12 +234,11 @@ export class Pipeline {
       request.origin.close(`its session ${toHex(sessionId)} is over`);
       return;
     }
-    if (this.#throttle.isTooLate(request, now)) {
-      this.#late.add(request);
-      this.#metrics.counters.throttled_ops++;
-      if (this.#requests.accept(sessionId, request, false)) this.#execute(request);
-      return;
-    }
+    if (this.#throttle.isTooLate(request, now)) return this.#refuseLate(request);
+    const route = localRouteOf(request, this.#sessions.local, this.#localRules);
+    if (route === 'upgrade') this.#upgrade(sessionId);
+    else if (route === 'close') return this.#closeLocal(request);
+    else if (route !== 'usual') return this.#reject(request, route.refused);
     // Requests after closeSession take the write path, so that they are rejected in order.
     const isWrite = requestKindOf(type) === 'write' || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
     const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync);
@@ -230,6 +246,34 @@ export class Pipeline {
     else if (type === OpCode.sync) this.#sync(request);
     else if (mayRun) this.#execute(request);
     else request.origin.expectReply(listBytesOf(request, this.#database.tree));
+  }
+
+  #refuseLate(request: ClientRequest<ClientConnection>): void {
+    this.#metrics.counters.throttled_ops++;
+    this.#answerInOrder(request, () => this.#answers.refuseLate(request));
+  }
+
+  #reject(request: ClientRequest<ClientConnection>, error: ErrorCode): void {
+    this.#answerInOrder(request, () => this.#answers.reject(request, error));
+  }
+
+  #closeLocal(request: ClientRequest<ClientConnection>): void {
+    this.#sessions.local.setClosing(request.sessionId);
+    this.#answerInOrder(request, () => {
+      this.#answers.answerClose(request);
+      this.#sessions.endLocal(request.sessionId, 'is closed');
+    });
+  }
+
+  #answerInOrder(request: ClientRequest<ClientConnection>, answer: () => void): void {
+    this.#decided.set(request, answer);
+    if (this.#requests.accept(request.sessionId, request, false)) this.#execute(request);
+  }
+
+  /** Makes a local session global. Its createSession skips the inbox, to precede the write that needs it. */
+  #upgrade(sessionId: SessionId): void {
+    const timeoutMs = this.#sessions.local.beginUpgrade(sessionId);
+    this.#submit(this.#ownRequest(OpCode.createSession, sessionId, (writer) => writer.writeInt(timeoutMs)));
   }
 
   #submit(request: PipelineRequest): void {
@@ -288,8 +332,10 @@ export class Pipeline {
   #execute(request: ClientRequest<ClientConnection>): void {
     // Check the limit here too: a single turn may produce many large replies.
     while (this.#connectionMemory.isOutboundOver) this.#connections.cutOffSlowest();
-    if (this.#late.size > 0 && this.#late.delete(request)) this.#answers.refuseLate(request);
-    else this.#answers.execute(request);
+    const answer = this.#decided.size === 0 ? undefined : this.#decided.get(request);
+    if (answer === undefined) return this.#answers.execute(request);
+    this.#decided.delete(request);
+    answer();
   }
 }
 

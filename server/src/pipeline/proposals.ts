@@ -26,11 +26,12 @@ import { prepare } from '../request/prepare.ts';
 import { prepareEphemeralsDelete } from '../request/prepare-delete.ts';
 import { prepareTree, type SavedZnode } from '../request/prepare-tree.ts';
 import type { Request } from '../request/request.ts';
-import { LocalSessionError } from '../session/local-session-error.ts';
 import { excessEphemerals, SESSION_ENDS } from '../session/session-end.ts';
+import { isIssuedBy } from '../session/session-id.ts';
 import type { Proposal } from '../zab/proposal.ts';
-import type { ClientSessions } from './client-sessions.ts';
+import type { ClientSessions, Home } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
+import { createsEphemeral } from './local-route.ts';
 import type { Delivered, Writes } from './writes.ts';
 
 export interface ProposalsOptions {
@@ -65,6 +66,9 @@ export class Proposals<R extends Request> implements Writes<R> {
     const mark = this.#changes.mark();
     try {
       const body = this.#prepare(request);
+      // The ephemeral that caused an upgrade follows before this commits.
+      if (body.type === OpCode.createSession && this.#acceptsLocalSessions)
+        this.#options.sessions.track(sessionId, body.timeoutMs);
       if (body.type === OpCode.closeSession) this.#endSession(request, body, mark);
       else this.#propose(sessionId, cxid, body, request);
     } catch (error) {
@@ -79,15 +83,34 @@ export class Proposals<R extends Request> implements Writes<R> {
     const { quotas } = database;
     const { origin } = request;
     const home = origin instanceof ForwardedOrigin ? origin.link : 'here';
-    if (home !== 'here' && !sessions.isKnown(request.sessionId)) throw new LocalSessionError(request.sessionId);
+    const isLocal = origin !== undefined && this.#isLocal(request.sessionId, home);
+    // No transaction would ever delete that znode.
+    if (isLocal && createsEphemeral(request)) return { type: OpCode.error, err: ErrorCode.EPHEMERAL_ON_LOCAL_SESSION };
     if (origin !== undefined && sessions.hasMoved(request.sessionId, home)) {
       return { type: OpCode.error, err: ErrorCode.SESSION_MOVED };
     }
     const { nextZxid: zxid } = agreement;
-    const { isOpen } = sessions;
+    const isOpen = isLocal ? () => true : sessions.isOpen;
     const body = prepare(request, { zxid, changes: this.#changes, quotas, rules: config, txnBytesMax, isOpen });
     for (const line of quotas.takeWarnings()) runLog.warn(line);
     return body;
+  }
+
+  /** Either setting will do, so that rolling restarts can prepare every leader before the first local session. */
+  get #acceptsLocalSessions(): boolean {
+    const { config } = this.#options;
+    return config.localSessionsEnabled || config.localSessionsUpgradingEnabled;
+  }
+
+  /** A leader can't check a learner's local sessions. It trusts unknown ids, except those that it issued itself. */
+  #isLocal(sessionId: SessionId, home: Home): boolean {
+    const { clock, config, refusals, sessions } = this.#options;
+    if (home === 'here') return sessions.local.kindOf(sessionId) === 'local';
+    if (sessions.isKnown(sessionId) || isIssuedBy(sessionId, config.serverId)) return false;
+    if (this.#acceptsLocalSessions) return true;
+    const line = `a write of the unknown session ${toHex(sessionId)} is refused: if it is a local one, set localSessionsEnabled=true on all servers`;
+    refusals.refused('localSessionsEnabled', line, clock.now());
+    return false;
   }
 
   /** @param mark where the changes of `end` begin */

@@ -1,4 +1,4 @@
-import { JuteReader, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteReader, makeZxid, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerStatistics } from '../admin/server-statistics.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -13,6 +13,7 @@ import { SecretExchange } from '../quorum/secret-exchange.ts';
 import type { Role } from '../quorum-peer.ts';
 import type { SavedZnode } from '../request/prepare-tree.ts';
 import type { Ask } from '../request/request.ts';
+import type { LocalSessions } from '../session/local-sessions.ts';
 import { SessionTracker } from '../session/session-tracker.ts';
 import { TouchedSessions } from '../session/touched-sessions.ts';
 import type { SecretFile } from '../storage/secret-file.ts';
@@ -24,7 +25,7 @@ import type { ForwardedRequest, TouchedSession } from '../zab/messages.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 import { Answers } from './answers.ts';
 import { ClientAuthentication } from './client-authentication.ts';
-import { ClientSessions } from './client-sessions.ts';
+import { ClientSessions, type ClientSessionsOptions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { Forwarding } from './forwarding.ts';
 import { Maintenance } from './maintenance.ts';
@@ -32,8 +33,11 @@ import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
 import { WatchNotifier } from './watch-notifier.ts';
 
+/** A role, or reads alone during an election. */
+export type ServingRole = Role | 'read-only';
+
 export interface ServingOptions {
-  readonly role: Role;
+  readonly role: ServingRole;
   readonly config: ServerConfig;
   readonly clock: Clock;
   readonly random: Random;
@@ -49,16 +53,18 @@ export interface ServingOptions {
   readonly refusals: RateLimitedLog;
   readonly watches: WatchTable<ClientConnection>;
   readonly secretFile: SecretFile;
+  readonly localSessions: LocalSessions;
   readonly askForTurn: () => void;
   readonly onFailure: (error: Error) => void;
 }
 
 /**
  * The components that serve clients. The server creates them anew each time it gains a role. Roles differ only in the
- * write path (propose or forward) and in whether they track session expiry.
+ * write path (propose or forward) and in whether they track session expiry. A read-only server rejects writes before
+ * they reach that path.
  */
 export class Serving {
-  readonly role: Role;
+  readonly role: ServingRole;
   readonly sessions: ClientSessions;
   readonly pipeline: Pipeline;
   readonly maintenance: Maintenance;
@@ -73,25 +79,34 @@ export class Serving {
     this.#agreement = agreement;
     this.role = role;
     const leads = role === 'leader' || role === 'standalone';
+    const isReadOnly = role === 'read-only';
     const ask: Ask = (type, sessionId, writeBody) => {
       this.pipeline.ask(type, sessionId, writeBody);
       askForTurn();
     };
     const { superDigest } = config;
     const answers = new Answers({ clock, runLog, hash, superDigest, statistics, metrics, database, watches });
-    const leaseEnd = () => agreement.peer.leaseEnd;
+    // The answers of a read-only server promise nothing about a session, so they need no lease.
+    const leaseEnd = isReadOnly ? () => Number.POSITIVE_INFINITY : () => agreement.peer.leaseEnd;
     this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
-    this.secrets.start();
+    if (!isReadOnly) this.secrets.start();
     this.#sessionClock = leads
       ? trackerOf(options, this.secrets.isConfirmedByAll)
-      : new TouchedSessions(database.sessions);
+      : new TouchedSessions(isReadOnly ? new Map() : database.sessions);
     this.sessions = new ClientSessions({
       ...{ config, clock, random, runLog, metrics, database, connections, refusals, answers, ask, hash, leaseEnd },
-      passwords: this.secrets,
+      // Read-only sessions never move to another server, so no other member has to know the secret.
+      passwords: isReadOnly
+        ? { mode: config.sessionSecretEnabled ? 'secret' : 'constant', secret: this.secrets.secret }
+        : this.secrets,
+      localSessions: options.localSessions,
+      newSessions: newSessionsOf(options),
+      servedZxid: () => servedZxidOf(options),
       clockOfSessions: this.#sessionClock,
-      revalidate: leads
-        ? undefined
-        : (sessionId, timeoutMs) => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs }),
+      revalidate:
+        leads || isReadOnly
+          ? undefined
+          : (sessionId, timeoutMs) => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs }),
     });
     const { sessions } = this;
     this.#writes = leads
@@ -99,7 +114,7 @@ export class Serving {
           ...{ config, clock, runLog, database, agreement, sessions, refusals },
           txnBytesMax: txnBytesMaxOf(role, config),
         })
-      : new Forwarding(agreement, (sessionId) => database.sessions.has(sessionId));
+      : new Forwarding(agreement);
     this.maintenance = new Maintenance({
       ...{ config, clock, random, metrics, database, snapshots },
       rollLog: () => agreement.log.roll(),
@@ -109,9 +124,10 @@ export class Serving {
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
       leaseEnd,
       writes: this.#writes,
+      localRules: { isReadOnly, mayUpgrade: config.localSessionsUpgradingEnabled },
       authentication: new ClientAuthentication(options),
       tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
-      queuedBytes: () => agreement.log.queuedBytes,
+      queuedBytes: () => (isReadOnly ? 0 : agreement.log.queuedBytes),
       flushProposals: () => agreement.flush(),
       watchNotifier: new WatchNotifier(watches, metrics),
     });
@@ -184,8 +200,24 @@ export class Serving {
   }
 }
 
+/** A standalone server has no local sessions, as in Apache ZooKeeper. */
+function newSessionsOf({ role, config }: ServingOptions): ClientSessionsOptions['newSessions'] {
+  if (role === 'read-only') return 'readOnly';
+  return config.localSessionsEnabled && role !== 'standalone' ? 'local' : 'global';
+}
+
+/**
+ * A member with a leader has all that earlier epochs committed. A client may have seen more: a restarted read-only
+ * server shows its whole log. That client must not have to wait for the first write of this epoch.
+ */
+function servedZxidOf({ role, agreement, database: { lastZxid } }: ServingOptions): Zxid {
+  if (role === 'read-only' || role === 'standalone') return lastZxid;
+  const epochStart = makeZxid(agreement.peer.epochs.current, 0);
+  return epochStart > lastZxid ? epochStart : lastZxid;
+}
+
 /** No peer has to accept a standalone server's transactions, so its limit only protects memory. */
-function txnBytesMaxOf(role: Role, { frameBytesMax }: ServerConfig): number {
+function txnBytesMaxOf(role: ServingRole, { frameBytesMax }: ServerConfig): number {
   const bytesMax = proposalBytesMax(frameBytesMax);
   return role === 'standalone' ? Math.max(bytesMax, 64 * 1024 * 1024) : bytesMax;
 }

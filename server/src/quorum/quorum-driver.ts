@@ -147,7 +147,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   }
 
   /** A read-only view of the state machine. */
-  get peer(): Pick<QuorumPeer, 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign'> {
+  get peer(): Pick<QuorumPeer, 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState'> {
     return this.#peer;
   }
 

@@ -26,6 +26,8 @@ export interface SessionWeights {
   readonly created: number;
   /** A resumed session (`renew_session_weight`). */
   readonly renewed: number;
+  /** A new local session (`local_session_weight`). Default: 1. */
+  readonly local?: number;
 }
 
 /** Apache ZooKeeper's defaults: off. */

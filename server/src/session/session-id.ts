@@ -16,6 +16,10 @@ export function firstSessionId(serverId: ServerId, wallMs: number): SessionId {
   return usable(toSessionId(time | (BigInt(serverId & 0xff) << 56n)));
 }
 
+/** Whether this server made the id. */
+export const isIssuedBy = (id: SessionId, serverId: number): boolean =>
+  Number((id >> 56n) & 0xffn) === (serverId & 0xff);
+
 export const nextSessionId = (id: SessionId): SessionId => usable(toSessionId(id + 1n));
 
 const usable = (id: SessionId): SessionId => (id === CONTAINER_OWNER ? toSessionId(id + 1n) : id);

@@ -154,7 +154,8 @@ export class TestingCluster implements AsyncDisposable {
 
   /** The role of a server; undefined while it is stopped or has no leader. */
   roleOf(server: number): Role | undefined {
-    return this.#server(server).running?.server.view().mode;
+    const mode = this.#server(server).running?.server.view().mode;
+    return mode === 'read-only' ? undefined : mode;
   }
 
   /**
