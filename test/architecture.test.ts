@@ -89,7 +89,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'ensemble fifo invariant ports',
     'election session tree zab',
     'database quorum-peer watch',
-    'request storage',
+    'observer request storage',
     'config',
     'admin',
     'connection',
@@ -105,7 +105,7 @@ const layers: Record<PackageName, readonly string[]> = {
 const core = /^protocol\/|^server\/src\/(?!node\/|testing\/)|^client\/src\/session\//;
 /** Agreement and the replicated state are functions of their inputs. Each of the two imports only from its own list. */
 const pure = {
-  agreement: ['election', 'zab', 'quorum-peer', 'ensemble', 'fifo', 'invariant', 'ports'],
+  agreement: ['election', 'zab', 'observer', 'quorum-peer', 'ensemble', 'fifo', 'invariant', 'ports'],
   'the replicated state': ['tree', 'session', 'watch', 'request', 'database', 'fifo', 'invariant', 'ports'],
 };
 

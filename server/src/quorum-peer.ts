@@ -189,6 +189,13 @@ export class QuorumPeer {
     return this.#status.kind === 'leading' ? this.#status.leader : undefined;
   }
 
+  /** What a follower needs to serve observers; undefined unless this server is a learner. */
+  get following(): (Pick<Learner, 'link' | 'epoch' | 'leaderVersion'> & { readonly history: History }) | undefined {
+    if (this.#status.kind !== 'learning') return undefined;
+    const { link, epoch, leaderVersion } = this.#status.learner;
+    return { link, epoch, leaderVersion, history: this.#history };
+  }
+
   /** Allocates the id for a new incoming or outgoing stream. */
   nextLink(): LinkId {
     return this.#nextLink++ as LinkId;

@@ -13,7 +13,7 @@ import {
 import { answerFourLetterWord, type FourLetterWord } from './admin/four-letter-words.ts';
 import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
-import type { ServerView } from './admin/server-view.ts';
+import { onlyLeads, type ServerView } from './admin/server-view.ts';
 import { OWN_VERSION } from './admin/version.ts';
 import { toWatchesView, UNKNOWN_MACHINE } from './admin/view-parts.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
@@ -524,6 +524,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#countReceived(connection);
     const serving = this.#serving;
     if (serving === undefined) connection.close('this server has no leader');
+    else if (onlyLeads({ mode: serving.role, config: this.#config })) connection.close('leaderServes is no');
     else serving.sessions.onConnectRequest(connection, request);
   }
 

@@ -28,6 +28,10 @@ export interface LifeProfile {
   readonly pausesMs: readonly number[];
   /** About so many, if servers can be found. */
   readonly operations: number;
+  /** How many observers there may be. Default: 0 to 2. */
+  readonly observers?: readonly number[];
+  /** More lines for every zoo.cfg. */
+  readonly zooCfg?: readonly string[];
 }
 
 /** 150 to 300 operations and 20 to 60 s. */
@@ -115,8 +119,9 @@ class EnsembleLife {
     });
     this.#ensemble = new SimulatedEnsemble(this.world, {
       voters,
-      observers: this.#pick([0, 0, 1, 2]),
+      observers: this.#pick(profile.observers ?? [0, 0, 1, 2]),
       zooCfg: [
+        ...(profile.zooCfg ?? []),
         ...[`tickTime=${TICK_MS}`, `initLimit=${INIT_LIMIT}`, `syncLimit=${SYNC_LIMIT}`],
         `snapCount=${story.snapCount ?? this.#pick([10, 60, 100_000])}`,
         `commitLogCount=${story.commitLogCount ?? this.#pick([5, 40, 500])}`,

@@ -27,6 +27,8 @@ export interface LeaseRunOptions {
   readonly cuts?: readonly (typeof CUTS)[number][];
   /** The holder's server: a name, or `leader`. Default: any. */
   readonly home?: string;
+  /** Three voters, and the observer s4 behind a follower. A cut often hits both of them. */
+  readonly hasObserverMaster?: boolean;
 }
 
 export const TWO_HOLDERS = 'L1: two holders';
@@ -53,7 +55,9 @@ export class LeaseRun {
     this.#timeoutMs = this.#pick([shortestMs, 10_000, Math.round(this.#between(shortestMs, 10_000))]);
     this.#policy = this.#pick(['standard', 'session'] as const);
     this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#pick([2, 20])] } });
-    const size = { voters: this.#pick([3, 3, 5]), observers: this.#pick([0, 0, 1]) };
+    const size = options.hasObserverMaster
+      ? { voters: 3, observers: 1 }
+      : { voters: this.#pick([3, 3, 5]), observers: this.#pick([0, 0, 1]) };
     this.#ensemble = new MixedEnsemble(this.#world, { ...size, tickMs: this.#tickMs });
   }
 
@@ -93,12 +97,18 @@ export class LeaseRun {
   }
 
   #start(names: readonly string[]): void {
+    const zooCfg = this.#options.hasObserverMaster ? ['observerMasterPort=2191'] : [];
     for (const name of names)
-      this.#ensemble.start(name, { program: this.#options.programOf?.(name), clock: this.#clock() });
+      this.#ensemble.start(name, { program: this.#options.programOf?.(name), clock: this.#clock(), zooCfg });
   }
 
   #minority(home: string, withLeader: boolean): string[] {
     const { leader = home, voters, names } = this.#ensemble;
+    if (this.#options.hasObserverMaster && this.#random.next() < 0.5) {
+      const master = `s${this.#ensemble.server(home).view().ensemble?.master}`;
+      this.#mark(master === leader ? 'behind the leader' : 'cut off with its follower');
+      return [home, master];
+    }
     const hasRoom = voters > 3 || names.indexOf(home) >= voters;
     return withLeader && hasRoom && leader !== home ? [home, leader] : [home];
   }

@@ -49,6 +49,14 @@ describe('leases', () => {
     covers: ['handed over'],
   });
 
+  profile('reach an observer behind a follower', {
+    seeds: 25,
+    hasObserverMaster: true,
+    home: 's4',
+    forbids: [...VIOLATIONS, 'behind the leader'],
+    covers: ['handed over', 'read after sync', 'cut off with its follower'],
+  });
+
   profile('are missing in the released server, which allows two holders', {
     seeds: 15,
     programOf: () => released,

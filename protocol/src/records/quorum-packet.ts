@@ -34,6 +34,8 @@ export const QuorumPacketType = {
    * Not in Apache ZooKeeper: the secret of session passwords. Sent only to servers that have announced this program.
    */
   SECRET: 0x7473,
+  /** Not in Apache ZooKeeper: wraps a packet between a leader and an observer behind a follower. Sent like SECRET. */
+  RELAY: 0x7472,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 

@@ -293,9 +293,9 @@ function votingView(view: ServerView): JsonObject {
   );
 }
 
-/** The observers of a server that leads. */
+/** The observers that are connected to this server. */
 const observersOf = ({ ensemble }: ServerView): LearnerView[] =>
-  [...(ensemble?.reign?.learners ?? [])].filter(({ isVoter }) => !isVoter);
+  [...(ensemble?.reign?.learners ?? ensemble?.observers ?? [])].filter(({ isVoter }) => !isVoter);
 
 function observers(view: ServerView): JsonObject {
   const { ensemble, wallTime, now } = view;

@@ -9,6 +9,7 @@ import {
   interestOf,
   lastZxidOf,
   NOT_SERVING,
+  onlyLeads,
   type ServerView,
   serverIdOf,
   watchCounts,
@@ -73,15 +74,17 @@ export function answerFourLetterWord(question: FourLetterWord, view: ServerView)
   if (word === undefined || !isEnabled(question.word, view.config)) {
     return `${question.word} is not executed because it is not in the whitelist.\n`;
   }
-  return view.mode !== undefined || word.isAlwaysAnswered ? word.answer(view, question) : `${NOT_SERVING}\n`;
+  return (view.mode !== undefined && !onlyLeads(view)) || word.isAlwaysAnswered
+    ? word.answer(view, question)
+    : `${NOT_SERVING}\n`;
 }
 
 /** `zkServer.sh status` needs `srvr`, and read-only clients need `isro` to find a server with a quorum. */
 const isEnabled = (word: string, { fourLetterWords: whitelist, readOnlyModeEnabled }: ServerView['config']): boolean =>
   word === 'srvr' || (word === 'isro' && readOnlyModeEnabled) || whitelist.has(word) || whitelist.has('*');
 
-function readOnlyState({ mode }: ServerView): string {
-  if (mode === undefined) return 'null';
+function readOnlyState({ mode, config }: ServerView): string {
+  if (mode === undefined || onlyLeads({ mode, config })) return 'null';
   return mode === 'read-only' ? 'ro' : 'rw';
 }
 

@@ -59,7 +59,9 @@ function gaugesOf(view: ServerView): Readonly<Record<string, number | Decimal>> 
 function gaugesOfEnsemble({ ensemble, mode, now, servesSince, statistics }: ServerView): Record<string, number> {
   if (ensemble === undefined) return {};
   const ofAll = { quorum_size: ensemble.ensemble.voters.length };
-  if (mode === 'observer' && ensemble.leader !== undefined) return { ...ofAll, observer_master_id: ensemble.leader };
+  if (mode === 'observer' && ensemble.leader !== undefined)
+    return { ...ofAll, observer_master_id: ensemble.master ?? ensemble.leader };
+  if (ensemble.observers !== undefined) return { ...ofAll, synced_observers: learnerCounts(ensemble).syncedObservers };
   if (mode !== 'leader' || ensemble.reign === undefined) return ofAll;
   const { all, syncedFollowers, nonVotingFollowers, syncedObservers } = learnerCounts(ensemble);
   const { last, min, max } = statistics.proposalSizes;

@@ -1,8 +1,9 @@
 import { NO_CLIENT_PORT } from '../config/config.ts';
-import type { ServerView } from './server-view.ts';
+import { onlyLeads, type ServerView } from './server-view.ts';
 
 /** Why the server doesn't serve clients now; undefined if it does. Read-only mode doesn't count. */
-export function whyNotReady({ mode, ensemble: view, clientPort }: ServerView): string | undefined {
+export function whyNotReady({ mode, ensemble: view, clientPort, config }: ServerView): string | undefined {
+  if (onlyLeads({ mode, config })) return 'this server leads, and leaderServes is no';
   if (mode !== undefined && mode !== 'read-only')
     return clientPort === NO_CLIENT_PORT ? 'clientPort is not set' : undefined;
   if (view === undefined) return 'the server has stopped';

@@ -57,6 +57,10 @@ export interface EnsembleView {
   readonly leader: ServerId | undefined;
   /** As in `zab/contract.ts`. */
   readonly zabState: string;
+  /** The server that this learner has dialled: the leader, or a follower with `observerMasterPort`. */
+  readonly master?: ServerId | undefined;
+  /** Set only on a follower with `observerMasterPort`. */
+  readonly observers?: Iterable<LearnerView> | undefined;
   /** Set only on the leader. */
   readonly reign: ReignView | undefined;
 }
@@ -85,6 +89,10 @@ export interface LearnerConnectionView {
   readonly statistics: LearnerStatistics;
 }
 
+/** Whether the server refuses clients because it leads, and `leaderServes` is `no`. */
+export const onlyLeads = ({ mode, config }: Pick<ServerView, 'mode' | 'config'>): boolean =>
+  mode === 'leader' && config.leaderServes === false;
+
 /** The last zxid. A leader with no transaction in its epoch reports the start of the epoch. */
 export function lastZxidOf({ database: { lastZxid }, mode, ensemble }: ServerView): Zxid {
   const reign = mode === 'leader' ? ensemble?.reign : undefined;
@@ -93,14 +101,14 @@ export function lastZxidOf({ database: { lastZxid }, mode, ensemble }: ServerVie
 }
 
 /** Counts learners as Apache ZooKeeper does: a learner is synced once it receives proposals. */
-export function learnerCounts({ ensemble, reign }: EnsembleView): {
+export function learnerCounts({ ensemble, reign, observers }: EnsembleView): {
   readonly all: number;
   readonly syncedFollowers: number;
   /** Synced followers that are not voters in this server's list. */
   readonly nonVotingFollowers: number;
   readonly syncedObservers: number;
 } {
-  const every = [...(reign?.learners ?? [])];
+  const every = [...(reign?.learners ?? observers ?? [])];
   const synced = every.filter(({ phase }) => phase === 'syncing' || phase === 'synced' || phase === 'serving');
   const followers = synced.filter(({ isVoter }) => isVoter);
   return {

@@ -36,6 +36,14 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly cnxTimeoutMs: Millis;
   /** Whether the election greeting lists all addresses of this server. Peers need 3.6 or later. Default: false. */
   readonly multiAddressEnabled: boolean;
+  /** Whether a silent election connection is replaced, if one of its ends has several addresses. Default: true. */
+  readonly reachabilityCheckEnabled?: boolean | undefined;
+  /** How long a vote on such a connection may stay unanswered. Default: 1000. */
+  readonly reachabilityCheckTimeoutMs?: Millis | undefined;
+  /** The port on which followers serve observers, and which observers dial. Default: 0, for none. */
+  readonly observerMasterPort?: number | undefined;
+  /** Whether this server accepts clients while it leads an ensemble. Default: true. */
+  readonly leaderServes?: boolean | undefined;
   /** The folder of snapshots; the files are in `version-2` below it. */
   readonly dataDir: string;
   /** The folder of the transaction log. Default: `dataDir`. */
@@ -287,6 +295,10 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     electionPortBindRetry: options.electionPortBindRetry ?? 3,
     cnxTimeoutMs: options.cnxTimeoutMs ?? 5000,
     multiAddressEnabled: options.multiAddressEnabled ?? false,
+    reachabilityCheckEnabled: options.reachabilityCheckEnabled,
+    reachabilityCheckTimeoutMs: options.reachabilityCheckTimeoutMs,
+    observerMasterPort: options.observerMasterPort,
+    leaderServes: options.leaderServes,
     dataDir: options.dataDir,
     dataLogDir: options.dataLogDir ?? options.dataDir,
     clientPort: options.clientPort,
@@ -360,6 +372,8 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     systemProperties: options.systemProperties ?? new Map(),
   };
   requireWithin('clientPort', config.clientPort, NO_CLIENT_PORT, 65_535);
+  requireWithin('observerMasterPort', config.observerMasterPort ?? 0, 0, 65_535);
+  requireWithin('reachabilityCheckTimeoutMs', config.reachabilityCheckTimeoutMs ?? 1, 1, INT_MAX);
   requireSoundTls(config);
   requireWithin('listenBacklog', config.listenBacklog, -1, INT_MAX);
   if (config.admin !== undefined) requireWithin('admin.serverPort', config.admin.port, 0, 65_535);

@@ -90,6 +90,12 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['electionPortBindRetry', electionPortBindRetry],
   ['cnxTimeout', cnxTimeout],
   ['multiAddress.enabled', flag('multiAddressEnabled')],
+  ['multiAddress.reachabilityCheckEnabled', lenientFlag((draft, value) => (draft.reachabilityCheckEnabled = value))],
+  [
+    'multiAddress.reachabilityCheckTimeoutMs',
+    lenientNumber((draft, value) => (draft.reachabilityCheckTimeoutMs = Math.max(value, 1))),
+  ],
+  ['leaderServes', leaderServes],
   ...OWN_LIMITS.map((key): [string, Reader<ConfigDraft>] => [
     key,
     strictNumber((draft, value) => (draft[key] = value), { min: 1, max: Number.MAX_SAFE_INTEGER }),
@@ -129,6 +135,11 @@ function adminEnabled(text: string, draft: ConfigDraft): string | undefined {
   const value = text.toLowerCase();
   draft.adminEnabled = value !== 'false';
   return value === 'true' || value === 'false' ? undefined : `"${text}" counts as true: only false turns it off`;
+}
+
+function leaderServes(text: string, draft: ConfigDraft): string | undefined {
+  draft.leaderServes = text !== 'no';
+  return /^(no|yes|true)$/.test(text) ? undefined : `"${text}" counts as yes: only no turns it off`;
 }
 
 function throttle(key: 'tokens' | 'fillTimeMs' | 'fillCount' | 'freezeTimeMs', least: number): Reader<ConfigDraft> {

@@ -4,6 +4,7 @@ import {
   anyText,
   hostOf,
   lenientFlag,
+  lenientNumber,
   type Reader,
   SettingError,
   strictFlag,
@@ -35,6 +36,15 @@ export const ZOO_CFG_KEYS: ReadonlyMap<string, Reader<ConfigDraft>> = new Map<st
   ['syncLimit', strictNumber((draft, value) => (draft.syncLimit = value))],
   ['quorumListenOnAllIPs', strictFlag((draft, value) => (draft.quorumListenOnAllIPs = value))],
   ['multiAddress.enabled', strictFlag((draft, value) => (draft.multiAddressEnabled = value))],
+  ['multiAddress.reachabilityCheckEnabled', lenientFlag((draft, value) => (draft.reachabilityCheckEnabled = value))],
+  [
+    'multiAddress.reachabilityCheckTimeoutMs',
+    lenientNumber((draft, value) => (draft.reachabilityCheckTimeoutMs = Math.max(value, 1))),
+  ],
+  [
+    'observerMasterPort',
+    strictNumber((draft, value) => (draft.observerMasterPort = Math.max(value, 0)), { max: 65_535 }),
+  ],
   ['standaloneEnabled', strictFlag((draft, value) => (draft.standaloneEnabled = value))],
   ['reconfigEnabled', strictFlag((draft, value) => (draft.reconfigEnabled = value))],
   // Not a ZooKeeper setting.

@@ -48,12 +48,12 @@ test('znode.container settings of zoo.cfg are followed, as always here, before t
 
 describe('what is said to a member of an ensemble', () => {
   test('is true for it, and nothing is said of a setting at its default', () => {
-    const settings = 'leaderServes=no\nlocalSessionsEnabled=true\nsyncEnabled=true\nquorumCnxnTimeoutMs=-1\n';
+    const settings = 'oraclePath=/o\nlocalSessionsEnabled=true\nsyncEnabled=true\nquorumCnxnTimeoutMs=-1\n';
     expect(parse(`${MEMBER}${settings}`).warnings).toEqual([
-      'zoo.cfg:5: leaderServes: has no effect: a leader always serves clients, too',
+      'zoo.cfg:5: oraclePath: has no effect: there are no oracles for two servers',
     ]);
     expect(parse(`${ALONE}${settings}`).warnings[0]).toBe(
-      'zoo.cfg:3: leaderServes: has no effect: it is about an ensemble, and this server is alone',
+      'zoo.cfg:3: oraclePath: has no effect: it is about an ensemble, and this server is alone',
     );
   });
 

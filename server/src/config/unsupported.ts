@@ -78,33 +78,11 @@ const OF_ENSEMBLES: readonly Unsupported[] = [
   { from: 'zoo.cfg', keys: /^syncEnabled$/, inOrder: TRUE, why: 'has no effect: observers always keep a log' },
   {
     from: 'zoo.cfg',
-    keys: /^observerMasterPort$/,
-    inOrder: /^(0+|-\d+)$/,
-    why: 'has no effect: observers connect to the leader only',
-  },
-  {
-    from: 'zoo.cfg',
     keys: /^connectToLearnerMasterLimit$/,
     why: 'has no effect: a leader that can not be reached is given up after cnxTimeout at the latest',
   },
   { from: 'zoo.cfg', keys: /^oraclePath$/, why: 'has no effect: there are no oracles for two servers' },
-  {
-    from: 'zoo.cfg',
-    keys: /^multiAddress\.reachabilityCheck(Enabled|TimeoutMs)$/,
-    why: 'has no effect: the addresses of a server are tried one after the other',
-  },
   { from: 'zoo.cfg', keys: /^quorum\.cnxn\.threads\.size$/, why: ONE_THREAD },
-  {
-    from: 'property',
-    keys: /^multiAddress\.reachabilityCheck(Enabled|TimeoutMs)$/,
-    why: 'has no effect: the addresses of a server are tried one after the other',
-  },
-  {
-    from: 'property',
-    keys: /^leaderServes$/,
-    asksFor: /^no$/,
-    why: 'has no effect: a leader always serves clients, too',
-  },
   { from: 'property', keys: /^tcpKeepAlive$/, why: 'has no effect: connections to other servers always have it' },
   { from: 'property', keys: /^forceSnapshotSync$/, asksFor: TRUE, why: 'has no effect: a snapshot is sent if need be' },
   { from: 'property', keys: /^enableEagerACLCheck$/, asksFor: TRUE, why: 'has no effect: the leader checks ACLs' },

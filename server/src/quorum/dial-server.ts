@@ -8,18 +8,27 @@ export interface ServerDialHandler extends DialHandler {
   readonly authentication: QuorumAuthentication | undefined;
 }
 
-/** Tries the addresses of a server in order until one connects. */
+/** Dials all addresses of a server at once, so that a dead network delays nothing. The first connection wins. */
 export function dialServer(network: Network, addresses: readonly Address[], handler: ServerDialHandler): void {
-  const [address, ...others] = addresses;
-  if (address === undefined) return handler.onFailure(new Error('it has no address'));
-  network.dial(address, {
-    onOpened: (stream) => {
-      const { greet, authentication } = handler;
-      greet?.(stream);
-      return authentication === undefined
-        ? handler.onOpened(stream)
-        : authentication.initiate(stream, address.host, handler);
-    },
-    onFailure: (error) => (others.length === 0 ? handler.onFailure(error) : dialServer(network, others, handler)),
-  });
+  if (addresses.length === 0) return handler.onFailure(new Error('it has no address'));
+  const { greet, authentication } = handler;
+  const errors = new Map<number, Error>();
+  let isConnected = false;
+  for (const [index, address] of addresses.entries()) {
+    network.dial(address, {
+      onOpened: (stream) => {
+        if (isConnected) return undefined;
+        isConnected = true;
+        greet?.(stream);
+        return authentication === undefined
+          ? handler.onOpened(stream)
+          : authentication.initiate(stream, address.host, handler);
+      },
+      onFailure: (error) => {
+        errors.set(index, error);
+        // Always the first address's error: the log gets a new line whenever the text changes.
+        if (errors.size === addresses.length) handler.onFailure(errors.get(0) ?? error);
+      },
+    });
+  }
 }

@@ -1,4 +1,5 @@
 import { FrameReader, MarshallingError, type ServerId, toServerId } from 'zookeeper-protocol-ts';
+import type { ServerConfig } from '../config/config.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
 import {
@@ -24,7 +25,11 @@ const NON_MEMBERS_MAX = 256;
 /** The id that observers without one send. */
 const ANONYMOUS = 2n ** 63n - 1n;
 
-export interface ElectionConnectionsOptions {
+export type MultiAddressSettings = Partial<
+  Pick<ServerConfig, 'multiAddressEnabled' | 'reachabilityCheckEnabled' | 'reachabilityCheckTimeoutMs'>
+>;
+
+export interface ElectionConnectionsOptions extends MultiAddressSettings {
   readonly self: ServerId;
   readonly ensemble: Ensemble;
   readonly network: Network;
@@ -33,8 +38,6 @@ export interface ElectionConnectionsOptions {
   readonly now: () => Millis;
   /** How long a server that has connected may take to introduce itself. */
   readonly silenceMsMax: Millis;
-  /** Whether the greeting lists all addresses of this server. Default: false. */
-  readonly multiAddressEnabled?: boolean;
   /** {@link ElectionConnections.nextDeadline} may have changed. */
   readonly onDeadline: () => void;
   readonly onMessage: (from: ServerId, bytes: Uint8Array) => void;
@@ -92,8 +95,17 @@ export class ElectionConnections {
   send(to: ServerId, message: Uint8Array): void {
     const peer = this.#peer(to);
     peer.last = message;
-    if (peer.stream !== undefined) peer.stream.send(message);
-    else this.#dial(to, this.#listedAddresses(to));
+    peer.unansweredSince ??= this.#options.now();
+    const isConnected = peer.stream !== undefined && !this.#mayBeCut(to, peer.unansweredSince);
+    peer.stream?.send(message);
+    if (!isConnected) this.#dial(to, this.#listedAddresses(to));
+  }
+
+  /** TCP takes minutes to report a dead network. If there is another network, a silent connection or dial is replaced. */
+  #mayBeCut(to: ServerId, silentSince: Millis): boolean {
+    const { self, now, reachabilityCheckEnabled = true, reachabilityCheckTimeoutMs = 1000 } = this.#options;
+    const hasChoice = [self, to].some((id) => this.#listedAddresses(id).length > 1);
+    return reachabilityCheckEnabled && hasChoice && now() - silentSince >= reachabilityCheckTimeoutMs;
   }
 
   close(): void {
@@ -125,6 +137,11 @@ export class ElectionConnections {
   }
 
   onMessage(from: ServerId, bytes: Uint8Array): void {
+    const peer = this.#peers.get(from);
+    if (peer !== undefined) {
+      peer.unansweredSince = undefined;
+      peer.askedAt = undefined;
+    }
     if (!this.#isClosed) this.#options.onMessage(from, bytes);
   }
 
@@ -168,6 +185,7 @@ export class ElectionConnections {
     this.#peers.get(id)?.stream?.close();
     const peer = this.#peer(id);
     peer.stream = stream;
+    peer.unansweredSince = undefined;
     peer.askedAt = undefined;
     this.#reachability.onReached(id);
     if (peer.last !== undefined) stream.send(peer.last);
@@ -177,18 +195,19 @@ export class ElectionConnections {
   #dial(to: ServerId, addresses: readonly Address[]): void {
     const { self, network, now } = this.#options;
     const peer = this.#peer(to);
-    if (addresses.length === 0 || peer.isDialling || this.#isClosed) return;
+    const isDialling = peer.dialledAt !== undefined && !this.#mayBeCut(to, peer.dialledAt);
+    if (addresses.length === 0 || isDialling || this.#isClosed) return;
     if (peer.askedAt !== undefined && now() - peer.askedAt > CALL_BACK_MS_MAX) {
       this.#reachability.onFailure(to, addresses, "it takes connections, but can't connect to this server in turn");
     }
-    peer.isDialling = true;
+    peer.dialledAt = now();
     dialServer(network, addresses, {
       authentication: this.#options.authentication,
       greet: (stream) => {
         if (!this.#isClosed) stream.write(this.#greeting());
       },
       onOpened: (stream) => {
-        peer.isDialling = false;
+        peer.dialledAt = undefined;
         if (this.#isClosed) return undefined;
         // The server with the larger id opens the connection. This greeting only asks it to.
         if (self < to) {
@@ -202,7 +221,7 @@ export class ElectionConnections {
       },
       // The next message to this server dials again.
       onFailure: (error) => {
-        peer.isDialling = false;
+        peer.dialledAt = undefined;
         peer.askedAt = undefined;
         if (peer.stream !== undefined || this.#isClosed) return;
         if (this.#options.ensemble.member(to) !== undefined) this.#reachability.onFailure(to, addresses, error.message);
@@ -225,7 +244,7 @@ export class ElectionConnections {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
       if (this.#peers.size >= NON_MEMBERS_MAX) this.#dropOldestNonMember();
-      peer = { stream: undefined, last: undefined, isDialling: false, askedAt: undefined };
+      peer = { stream: undefined, last: undefined, dialledAt: undefined, askedAt: undefined };
       this.#peers.set(id, peer);
     }
     return peer;
@@ -244,7 +263,10 @@ interface Peer {
   stream: ElectionStream | undefined;
   /** The latest message for this peer, whether sent or not. */
   last: Uint8Array | undefined;
-  isDialling: boolean;
+  /** When the dial that is under way began. */
+  dialledAt: Millis | undefined;
+  /** When the first message after the peer's last one was sent. */
+  unansweredSince?: Millis | undefined;
   /** When this peer, which has the larger id, was first asked to call back. */
   askedAt: Millis | undefined;
 }

@@ -7,6 +7,8 @@ export interface PeerPortSettings {
   readonly quorumListenOnAllIPs?: boolean;
   /** How often the election port is tried (`electionPortBindRetry`); 0: for ever. Default: 3. */
   readonly electionPortBindRetry?: number;
+  /** The port on which followers serve observers. Default: 0, for none. */
+  readonly observerMasterPort?: number | undefined;
 }
 
 export interface PeerPortsOptions {
@@ -19,6 +21,8 @@ export interface PeerPortsOptions {
   readonly onDeadline: () => void;
   /** Accepts a connection on the quorum port. */
   readonly onLearner: (stream: Stream) => StreamHandler | undefined;
+  /** Accepts a connection on `observerMasterPort`. */
+  readonly onObserver: (stream: Stream) => StreamHandler | undefined;
   /** Accepts a connection on the election port. */
   readonly onVoter: (stream: Stream) => StreamHandler | undefined;
 }
@@ -58,6 +62,23 @@ export class PeerPorts {
     for (const door of [...this.#doors]) this.#try(door);
   }
 
+  /** Opens or closes `observerMasterPort`, on the hosts of the quorum port. Only followers listen there. */
+  acceptObservers(isAccepting: boolean): void {
+    const { observerMasterPort = 0 } = this.#options.settings;
+    for (const door of this.#doors.filter(({ port }) => port === 'observer master')) {
+      this.#doors.splice(this.#doors.indexOf(door), 1);
+      door.listener?.close();
+    }
+    if (!isAccepting || observerMasterPort === 0) return;
+    for (const host of new Set(
+      this.#doors.filter(({ port }) => port === 'quorum').map(({ address }) => address.host),
+    )) {
+      const door = new Door('observer master', { host, port: observerMasterPort }, Number.POSITIVE_INFINITY);
+      this.#doors.push(door);
+      this.#try(door);
+    }
+  }
+
   nextDeadline(): Millis {
     return Math.min(...this.#doors.map(({ retryAt }) => retryAt));
   }
@@ -72,7 +93,7 @@ export class PeerPorts {
   }
 
   #try(door: Door): void {
-    const { network, runLog, onLearner, onVoter } = this.#options;
+    const { network, runLog, onLearner, onVoter, onObserver } = this.#options;
     door.retryAt = Number.POSITIVE_INFINITY;
     door.tries++;
     door.listener = network.listen(door.address, {
@@ -82,7 +103,7 @@ export class PeerPorts {
         this.#tellIfOpen();
       },
       onFailure: (error) => this.#onFailure(door, error),
-      onStream: door.port === 'quorum' ? onLearner : onVoter,
+      onStream: { quorum: onLearner, election: onVoter, 'observer master': onObserver }[door.port],
     });
   }
 
@@ -124,7 +145,7 @@ const ANY_HOST = '::';
 
 /** The bind state of one address of a port. */
 class Door {
-  readonly port: 'quorum' | 'election';
+  readonly port: 'quorum' | 'election' | 'observer master';
   readonly address: Address;
   readonly triesMax: number;
   tries = 0;

@@ -2,8 +2,10 @@ import { type Epoch, type ServerId, type SessionId, toError, toHex, ZERO_ZXID, t
 import type { EnsembleView } from '../admin/server-view.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { readNotification, writeNotification } from '../election/notification.ts';
-import { addressesOf, type Ensemble } from '../ensemble.ts';
+import type { Ensemble } from '../ensemble.ts';
 import { assertNever } from '../invariant.ts';
+import { MasterChoice } from '../observer/master-choice.ts';
+import { ObserverRouting } from '../observer/observer-routing.ts';
 import { type Disk, type ListenHandler, log, type Millis, type Network, type RunLog, type Stream } from '../ports.ts';
 import type { Input, Output, QuorumPeer, Role } from '../quorum-peer.ts';
 import { type EpochFile, saveEpoch } from '../storage/epoch-files.ts';
@@ -11,6 +13,7 @@ import type { ReceivedSnapshot } from '../storage/history-change.ts';
 import type { TxnLog } from '../storage/txn-log.ts';
 import type { EpochKind, LinkId } from '../zab/contract.ts';
 import type { ZabTiming } from '../zab/leader.ts';
+import type { SyncProgress } from '../zab/learner-sync.ts';
 import {
   type ForwardedRequest,
   type QuorumMessage,
@@ -20,7 +23,7 @@ import {
 } from '../zab/messages.ts';
 import type { Proposal } from '../zab/proposal.ts';
 import { dialServer } from './dial-server.ts';
-import { ElectionConnections } from './election-connections.ts';
+import { ElectionConnections, type MultiAddressSettings } from './election-connections.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
 import { type PeerPortSettings, PeerPorts } from './peer-ports.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
@@ -28,6 +31,7 @@ import type { QuorumMetrics } from './quorum-metrics.ts';
 import { QuorumStream, type QuorumStreamOwner } from './quorum-stream.ts';
 import { Reachability } from './reachability.ts';
 import { whyNotWith } from './reconfiguration.ts';
+import { RelayedLinks } from './relayed-links.ts';
 import type { StoredHistory } from './stored-history.ts';
 
 /** The callbacks through which the server acts on the decisions of `QuorumPeer`. */
@@ -82,7 +86,7 @@ export interface QuorumDriverOptions {
   readonly metrics?: QuorumMetrics | undefined;
   readonly frameBytesMax: number;
   /** How other servers are reached, and reach this one. */
-  readonly ports?: PeerPortSettings & { readonly multiAddressEnabled?: boolean };
+  readonly ports?: PeerPortSettings & MultiAddressSettings;
   /** For timeouts, and for leases: see `QuorumPeer.step`. */
   readonly now: () => Millis;
   readonly clockMs: () => Millis;
@@ -104,6 +108,14 @@ export class QuorumDriver implements QuorumStreamOwner {
   readonly #runLog: RunLog;
   readonly #elections: ElectionConnections | undefined;
   readonly #links = new Map<LinkId, QuorumStream>();
+  readonly #relayed = new RelayedLinks({
+    nextLink: () => this.#peer.nextLink(),
+    onMessage: (link, message) => this.step({ kind: 'message', link, message }),
+    onClosed: (link) => this.step({ kind: 'linkClosed', link }),
+  });
+  /** Wraps the peer if `observerMasterPort` is set. */
+  readonly #routing: ObserverRouting | undefined;
+  readonly #masters: MasterChoice;
   /** The server at the other end of each link, once it is known. */
   readonly #servers = new Map<LinkId, ServerId>();
   readonly #handshakes: HandshakeDeadlines<LinkId>;
@@ -133,16 +145,20 @@ export class QuorumDriver implements QuorumStreamOwner {
     const { self, ensemble, network, runLog, now, ports } = options;
     const { tickTimeMs, initLimit, syncLimit } = options.timing;
     this.#handshakes = new HandshakeDeadlines(initLimit * tickTimeMs);
+    const port = ports?.observerMasterPort ?? 0;
+    this.#masters = new MasterChoice({ self, port, patienceMs: syncLimit * tickTimeMs });
     if (ensemble.isAlone) return;
+    if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => ensemble.text });
     const onMessage = (from: ServerId, bytes: Uint8Array) => {
       this.step({ kind: 'notification', from, notification: readNotification(bytes) });
     };
     const onUnreachable = (server: ServerId): void => this.step({ kind: 'unreachable', server });
     const onDeadline = (): void => this.#user.askForTurn();
     this.#elections = new ElectionConnections({
+      ...ports,
       authentication: options.authentication,
       ...{ self, ensemble, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
-      ...{ multiAddressEnabled: ports?.multiAddressEnabled ?? false, onDeadline, onMessage, onUnreachable },
+      ...{ onDeadline, onMessage, onUnreachable },
     });
   }
 
@@ -165,14 +181,18 @@ export class QuorumDriver implements QuorumStreamOwner {
     const { ensemble, self } = this.#options;
     if (ensemble.isAlone) return undefined;
     const { leader, zabState, reign } = this.#peer;
-    const learners = [...(reign?.learners ?? [])].map(({ link, id, isVoter, phase }) => {
+    const viewOf = ({ link, id, phase, isVoter = false }: SyncProgress & { isVoter?: boolean }) => {
       return { id, isVoter, phase, connection: this.#links.get(link) };
-    });
+    };
+    const learners = [...(reign?.learners ?? [])].filter(({ isRelayed }) => !isRelayed).map(viewOf);
+    const observers = this.#routing?.observers;
     return {
       ensemble,
       self,
       leader,
       zabState,
+      master: this.#masters.last,
+      observers: observers && [...observers].map(viewOf),
       reign: reign && { learners, epoch: reign.epoch, pendingSyncs: reign.pendingSyncs },
     };
   }
@@ -199,6 +219,11 @@ export class QuorumDriver implements QuorumStreamOwner {
       ...{ self: member, settings, network, runLog: this.#runLog, now },
       onDeadline: () => this.#user.askForTurn(),
       onLearner: guarded('quorum', (stream) => this.#onStream(stream)),
+      onObserver: guarded('quorum', (stream) => {
+        const observer = this.#onStream(stream);
+        if (observer !== undefined) this.#routing?.add(observer.link);
+        return observer;
+      }),
       onVoter: guarded('election', (stream) => elections.onStream(stream)),
     });
     this.#ports.open((error) => (error === null ? begin() : started(new PeerPortError(self, error))));
@@ -214,11 +239,15 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** Sends a message to the leader on behalf of this server's clients. */
   toLeader(message: QuorumMessage): void {
-    this.#perform(this.#peer.toLeader(message));
+    this.#perform((this.#routing ?? this.#peer).toLeader(message));
   }
 
   toLearner(link: LinkId, message: QuorumMessage): void {
-    this.#links.get(link)?.send(message);
+    this.#link(link)?.send(message);
+  }
+
+  #link(link: LinkId): Pick<QuorumStream, 'link' | 'send' | 'close'> | undefined {
+    return this.#links.get(link) ?? this.#relayed.get(link);
   }
 
   nextDeadline(): Millis {
@@ -263,6 +292,10 @@ export class QuorumDriver implements QuorumStreamOwner {
   }
 
   onMessage(link: LinkId, message: QuorumMessage): void {
+    if (message.kind === 'relay' && this.#peer.reign?.learner(link)?.phase === 'serving') {
+      const follower = this.#links.get(link);
+      return follower && this.#relayed.onRelay(follower, message);
+    }
     this.#handshakes.delete(link);
     if (message.kind === 'learnerInfo') this.#servers.set(link, message.learner);
     this.#options.metrics?.onReceived(message, this.#servers.get(link));
@@ -283,6 +316,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (this.#isStopped) return;
     this.#logLink(stream, (name) => `connection with ${name} on the quorum port ended: ${reason}`);
     this.#servers.delete(link);
+    this.#relayed.onFollowerClosed(link);
     if (this.#receiving?.link === link) {
       this.#receiving.snapshot.abandon();
       this.#receiving = undefined;
@@ -334,7 +368,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#isStepping = true;
     try {
       for (let next = this.#inputs.shift(); next !== undefined && !this.#isStopped; next = this.#inputs.shift()) {
-        this.#perform(this.#peer.step(next, this.#options.now(), this.#options.clockMs()));
+        this.#perform((this.#routing ?? this.#peer).step(next, this.#options.now(), this.#options.clockMs()));
         if (changesLearners(next)) this.#user.onLearnersChanged();
       }
     } catch (error) {
@@ -364,7 +398,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'syncCompleted':
         return this.#user.onSyncCompleted(output.id);
       case 'send':
-        return this.#links.get(output.link)?.send(output.message);
+        return this.#link(output.link)?.send(output.message);
       case 'ask':
         return this.#user.onAsked(output.link, output.request);
       case 'touch':
@@ -386,7 +420,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'dial':
         return this.#dial(output.leader, output.link);
       case 'close':
-        return this.#links.get(output.link)?.close(output.reason);
+        return this.#link(output.link)?.close(output.reason);
       case 'saveEpoch':
         return this.#saveEpoch(output.which, output.epoch);
       case 'truncate':
@@ -400,6 +434,8 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'sendLog':
         return this.#sendLog(output);
       case 'roleChanged':
+        this.#ports?.acceptObservers(output.role === 'follower');
+        if (output.role !== undefined) this.#masters.onEstablished();
         return this.#user.onRoleChanged(output.role, output.reason);
       default:
         return assertNever(output);
@@ -426,17 +462,17 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   #dial(leader: ServerId, link: LinkId): void {
     const { ensemble, network } = this.#options;
-    const member = ensemble.member(leader);
-    if (member === undefined) return this.step({ kind: 'linkClosed', link });
-    const addresses = addressesOf(member).map(({ quorumAddress }) => quorumAddress);
+    const master = this.#masters.next(ensemble, leader, this.#options.now());
+    if (master === undefined) return this.step({ kind: 'linkClosed', link });
+    const { server, addresses } = master;
     dialServer(network, addresses, {
       authentication: this.#options.authentication,
       onOpened: (stream) => {
         if (this.#isStopped) return undefined;
-        this.#reachability.onReached(leader);
+        this.#reachability.onReached(server);
         const toLeader = new QuorumStream(link, this, stream, 'leader');
         this.#links.set(link, toLeader);
-        this.#servers.set(link, leader);
+        this.#servers.set(link, server);
         this.step({ kind: 'linkOpened', link });
         // An earlier attempt may come through when a later one is in use already.
         if (toLeader.isClosed) return undefined;
@@ -444,7 +480,7 @@ export class QuorumDriver implements QuorumStreamOwner {
         return toLeader;
       },
       onFailure: (error) => {
-        if (!this.#isStopped) this.#reachability.onFailure(leader, addresses, error.message);
+        if (!this.#isStopped) this.#reachability.onFailure(server, addresses, error.message);
         this.step({ kind: 'linkClosed', link });
       },
     });

@@ -331,7 +331,13 @@ export class Leader {
 
   #onLearnerInfo(
     link: LinkId,
-    { learner: id, isVoter, acceptedEpoch, version }: Extract<QuorumMessage, { kind: 'learnerInfo' }>,
+    {
+      learner: id,
+      isVoter,
+      acceptedEpoch,
+      version,
+      isRelayed = false,
+    }: Extract<QuorumMessage, { kind: 'learnerInfo' }>,
     now: Millis,
   ): Output[] {
     const outputs: Output[] = [];
@@ -343,9 +349,10 @@ export class Leader {
       link,
       id,
       isVoter,
+      isRelayed,
       version,
       lease: new GrantedLease({ ...this.#timing, obeysLease: version !== undefined }),
-      phase: 'info',
+      phase: isRelayed ? 'serving' : 'info',
       lastZxid: 0n as Zxid,
       heardAt: now,
       acked: 0n as Zxid,
@@ -353,6 +360,7 @@ export class Leader {
       heldCommits: [],
     };
     this.#learners.set(link, learner);
+    if (isRelayed) return outputs;
     if (this.#phase.kind === 'discovery') {
       if (isVoter && this.#ensemble.isVoter(id)) this.#acceptedEpochs.set(id, acceptedEpoch);
       return [...outputs, ...this.#discover()];
@@ -491,8 +499,8 @@ export class Leader {
   }
 
   #sendCommit(proposal: Proposal, outputs: Output[]): void {
-    for (const { link, phase, isVoter, heldCommits } of this.#learners.values()) {
-      if (!isForwarded(phase)) continue;
+    for (const { link, phase, isVoter, isRelayed, heldCommits } of this.#learners.values()) {
+      if (isRelayed || !isForwarded(phase)) continue;
       if (!isVoter) outputs.push(send(link, { kind: 'inform', proposal }));
       else if (phase === 'serving') outputs.push(send(link, { kind: 'commit', zxid: proposal.zxid }));
       else heldCommits.push(proposal.zxid);

@@ -27,6 +27,8 @@ export interface LearnerProgress {
    * synchronized, but doesn't count toward a quorum.
    */
   readonly isVoter: boolean;
+  /** An observer behind a follower. The follower sends it the transactions, and relays everything else. */
+  readonly isRelayed: boolean;
   readonly version: AnnouncedVersion;
   readonly lease: GrantedLease;
   phase: LearnerPhase;

@@ -6,6 +6,9 @@ import type { LearnerProgress } from './learner-progress.ts';
 import type { QuorumMessage } from './messages.ts';
 import type { Proposal } from './proposal.ts';
 
+/** The part of a learner's record that synchronization uses. */
+export type SyncProgress = Pick<LearnerProgress, 'link' | 'id' | 'phase' | 'lastZxid'>;
+
 /**
  * Brings a learner up to date from memory, from the log or with a snapshot (`LearnerHandler.syncFollower`). Snapshots
  * and logs stream at the learner's pace, and the leader buffers nothing for it meanwhile. Newer transactions follow
@@ -25,7 +28,7 @@ export class LearnerSync {
   }
 
   /** Starts synchronization, after the learner has reported its last zxid. */
-  begin(learner: LearnerProgress): Output[] {
+  begin(learner: SyncProgress): Output[] {
     const { link, lastZxid } = learner;
     const sync = this.#history.syncFor(lastZxid);
     switch (sync.kind) {
@@ -46,13 +49,13 @@ export class LearnerSync {
    * Whether the learner returned with the same zxid after TRUNC. Its snapshot may hold the transactions to drop, so
    * another TRUNC won't help.
    */
-  #hasTruncFailed({ id, lastZxid }: LearnerProgress): boolean {
+  #hasTruncFailed({ id, lastZxid }: SyncProgress): boolean {
     const isAgain = this.#zxidsAtTrunc.get(id) === lastZxid;
     this.#zxidsAtTrunc.set(id, lastZxid);
     return isAgain;
   }
 
-  onLogSearched(learner: LearnerProgress, place: LogPlace | undefined): Output[] {
+  onLogSearched(learner: SyncProgress, place: LogPlace | undefined): Output[] {
     if (place === undefined) return this.#sendSnapshot(learner);
     const { link, lastZxid } = learner;
     const isCut = place.last !== lastZxid && counterOf(lastZxid) !== 0;
@@ -67,18 +70,18 @@ export class LearnerSync {
     return [send(link, message), ...this.#sendMissing(learner)];
   }
 
-  onHistorySent(learner: LearnerProgress): Output[] {
+  onHistorySent(learner: SyncProgress): Output[] {
     return this.#sendMissing(learner);
   }
 
-  #sendSnapshot(learner: LearnerProgress): Output[] {
+  #sendSnapshot(learner: SyncProgress): Output[] {
     const { link } = learner;
     learner.phase = 'behind';
     learner.lastZxid = this.#history.lastDelivered;
     return [send(link, { kind: 'snap', zxid: learner.lastZxid }), { kind: 'sendSnapshot', link }];
   }
 
-  #sendMissing(learner: LearnerProgress): Output[] {
+  #sendMissing(learner: SyncProgress): Output[] {
     const { link, lastZxid: after } = learner;
     const missing = this.#history.deliveredSince(after);
     if (missing !== undefined) {

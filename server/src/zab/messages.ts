@@ -37,6 +37,8 @@ export type QuorumMessage =
       readonly isVoter: boolean;
       readonly acceptedEpoch: Epoch;
       readonly version?: AnnouncedVersion;
+      /** It has arrived in a {@link RelayMessage}: a follower has synchronized this observer. */
+      readonly isRelayed?: boolean;
     }
   /** The leader's new epoch. */
   | { readonly kind: 'leaderInfo'; readonly epoch: Epoch; readonly version?: AnnouncedVersion }
@@ -70,7 +72,20 @@ export type QuorumMessage =
   | { readonly kind: 'revalidated'; readonly sessionId: SessionId; readonly isValid: boolean }
   /** The answer to a forwarded sync. */
   | { readonly kind: 'synced' }
+  | RelayMessage
   | SecretMessage;
+
+/**
+ * A message between our leader and an observer behind our follower. On the wire, the zxid is the channel and the data
+ * is the inner packet. Its identities go into the outer packet, so they don't count toward the limit for data.
+ */
+export interface RelayMessage {
+  readonly kind: 'relay';
+  /** The follower's number for the observer's connection. */
+  readonly channel: number;
+  /** Undefined closes the channel. */
+  readonly message: QuorumMessage | undefined;
+}
 
 /**
  * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the
@@ -193,6 +208,8 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     }
     case QuorumPacketType.SYNC:
       return { kind: 'synced' };
+    case QuorumPacketType.RELAY:
+      return readRelay({ type, zxid, data, authinfo }, sender);
     case QuorumPacketType.SECRET:
       return readSecret(contents(data, 'secret'));
     default:
@@ -279,6 +296,8 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       );
     case 'synced':
       return packet(QuorumPacketType.SYNC, ZERO_ZXID);
+    case 'relay':
+      return toRelayPacket(message);
     case 'secret':
       return packet(QuorumPacketType.SECRET, NO_ZXID, writeSecret(message));
     default:
@@ -358,6 +377,18 @@ const writeGrant = ({ round, ms }: LeaseGrant): Uint8Array =>
     writer.writeLongFromNumber(round);
     writer.writeLongFromNumber(ms);
   });
+
+function readRelay({ zxid, data, authinfo }: QuorumPacket, sender: Sender): RelayMessage {
+  const inner = data === null ? undefined : quorumPacket.read(new JuteReader(data));
+  if (inner?.type === QuorumPacketType.RELAY) throw new MarshallingError('a RELAY packet within a RELAY packet');
+  return { kind: 'relay', channel: Number(zxid), message: inner && toMessage({ ...inner, authinfo }, sender) };
+}
+
+function toRelayPacket({ channel, message }: RelayMessage): QuorumPacket {
+  const inner = message && toPacket(message);
+  const data = inner && written((writer) => quorumPacket.write(writer, { ...inner, authinfo: null }));
+  return { ...packet(QuorumPacketType.RELAY, toZxid(BigInt(channel)), data), authinfo: inner?.authinfo ?? null };
+}
 
 function readSecret(reader: JuteReader): SecretMessage {
   const [text, name] = [reader.readString(), reader.readString()];

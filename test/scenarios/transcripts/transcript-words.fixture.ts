@@ -90,6 +90,8 @@ export function messageText(message: QuorumMessage): string {
     case 'commit':
     case 'ping':
       return `${message.kind.toUpperCase()} ${zxidText(message.zxid)}`;
+    case 'relay':
+      return 'RELAY';
     case 'secret':
       return `SECRET ${message.mode}`;
     case 'pong': {
