@@ -165,12 +165,14 @@ export interface Random {
   bytes(count: number): Uint8Array;
 }
 
-/** The one hash that digest authentication and session passwords need. */
+/** The hashes that digest authentication and session passwords need. */
 export interface Hash {
   /** 20 bytes. */
   sha1(bytes: Uint8Array): Uint8Array;
   /** 16 bytes. Only SASL DIGEST-MD5 needs it. */
   md5?(bytes: Uint8Array): Uint8Array;
+  /** A hash by its name in Node. Only `digestAuthAlgorithm` needs it. */
+  named?(algorithm: string, bytes: Uint8Array): Uint8Array;
 }
 
 /** The log that operators read, with one line per event. */

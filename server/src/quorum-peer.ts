@@ -1,7 +1,7 @@
 import { FRAME_BYTES_MAX_DEFAULT, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { type ElectionOutput, FastLeaderElection } from './election/fast-leader-election.ts';
 import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
-import type { Vote } from './election/vote.ts';
+import { NO_HISTORY, type Vote } from './election/vote.ts';
 import type { Ensemble } from './ensemble.ts';
 import { assert, assertNever } from './invariant.ts';
 import type { Millis } from './ports.ts';
@@ -44,6 +44,8 @@ export interface QuorumPeerOptions {
   readonly timing: ZabTiming;
   /** What this server announces to the others. Default: nothing. */
   readonly version?: AnnouncedVersion;
+  /** The server doesn't vote until it has a history or has followed a leader. Default: false. */
+  readonly abstainsWhileEmpty?: boolean;
   /** The last counter of an epoch, see `leader.ts`. */
   readonly counterMax?: number | undefined;
 }
@@ -86,6 +88,7 @@ export class QuorumPeer {
   readonly #timing: ZabTiming;
   readonly #counterMax: number | undefined;
   readonly #version: AnnouncedVersion;
+  readonly #abstainsWhileEmpty: boolean;
   readonly #history: History;
   readonly #election: FastLeaderElection;
   #epochs: Epochs;
@@ -114,9 +117,11 @@ export class QuorumPeer {
     timing,
     counterMax,
     version,
+    abstainsWhileEmpty = false,
   }: QuorumPeerOptions) {
     this.#self = self;
     this.#version = version;
+    this.#abstainsWhileEmpty = abstainsWhileEmpty;
     this.#counterMax = counterMax;
     this.#ensemble = ensemble;
     this.#timing = timing;
@@ -427,7 +432,8 @@ export class QuorumPeer {
   #settle(now: Millis): Output[] {
     if (this.#status.kind !== 'settling' || now < this.#status.until || this.#isDiskBusy) return [];
     this.#status = { kind: 'looking' };
-    const { lastLogged: zxid } = this.#history;
+    const { lastLogged } = this.#history;
+    const zxid = this.#abstainsWhileEmpty && lastLogged === 0n && this.#epochs.current === 0 ? NO_HISTORY : lastLogged;
     const candidate = this.#isVoter ? { zxid, peerEpoch: this.#epochs.current } : undefined;
     const outputs = this.#elect(this.#election.start(candidate, now), now);
     const unread = [...this.#unread];

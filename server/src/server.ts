@@ -48,7 +48,7 @@ import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
 import type { ClientRequest } from './request/request.ts';
 import { LocalSessions } from './session/local-sessions.ts';
-import { epochsOf, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
+import { epochsOf, hasCurrentEpoch, readEpochs, type SavedEpochs } from './storage/epoch-files.ts';
 import { SecretFile } from './storage/secret-file.ts';
 import type { Gzip } from './storage/snapshot-format.ts';
 import { ClientPorts } from './tls/client-ports.ts';
@@ -253,6 +253,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       ...{ self, ensemble, lastZxid, recent, epochs, timing, frameBytesMax },
       commitLogCount: this.#config.commitLogCount,
       version: OWN_VERSION,
+      abstainsWhileEmpty: !this.#config.createsDatabase && !hasCurrentEpoch(snapshotDisk),
       counterMax: this.#options.counterMax,
     });
     const agreement = new QuorumDriver({
@@ -347,12 +348,12 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     }
     if (role === undefined)
       return log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
-    const { hash, random } = this.#options;
+    const { hash, random, machine } = this.#options;
     const { database, snapshots } = this.#history;
     const { ensemble } = this.#config;
     if (ensemble !== undefined) database.tree.setConfig(Buffer.from(ensemble.text), this.#clock.wallTime());
     const next = new Serving({
-      ...{ role, hash, random, database, snapshots, agreement },
+      ...{ role, hash, random, machine, database, snapshots, agreement },
       config: this.#config,
       clock: this.#clock,
       runLog: this.#runLog,

@@ -198,6 +198,10 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly superDigest: string | undefined;
   /** Whether missing folders are made (`datadir.autocreate`). Default: true. */
   readonly createsFolders: boolean;
+  /** Whether the server may serve or vote with an empty folder that nobody initialized (`db.autocreate`). Default: true. */
+  readonly createsDatabase: boolean;
+  /** Whether the run log records each write and its author (`audit.enable`). Default: false. */
+  readonly auditEnabled: boolean;
   /**
    * For tests that replace a server with an empty one: a session that has seen a later zxid counts as expired. Default:
    * false, which only disconnects the client, because another server may be more up to date.
@@ -364,7 +368,12 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
       ...(options.tls === undefined ? [] : ['x509']),
     ]),
     anySaslUserId: options.anySaslUserId,
+    digestAuthEnabled: options.digestAuthEnabled ?? true,
+    digestAuthAlgorithm: options.digestAuthAlgorithm ?? 'sha1',
+    ensembleNames: options.ensembleNames,
     createsFolders: options.createsFolders ?? true,
+    createsDatabase: options.createsDatabase ?? true,
+    auditEnabled: options.auditEnabled ?? false,
     endsSessionsAhead: options.endsSessionsAhead ?? false,
     admin: options.admin,
     prometheus: options.prometheus,

@@ -1,6 +1,7 @@
 import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { OWN_LIMITS, type ServerConfig } from './config.ts';
 import { type ConfigDraft, setAdmin, setThrottle } from './draft.ts';
+import { DIGEST_ALGORITHMS } from './sasl-config.ts';
 import { anyText, hostOf, lenientFlag, lenientNumber, type Reader, SettingError, strictNumber } from './values.ts';
 
 /** The prefix that turns a key of zoo.cfg into the name of a Java property. */
@@ -38,6 +39,8 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ],
   ['X509AuthenticationProvider.superUser', anyText((draft, value) => (draft.x509SuperUser = value))],
   ['datadir.autocreate', flag('createsFolders')],
+  ['db.autocreate', flag('createsDatabase')],
+  ['audit.enable', flag('auditEnabled')],
   ['admin.enableServer', adminEnabled],
   ['admin.forceHttps', lenientFlag((draft, value) => (draft.adminForcesHttps = value))],
   ['admin.needClientAuth', lenientFlag((draft, value) => (draft.adminNeedsClientAuth = value))],
@@ -87,6 +90,9 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   // Only `yes` turns it on.
   ['skipACL', anyText((draft, value) => (draft.skipAcl = value === 'yes'))],
   ['DigestAuthenticationProvider.superDigest', superDigest],
+  ['DigestAuthenticationProvider.enabled', lenientFlag((draft, value) => (draft.digestAuthEnabled = value))],
+  ['DigestAuthenticationProvider.digestAlg', digestAlgorithm],
+  ['ensembleAuthName', anyText((draft, value) => (draft.ensembleNames = [...words(value)]))],
   ['electionPortBindRetry', electionPortBindRetry],
   ['cnxTimeout', cnxTimeout],
   ['multiAddress.enabled', flag('multiAddressEnabled')],
@@ -191,6 +197,13 @@ function largeRequestMaxBytes(text: string, draft: ConfigDraft): string | undefi
 
 function superDigest(text: string, draft: ConfigDraft): undefined {
   draft.superDigest = text === '' ? undefined : text;
+}
+
+/** Converts Java's names, such as `SHA`, `SHA-256` and `SHA-512/256`. */
+function digestAlgorithm(text: string, draft: ConfigDraft): undefined {
+  const name = text.toLowerCase().replace(/^sha$/, 'sha1').replace(/^sha-/, 'sha').replace('/', '-');
+  if (!DIGEST_ALGORITHMS.includes(name)) throw new SettingError(`"${text}" is none of ${DIGEST_ALGORITHMS.join(', ')}`);
+  draft.digestAuthAlgorithm = name;
 }
 
 function cnxTimeout(text: string, draft: ConfigDraft): string | undefined {

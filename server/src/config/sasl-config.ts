@@ -42,7 +42,19 @@ export interface AuthenticationConfig {
   readonly authSchemes?: ReadonlySet<string> | undefined;
   /** Every SASL user matches the ACL entries with this id (`letAnySaslUserDoX`). Default: none. */
   readonly anySaslUserId?: string | undefined;
+  /** Whether logins and new ACLs may use `digest` (`DigestAuthenticationProvider.enabled`). Default: true. */
+  readonly digestAuthEnabled?: boolean | undefined;
+  /** The hash of `digest` identities, such as `sha256` (`DigestAuthenticationProvider.digestAlg`). Default: `sha1`. */
+  readonly digestAuthAlgorithm?: string | undefined;
+  /** The names that the scheme `ensemble` accepts (`ensembleAuthName`); empty for any. Default: no such scheme. */
+  readonly ensembleNames?: readonly string[] | undefined;
 }
+
+/** The hashes that both Java and Node have, under Node's names. */
+export const DIGEST_ALGORITHMS: readonly string[] = [
+  ...['md5', 'sha1', 'sha224', 'sha256', 'sha384', 'sha512', 'sha512-224', 'sha512-256'],
+  ...['sha3-224', 'sha3-256', 'sha3-384', 'sha3-512'],
+];
 
 /** Yields what is wrong, with the name of the option. */
 export function* problemsOfAuthentication(config: AuthenticationConfig): Generator<string> {
@@ -65,7 +77,11 @@ export function* problemsOfAuthentication(config: AuthenticationConfig): Generat
     else if (required) yield 'quorumSasl.required: needs quorumSasl.credentials';
   }
   if (!Array.isArray(requiredAuthSchemes)) yield 'requiredAuthSchemes: not a list';
-  const known = ['digest', 'ip', ...authSchemes];
+  const { digestAuthEnabled = true, digestAuthAlgorithm = 'sha1', ensembleNames = [] } = config;
+  if (!DIGEST_ALGORITHMS.includes(digestAuthAlgorithm))
+    yield `digestAuthAlgorithm: "${digestAuthAlgorithm}" is none of ${DIGEST_ALGORITHMS.join(', ')}`;
+  if (!Array.isArray(ensembleNames)) yield 'ensembleNames: not a list';
+  const known = [...(digestAuthEnabled ? ['digest'] : []), 'ip', ...authSchemes];
   for (const scheme of requiredAuthSchemes) {
     if (!known.includes(scheme))
       yield `requiredAuthSchemes (enforce.auth.schemes): ${scheme} is not set up; there are ${known.join(', ')}`;

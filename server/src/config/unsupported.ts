@@ -53,24 +53,6 @@ const REFUSED: readonly Unsupported[] = [
       /^org\.apache\.zookeeper\.metrics\.(impl\.(Default|Null)MetricsProvider|prometheus\.PrometheusMetricsProvider)$/,
     why: 'a Java class can not be loaded; this server has the default provider and that of Prometheus',
   },
-  {
-    from: 'property',
-    keys: /^DigestAuthenticationProvider\.digestAlg$/,
-    inOrder: /^SHA-?1$/i,
-    why: 'others than SHA1 come later: ACLs that were set with another would name nobody',
-  },
-  {
-    from: 'property',
-    keys: /^DigestAuthenticationProvider\.enabled$/,
-    inOrder: TRUE,
-    why: 'turning digest authentication off comes later: others would be let in',
-  },
-  {
-    from: 'property',
-    keys: /^db\.autocreate$/,
-    inOrder: TRUE,
-    why: 'comes later: the server would start empty where it should not',
-  },
 ];
 
 /** Settings for the peer ports, elections and replication. */
@@ -117,8 +99,8 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   {
     from: 'property',
     keys: /^authProvider\./,
-    inOrder: /\.(IP|X509|Digest)AuthenticationProvider$/,
-    why: 'has no effect: a Java class can not be loaded; the schemes are world, auth, digest, ip, sasl and x509',
+    inOrder: /\.(IP|X509|Digest|Ensemble)AuthenticationProvider$/,
+    why: 'has no effect: a Java class can not be loaded; the schemes are world, auth, digest, ip, sasl, x509 and ensemble',
   },
   {
     from: 'property',
@@ -148,7 +130,12 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     keys: /^max(GetChildren)?ResponseCacheSize$/,
     why: 'has no effect: responses are written straight from the tree, without a cache',
   },
-  { from: 'property', keys: /^audit\./, inOrder: FALSE, why: 'has no effect: there is no audit log yet' },
+  {
+    from: 'property',
+    keys: /^audit\.impl\.class$/,
+    inOrder: /^org\.apache\.zookeeper\.audit\.(Slf4j|Log4j)AuditLogger$/,
+    why: 'has no effect: a Java class can not be loaded; audit events go to the run log',
+  },
   { from: 'property', keys: /^pathStats\./, inOrder: FALSE, why: 'has no effect: there are no statistics of paths' },
   {
     from: 'property',

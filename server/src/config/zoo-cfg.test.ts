@@ -68,6 +68,10 @@ describe('parseZooCfg', () => {
       tlsHandshakesMax: 0,
       clientTcpKeepAlive: false,
       createsFolders: true,
+      createsDatabase: true,
+      auditEnabled: false,
+      digestAuthEnabled: true,
+      digestAuthAlgorithm: 'sha1',
       endsSessionsAhead: false,
       admin: { host: '0.0.0.0', port: 8080, commandUrl: '/commands', idleTimeoutMs: 30_000 },
       prometheus: undefined,
@@ -227,13 +231,6 @@ describe('parseZooCfg', () => {
       extendedTypesEnabled: false,
     });
   });
-
-  test.each(['DigestAuthenticationProvider.digestAlg=SHA-256', 'DigestAuthenticationProvider.enabled=false'])(
-    'refuses %s, which would let in others',
-    (line) => {
-      expect(() => configOf(`${line}\n`)).toThrow(ConfigError);
-    },
-  );
 
   test('reads every setting that it knows', () => {
     const config = configOf(
@@ -418,7 +415,7 @@ describe('parseZooCfg', () => {
     ['admin.forceHttps=true', 'needs ssl.quorum.keyStore.location'],
     ['metricsProvider.httpsPort=7001', 'needs the Prometheus provider'],
     ['metricsProvider.className=com.example.Provider', 'a Java class can not be loaded'],
-    ['db.autocreate=false', 'would start empty'],
+    ['DigestAuthenticationProvider.digestAlg=MD2', '"MD2" is none of md5, sha1'],
     ['admin.commandURL=commands', '"commands" does not begin with a slash'],
     ['admin.serverPort=70000', '70000 is not a port'],
   ])('refuses %s with its reason', (line, reason) => {

@@ -69,6 +69,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   const remarks = others.flatMap((setting) =>
     isSaslSetting(setting) || sslFamilyOf(setting) ? [] : apply(setting, draft),
   );
+  if (others.some(isEnsembleProvider)) draft.ensembleNames ??= [];
   const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
 
   const { standaloneEnabled = true } = draft;
@@ -112,6 +113,9 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
     throw new ConfigError(`${file}: ${error.message}`, { cause: error });
   }
 }
+
+const isEnsembleProvider = ({ key, value }: Setting): boolean =>
+  key.startsWith('authProvider.') && value.endsWith('.EnsembleAuthenticationProvider');
 
 /** A key and its location. The location of a missing key is the file name. */
 type Place = Pick<Setting, 'key' | 'place'>;

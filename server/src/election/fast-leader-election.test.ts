@@ -42,6 +42,24 @@ const told = (outputs: readonly ElectionOutput[]): [ServerId, ServerId, number][
 const elected = (outputs: readonly ElectionOutput[]): ServerId | undefined =>
   outputs.flatMap((output) => (output.kind === 'elected' ? [output.vote.leader] : []))[0];
 
+describe('a member without a history', () => {
+  it('does not help another one to a quorum', () => {
+    const { hear } = looking(2);
+    expect(hear(2, says(voteFor(2, -1n), { round: 5 }))).toEqual([]);
+  });
+
+  it('neither elects itself nor adopts a vote, and joins a leader that has a quorum without it', () => {
+    const empty = { zxid: toZxid(-1n), peerEpoch: toEpoch(0) };
+    expect(elected(looking(1).election.start(empty, 0))).toBeUndefined();
+    const { election, hear } = looking();
+    election.start(empty, 0);
+    const vote = voteFor(3, 7n, 1);
+    expect(hear(3, says(vote, { round: 2 }))).toEqual([]);
+    expect(elected(hear(3, says(vote, { round: 2, state: 'LEADING' })))).toBeUndefined();
+    expect(elected(hear(2, says(vote, { round: 2, state: 'FOLLOWING' })))).toBe(3);
+  });
+});
+
 describe('the order of votes', () => {
   const weightOf = (id: ServerId): number => (id === 7 ? 0 : 1);
 

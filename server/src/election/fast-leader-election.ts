@@ -2,7 +2,7 @@ import { type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-t
 import type { Ensemble } from '../ensemble.ts';
 import type { Millis } from '../ports.ts';
 import { NOTIFICATION_VERSION, type Notification } from './notification.ts';
-import { isBetter, isSameVote, type Vote } from './vote.ts';
+import { isBetter, isSameVote, NO_HISTORY, type Vote } from './vote.ts';
 
 /** An election either sends a notification or announces its result. */
 export type ElectionOutput =
@@ -140,6 +140,7 @@ export class FastLeaderElection {
     this.#repeatAt = now + this.#repeatMs;
     switch (notification.state) {
       case 'LOOKING':
+        if (notification.zxid === NO_HISTORY || this.#initial.zxid === NO_HISTORY) return [];
         return this.#onLooking(from, notification, now);
       case 'FOLLOWING':
       case 'LEADING':
@@ -224,7 +225,7 @@ export class FastLeaderElection {
   }
 
   #proposes(voter: ServerId): boolean {
-    if (voter === this.#self) return true;
+    if (voter === this.#self) return this.#initial.zxid !== NO_HISTORY;
     const vote = this.#received.get(voter);
     return vote?.round === this.#round && isSameVote(vote, this.#proposal);
   }

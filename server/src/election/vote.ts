@@ -1,4 +1,4 @@
-import type { Epoch, ServerId, Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, type ServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 
 /** A proposed leader, and how recent its history is. */
 export interface Vote {
@@ -8,6 +8,9 @@ export interface Vote {
   /** That server's current epoch: the last one in which it completed synchronization. */
   readonly peerEpoch: Epoch;
 }
+
+/** The zxid in the vote of a member that may have lost its data (`db.autocreate=false`). Such a vote doesn't count. */
+export const NO_HISTORY = toZxid(-1n);
 
 /**
  * Whether `next` beats `current`, by epoch, then zxid, then server id (`FastLeaderElection.totalOrderPredicate`). A

@@ -1,8 +1,13 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { toEpoch, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { RunLog } from '../ports.ts';
 import type { ServerOptions } from '../server.ts';
+import { saveEpoch } from '../storage/epoch-files.ts';
+import { logsInOrder } from '../storage/log-replay.ts';
+import { snapshotsIn } from '../storage/snapshot-format.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { FileDisk } from './file-disk.ts';
 import { type FolderLock, lockFolder } from './folder-lock.ts';
@@ -10,7 +15,13 @@ import { type FolderLock, lockFolder } from './folder-lock.ts';
 /** `dataDir` and `dataLogDir` keep their files in this subfolder, as in Apache ZooKeeper. */
 export const versionFolder = (above: string): string => join(above, 'version-2');
 
-export type DataFolderConfig = Pick<ServerConfig, 'dataDir' | 'dataLogDir' | 'createsFolders'>;
+export type DataFolderConfig = Pick<
+  ServerConfig,
+  'dataDir' | 'dataLogDir' | 'createsFolders' | 'createsDatabase' | 'ensemble'
+>;
+
+/** A file of this name beside `version-2` allows one start without data, despite `db.autocreate=false`. */
+export const INITIALIZE_MARKER = 'initialize';
 
 /** The data folders of a running server. */
 export interface OpenFolders {
@@ -35,12 +46,19 @@ export class DataFolders implements OpenFolders {
   static async open(config: DataFolderConfig, runLog: RunLog): Promise<DataFolders> {
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
+    const markers = markersOf(config);
+    const needsMarker = !config.createsDatabase && isEmpty(config);
+    if (needsMarker && markers.length === 0) reportUninitialized(config, runLog);
     const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name)) as [FileDisk, FileDisk];
     // One folder may have several names. Lock in the order of the real paths, so that two servers can't deadlock.
     const folders = [...new Set(names.map((name) => realpathSync(name)))].sort();
     const locks: FolderLock[] = [];
     try {
       for (const folder of folders) locks.push(await lockFolder(folder, { runLog }));
+      // The epoch file lets a member keep its vote if it restarts before the first election.
+      if (needsMarker && markers.length > 0 && config.ensemble !== undefined)
+        await promisify(saveEpoch)(snapshotDisk, 'currentEpoch', toEpoch(0));
+      for (const marker of markers) removeMarker(marker, runLog);
     } catch (error) {
       for (const lock of locks) await lock.release();
       throw error;
@@ -72,4 +90,43 @@ function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
 function requireFolder(folder: string): void {
   if (existsSync(folder)) return;
   throw new StorageError('FOLDER_UNUSABLE', 'the folder is missing, and datadir.autocreate is false', { file: folder });
+}
+
+/** Apache ZooKeeper's script puts the marker into `dataDir`, and its server looks in `dataLogDir`. */
+const markersOf = ({ dataDir, dataLogDir }: DataFolderConfig): string[] =>
+  [dataDir, dataLogDir].map((folder) => join(folder, INITIALIZE_MARKER)).filter((marker) => existsSync(marker));
+
+/** A member's empty snapshot doesn't count, because a member writes it even if it may not vote. */
+function isEmpty({ dataDir, dataLogDir, ensemble }: DataFolderConfig): boolean {
+  const names = [dataDir, dataLogDir].map(versionFolder).flatMap(namesIn);
+  const hasSnapshot = snapshotsIn(names).some(({ zxid }) => zxid > ZERO_ZXID || ensemble === undefined);
+  return !hasSnapshot && logsInOrder(names).length === 0 && !names.includes('currentEpoch');
+}
+
+function namesIn(folder: string): string[] {
+  try {
+    return existsSync(folder) ? readdirSync(folder) : [];
+  } catch (cause) {
+    throw new StorageError('FOLDER_UNUSABLE', toError(cause).message, { file: folder, cause });
+  }
+}
+
+/** @throws StorageError for a standalone server, which has no leader to get the data from */
+function reportUninitialized({ dataDir, ensemble }: DataFolderConfig, runLog: RunLog): void {
+  const file = versionFolder(dataDir);
+  const what = 'there is no data, and db.autocreate is false';
+  const remedy = `run "zkserver initialize", or create the file ${join(dataDir, INITIALIZE_MARKER)}`;
+  if (ensemble === undefined)
+    throw new StorageError('FOLDER_UNUSABLE', `${what}. For a new server, ${remedy}`, { file });
+  runLog.warn(
+    `${file}: ${what}: this server does not vote until it has followed a leader. For a new ensemble, ${remedy}, and restart`,
+  );
+}
+
+function removeMarker(marker: string, runLog: RunLog): void {
+  try {
+    rmSync(marker, { force: true });
+  } catch (error) {
+    runLog.warn(`${marker} can't be removed, so the next start may begin without data too: ${toError(error).message}`);
+  }
 }

@@ -5,4 +5,5 @@ import type { Hash } from '../ports.ts';
 export const systemHash: Hash = {
   sha1: (bytes) => createHash('sha1').update(bytes).digest(),
   md5: (bytes) => createHash('md5').update(bytes).digest(),
+  named: (algorithm, bytes) => createHash(algorithm).update(bytes).digest(),
 };

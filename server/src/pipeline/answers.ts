@@ -18,7 +18,7 @@ import type { ClientConnection } from '../connection/client-connection.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Applied, Database } from '../database.ts';
 import { type Clock, type Hash, log, type RunLog } from '../ports.ts';
-import { authenticate } from '../request/authenticate.ts';
+import { authenticate, type CredentialSettings, namesOtherEnsemble } from '../request/authenticate.ts';
 import { read } from '../request/read.ts';
 import { writeReplyBody } from '../request/reply.ts';
 import type { ClientRequest, Request } from '../request/request.ts';
@@ -29,7 +29,7 @@ export interface AnswersOptions {
   readonly clock: Clock;
   readonly runLog: RunLog;
   readonly hash: Hash;
-  readonly superDigest: string | undefined;
+  readonly config: CredentialSettings;
   readonly statistics: ServerStatistics;
   readonly metrics: ServerMetrics;
   readonly database: Database;
@@ -47,7 +47,7 @@ export class Answers {
   readonly #runLog: RunLog;
   readonly #refusals: RateLimitedLog;
   readonly #hash: Hash;
-  readonly #superDigest: string | undefined;
+  readonly #config: CredentialSettings;
   readonly #statistics: ServerStatistics;
   readonly #metrics: ServerMetrics;
   readonly #database: Database;
@@ -58,7 +58,7 @@ export class Answers {
     this.#runLog = options.runLog;
     this.#refusals = new RateLimitedLog(options.runLog);
     this.#hash = options.hash;
-    this.#superDigest = options.superDigest;
+    this.#config = options.config;
     this.#statistics = options.statistics;
     this.#metrics = options.metrics;
     this.#database = options.database;
@@ -135,14 +135,15 @@ export class Answers {
     if (connection.isClosed) return;
     const packet = readOrUndefined(operations.auth.request, body);
     if (packet === undefined) return connection.close('unreadable credentials');
+    if (namesOtherEnsemble(packet, this.#config))
+      return connection.close('it expects another ensemble (ensembleAuthName)');
     const scheme = excerpt(String(packet.scheme));
     const { identities } = connection;
-    const sha1 = (bytes: Uint8Array) => this.#hash.sha1(bytes);
     const proved = authenticate(packet, {
       address: connection.remoteHost,
       identities,
-      superDigest: this.#superDigest,
-      sha1,
+      config: this.#config,
+      hash: this.#hash,
     });
     const succeeded = proved !== undefined && connection.addIdentities(proved);
     connection.startReply(xid, ZERO_ZXID);

@@ -89,7 +89,7 @@ export class SessionsStage {
       refusals: new RateLimitedLog(runLog),
       answers: new Answers({
         ...{ clock, runLog, metrics, database, statistics, watches: new WatchTable<ClientConnection>() },
-        ...{ hash: { sha1: () => new Uint8Array(20) }, superDigest: undefined },
+        ...{ hash: { sha1: () => new Uint8Array(20) }, config: {} },
       }),
       ask: (type, sessionId) => this.asked.push({ type, sessionId }),
       clockOfSessions: leads

@@ -27,6 +27,7 @@ import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { type LocalRules, localRouteOf } from './local-route.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
+import type { WriteAudit } from './write-audit.ts';
 import type { Writes } from './writes.ts';
 
 export interface PipelineOptions {
@@ -50,6 +51,7 @@ export interface PipelineOptions {
   readonly answers: Answers;
   readonly authentication: ClientAuthentication;
   readonly watchNotifier: WatchNotifier;
+  readonly audit?: WriteAudit | undefined;
 }
 
 /**
@@ -76,6 +78,7 @@ export class Pipeline {
   readonly #answers: Answers;
   readonly #authentication: ClientAuthentication;
   readonly #watchNotifier: WatchNotifier;
+  readonly #audit: WriteAudit | undefined;
   readonly #throttle: RequestThrottle;
   readonly #requests = new SessionRequests<PipelineRequest>();
 
@@ -111,6 +114,7 @@ export class Pipeline {
     this.#answers = options.answers;
     this.#authentication = options.authentication;
     this.#watchNotifier = options.watchNotifier;
+    this.#audit = options.audit;
     this.#throttle = new RequestThrottle(options.config);
   }
 
@@ -277,6 +281,7 @@ export class Pipeline {
   }
 
   #submit(request: PipelineRequest): void {
+    if (isFromClient(request)) this.#audit?.onSubmitted(request, request.origin);
     if (!this.#stopped) this.#writes.submit(request);
   }
 
@@ -291,6 +296,7 @@ export class Pipeline {
     const { txn, request } = this.#writes.onDeliver(proposal);
     const applied = this.#database.apply(txn);
     this.#writes.onApplied(proposal);
+    this.#audit?.onApplied(applied, request);
     // Events leave before any answer that could show the change.
     for (const change of applied.changes) this.#watchNotifier.tell(change, txn.header.zxid);
     for (const { path, bytes = 0 } of applied.changes)

@@ -7,7 +7,15 @@ import type { ConnectionMemory } from '../connection/connection-memory.ts';
 import type { Connections } from '../connection/connections.ts';
 import type { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Database } from '../database.ts';
-import { CLOCK_RATIO_MAX, type Clock, type Hash, type Millis, type Random, type RunLog } from '../ports.ts';
+import {
+  CLOCK_RATIO_MAX,
+  type Clock,
+  type Hash,
+  type Machine,
+  type Millis,
+  type Random,
+  type RunLog,
+} from '../ports.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
 import { SecretExchange } from '../quorum/secret-exchange.ts';
 import type { Role } from '../quorum-peer.ts';
@@ -32,6 +40,7 @@ import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
 import { WatchNotifier } from './watch-notifier.ts';
+import { WriteAudit } from './write-audit.ts';
 
 /** A role, or reads alone during an election. */
 export type ServingRole = Role | 'read-only';
@@ -42,6 +51,7 @@ export interface ServingOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly hash: Hash;
+  readonly machine?: Machine | undefined;
   readonly runLog: RunLog;
   readonly metrics: ServerMetrics;
   readonly statistics: ServerStatistics;
@@ -84,8 +94,7 @@ export class Serving {
       this.pipeline.ask(type, sessionId, writeBody);
       askForTurn();
     };
-    const { superDigest } = config;
-    const answers = new Answers({ clock, runLog, hash, superDigest, statistics, metrics, database, watches });
+    const answers = new Answers({ clock, runLog, hash, config, statistics, metrics, database, watches });
     // The answers of a read-only server promise nothing about a session, so they need no lease.
     const leaseEnd = isReadOnly ? () => Number.POSITIVE_INFINITY : () => agreement.peer.leaseEnd;
     this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
@@ -130,6 +139,7 @@ export class Serving {
       queuedBytes: () => (isReadOnly ? 0 : agreement.log.queuedBytes),
       flushProposals: () => agreement.flush(),
       watchNotifier: new WatchNotifier(watches, metrics),
+      audit: config.auditEnabled ? new WriteAudit(options) : undefined,
     });
     if (leads) for (const sessionId of database.endingSessions) this.#goOnEnding(sessionId, ask);
   }

@@ -2,7 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { systemHash } from '../node/system-hash.ts';
 import { authenticate } from './authenticate.ts';
 
-const options = { address: '10.1.2.3', superDigest: 'super:D/InIHSb7yEEbrWz8b9l71RjZJU=', sha1: systemHash.sha1 };
+const options = {
+  address: '10.1.2.3',
+  config: { superDigest: 'super:D/InIHSb7yEEbrWz8b9l71RjZJU=' },
+  hash: systemHash,
+};
 
 const prove = (scheme: string, auth: string | null) =>
   authenticate({ type: 0, scheme, auth: auth === null ? null : Buffer.from(auth) }, options);

@@ -1,18 +1,27 @@
 import type { AuthPacket, Id } from 'zookeeper-protocol-ts';
+import { assert } from '../invariant.ts';
+import type { Hash } from '../ports.ts';
 
 /**
  * Turns an auth packet into identities, which a connection holds in addition to its address (Apache ZooKeeper's
  * `DigestAuthenticationProvider` and `IPAuthenticationProvider`). `tree/permissions.ts` checks them against ACLs.
  */
 
+/** The settings that decide what credentials prove: see `ServerConfig`. */
+export interface CredentialSettings {
+  readonly superDigest?: string | undefined;
+  readonly digestAuthEnabled?: boolean | undefined;
+  readonly digestAuthAlgorithm?: string | undefined;
+  readonly ensembleNames?: readonly string[] | undefined;
+}
+
 export interface AuthenticationOptions {
   /** Where the connection comes from. */
   readonly address: string;
-  /** The identity that passes all ACL checks: `super:` and the base64 of a hash (`superDigest`). */
-  readonly superDigest: string | undefined;
+  readonly config: CredentialSettings;
   /** What the connection has proved so far. */
   readonly identities?: readonly Id[];
-  sha1(bytes: Uint8Array): Uint8Array;
+  readonly hash: Hash;
 }
 
 /**
@@ -26,21 +35,33 @@ export function authenticate({ scheme, auth }: AuthPacket, options: Authenticati
     case 'x509':
       // The TLS handshake has added the identity already.
       return options.identities?.some((id) => id.scheme === scheme) ? [] : undefined;
+    case 'ensemble':
+      return options.config.ensembleNames && [];
     case 'digest': {
-      if (auth === null) return undefined;
-      const id = digestId(Buffer.from(auth).toString(), options.sha1);
+      if (auth === null || options.config.digestAuthEnabled === false) return undefined;
+      const id = digestId(Buffer.from(auth).toString(), options);
       const digest = { scheme, id };
-      return id === options.superDigest ? [SUPERUSER, digest] : [digest];
+      return id === options.config.superDigest ? [SUPERUSER, digest] : [digest];
     }
     default:
       return undefined;
   }
 }
 
+/** Whether the client expects another ensemble. It must be disconnected without an error, so that it tries another server. */
+export function namesOtherEnsemble({ scheme, auth }: AuthPacket, { ensembleNames = [] }: CredentialSettings): boolean {
+  if (scheme !== 'ensemble' || auth === null || auth.length === 0) return false;
+  return ensembleNames.length > 0 && !ensembleNames.includes(Buffer.from(auth).toString());
+}
+
 export const SUPERUSER: Id = { scheme: 'super', id: '' };
 
 /** The identity of `user:password`: the user, and the base64 of the hash of both. */
-const digestId = (credentials: string, sha1: (bytes: Uint8Array) => Uint8Array): string => {
+const digestId = (credentials: string, { config, hash }: AuthenticationOptions): string => {
   const [user = ''] = credentials.split(':', 1);
-  return `${user}:${Buffer.from(sha1(Buffer.from(credentials))).toString('base64')}`;
+  const { digestAuthAlgorithm: algorithm = 'sha1' } = config;
+  const bytes = Buffer.from(credentials);
+  const digest = algorithm === 'sha1' ? hash.sha1(bytes) : hash.named?.(algorithm, bytes);
+  assert(digest !== undefined, 'digestAuthAlgorithm needs a Hash with the method named');
+  return `${user}:${Buffer.from(digest).toString('base64')}`;
 };

@@ -46,6 +46,9 @@ export function readEpochs(disk: Disk, lastZxid: Zxid): SavedEpochs {
   return { accepted, current };
 }
 
+/** Whether the member has followed a leader, or was initialized. */
+export const hasCurrentEpoch = (disk: Disk): boolean => disk.list().includes('currentEpoch');
+
 /** @param done called when the epoch is durable, under its name */
 export function saveEpoch(disk: Disk, name: EpochFile, epoch: Epoch, done: Done): void {
   replaceFile(disk, name, Buffer.from(String(epoch)), done);

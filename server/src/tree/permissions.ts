@@ -27,6 +27,7 @@ export interface Principal {
 export interface AclSettings {
   readonly authSchemes?: ReadonlySet<string> | undefined;
   readonly anySaslUserId?: string | undefined;
+  readonly digestAuthEnabled?: boolean | undefined;
 }
 
 /**
@@ -163,7 +164,7 @@ function isValid({ scheme, id }: Id, settings: AclSettings | undefined): boolean
       return id === 'anyone';
     case 'digest':
       // Requires two parts. Trailing colons do not start another.
-      return /^[^:]*:[^:]+:*$/.test(id);
+      return settings?.digestAuthEnabled !== false && /^[^:]*:[^:]+:*$/.test(id);
     case 'x509':
       return settings?.authSchemes?.has(scheme) === true && isX500Name(id);
     case 'sasl':
