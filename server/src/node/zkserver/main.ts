@@ -1,9 +1,11 @@
 import { toError } from 'zookeeper-protocol-ts';
 import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
+import { cleanup } from './cleanup.ts';
 import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
+import { initialize } from './initialize.ts';
 import { status } from './status.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
@@ -13,11 +15,15 @@ import { readZooCfg } from './zoo-cfg-file.ts';
  */
 
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
+       zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
+       zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
   start-foreground  serves until it is interrupted; without a file: port 2181, data in ./zookeeper-data
   start             the same in the background: run log in zookeeper.out, pid file in the data folder
   stop, restart     ask the server of this file to end, and wait for it
   status            asks the server for its mode
   print-cmd         prints what start runs
+  initialize        prepares the folders of a new server; --force deletes the data in them
+  cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
   Java properties can be set in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
   to the working folder; ZOOPIDFILE names another pid file.`;
 
@@ -29,7 +35,12 @@ export async function main(words: readonly string[]): Promise<number> {
   // A server is started or stopped whether its messages can be written or not.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const [command = '', file, ...rest] = words;
+  const tool = FOLDER_TOOLS.get(command);
   try {
+    if (tool !== undefined) {
+      await tool(words.slice(1));
+      return ExitCode.OK;
+    }
     if (VERSION.has(command)) {
       console.log(`Apache ZooKeeper, version ${FULL_VERSION}`);
       return ExitCode.OK;
@@ -46,7 +57,7 @@ export async function main(words: readonly string[]): Promise<number> {
     }
   } catch (error) {
     console.error(toError(error).message);
-    return error instanceof ConfigError ? ExitCode.BAD_INVOCATION : ExitCode.FAILED;
+    return error instanceof ConfigError && tool === undefined ? ExitCode.BAD_INVOCATION : ExitCode.FAILED;
   }
   console.error(USAGE);
   return ExitCode.BAD_INVOCATION;
@@ -58,6 +69,9 @@ async function restart(file: string): Promise<number> {
   const stopped = await stop(file);
   return stopped === ExitCode.OK ? start(file) : stopped;
 }
+
+/** These replace scripts of their own, which exit with 1 on any failure. */
+const FOLDER_TOOLS = new Map(Object.entries({ initialize, cleanup }));
 
 /** Commands that need a zoo.cfg. */
 const ON_A_FILE: ReadonlyMap<string, (file: string) => Promise<number>> = new Map([

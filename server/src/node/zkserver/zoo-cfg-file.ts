@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type ConfigText, decodeConfig, propertiesOfJvmFlags, readProperties, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
 import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
-import { type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
+import { type FolderKey, type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
 import { readJaasFile } from '../jaas-file.ts';
 import { PidFile } from '../pid-file.ts';
 import { FolderChoice } from './config-folder.ts';
@@ -12,7 +12,8 @@ import { loadGssProvider } from './gss-provider.ts';
 /** Reads a zoo.cfg, and the Java properties in JVMFLAGS and SERVER_JVMFLAGS. @throws ConfigError */
 export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<ParsedZooCfg> {
   const { text, inLatin1 } = read(file);
-  const flags = `${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
+  const autocreate = process.env.ZOO_DATADIR_AUTOCREATE_DISABLE ? '-Dzookeeper.datadir.autocreate=false' : '';
+  const flags = `${autocreate} ${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
   const folders = new FolderChoice(file, inLatin1);
   const properties = propertiesOfJvmFlags(flags);
   return parseZooCfg(text, {
@@ -57,14 +58,34 @@ export async function readDataDir(file: string): Promise<string> {
     return (await readZooCfg(file, { skipsSasl: true })).config.dataDir;
   } catch (error) {
     if (!(error instanceof ConfigError) || !existsSync(file)) throw error;
-    const { text, inLatin1 } = read(file);
-    const dataDir = readProperties(text)
-      .findLast(({ key }) => key === 'dataDir')
-      ?.value.trim();
+    const dataDir = folderIn(file, 'dataDir');
     if (dataDir === undefined) throw error;
-    return new FolderChoice(file, inLatin1).choose('dataDir', dataDir).folder;
+    return dataDir;
   }
 }
+
+/** Reads only the folders, because a new member has no `myid` yet. @throws ConfigError */
+export function readFolders(file: string): Record<FolderKey, string> {
+  if (!existsSync(file)) throw new ConfigError(`Unable to find config file at ${file}`);
+  const dataDir = folderIn(file, 'dataDir');
+  if (!dataDir) throw new ConfigError(`Unable to determine dataDir from ${file}`);
+  return { dataDir, dataLogDir: folderIn(file, 'dataLogDir') || dataDir };
+}
+
+function folderIn(file: string, wanted: FolderKey): string | undefined {
+  const { text, inLatin1 } = read(file);
+  const name = readProperties(text)
+    .findLast(({ key }) => key === wanted)
+    ?.value.trim();
+  return name && new FolderChoice(file, inLatin1).choose(wanted, name).folder;
+}
+
+/** The flags that name a zoo.cfg, or its folder. */
+export const CONFIG_FLAGS = { configfile: { type: 'string' }, config: { type: 'string' } } as const;
+
+/** Finds zoo.cfg as Apache ZooKeeper's `zkEnv.sh` does. The default folder is the working folder. */
+export const configFileOf = (flags: { readonly configfile?: string; readonly config?: string }): string =>
+  flags.configfile ?? resolve(flags.config ?? process.env.ZOOCFGDIR ?? '.', process.env.ZOOCFG || 'zoo.cfg');
 
 /** In the data folder, or where ZOOPIDFILE says. */
 export const pidFileIn = (dataDir: string): PidFile =>
