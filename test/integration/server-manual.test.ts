@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpEndpoint } from '../../server/src/node/admin-http.ts';
-import { Others } from '../../server/src/node/folder-lock.ts';
+import { Others } from '../../server/src/node/lock/folder-lock.ts';
 import { addressesOf } from '../../server/src/node/name-lookup.ts';
 import { TcpNetwork } from '../../server/src/node/tcp.ts';
 import { setTimeout } from '../../server/src/node/time/real-timers.ts';

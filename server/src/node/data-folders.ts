@@ -10,7 +10,7 @@ import { logsInOrder } from '../storage/log-replay.ts';
 import { snapshotsIn } from '../storage/snapshot-format.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { FileDisk } from './file-disk.ts';
-import { type FolderLock, lockFolder } from './folder-lock.ts';
+import { type FolderLock, lockFolder } from './lock/folder-lock.ts';
 
 /** `dataDir` and `dataLogDir` keep their files in this subfolder, as in Apache ZooKeeper. */
 export const versionFolder = (above: string): string => join(above, 'version-2');

@@ -8,10 +8,10 @@ import { readSnapshot } from '../../storage/snapshot-reader.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { versionFolder } from '../data-folders.ts';
 import { FileDisk } from '../file-disk.ts';
-import { OpenedFile } from '../file-tools/readable-file.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
+import { OpenedFile } from '../readable-file.ts';
 import { CONFIG_FLAGS, configFileOf, readFolders } from './zoo-cfg-file.ts';
 
 const RETAINED_MIN = 3;

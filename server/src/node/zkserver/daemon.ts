@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from '
 import { dirname } from 'node:path';
 import { toError } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../../config/config.ts';
-import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../pid-file.ts';
+import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
 import { ExitCode } from './exit-code.ts';
 import { findServer, isTrueWithin, type RunningServer } from './running-server.ts';
 import { modeOf } from './status.ts';

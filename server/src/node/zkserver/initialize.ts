@@ -6,7 +6,7 @@ import { INITIALIZE_MARKER, versionFolder } from '../data-folders.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from '../file-modes.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
-import { type FolderLock, lockFolder } from '../folder-lock.ts';
+import { type FolderLock, lockFolder } from '../lock/folder-lock.ts';
 import { CONFIG_FLAGS, configFileOf, readFolders } from './zoo-cfg-file.ts';
 
 const USAGE = 'usage: zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]';

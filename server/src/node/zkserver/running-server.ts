@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Millis } from '../../ports.ts';
 import { versionFolder } from '../data-folders.ts';
-import { whoUses } from '../folder-lock.ts';
-import { describeFolderUser, isOfThisNamespace, parseFolderUser } from '../folder-user.ts';
-import type { LocalPeer } from '../local-socket.ts';
-import { isServerOf, type PidFile } from '../pid-file.ts';
+import { whoUses } from '../lock/folder-lock.ts';
+import { describeFolderUser, isOfThisNamespace, parseFolderUser } from '../lock/folder-user.ts';
+import type { LocalPeer } from '../lock/local-socket.ts';
+import { isServerOf, type PidFile } from '../lock/pid-file.ts';
 
 /** The server of a zoo.cfg, while it runs. */
 export interface RunningServer {

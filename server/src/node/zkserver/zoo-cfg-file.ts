@@ -5,7 +5,7 @@ import { ConfigError } from '../../config/config.ts';
 import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
 import { type FolderKey, type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
 import { readJaasFile } from '../jaas-file.ts';
-import { PidFile } from '../pid-file.ts';
+import { PidFile } from '../lock/pid-file.ts';
 import { FolderChoice } from './config-folder.ts';
 import { loadGssProvider } from './gss-provider.ts';
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { RunLog } from '../ports.ts';
+import type { RunLog } from '../../ports.ts';
 import { type FolderLock, lockAddress, lockFolder, machineAddress, Others } from './folder-lock.ts';
 
 let above: string;

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import type { ReadableFile } from '../../storage/txn-log-reader.ts';
+import type { ReadableFile } from '../storage/txn-log-reader.ts';
 
 /** Opens a file read-only for the tools. It may belong to a running server. */
 export class OpenedFile implements ReadableFile, Disposable {

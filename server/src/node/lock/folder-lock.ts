@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
-import type { Millis, RunLog } from '../ports.ts';
-import { StorageError } from '../storage/storage-error.ts';
+import type { Millis, RunLog } from '../../ports.ts';
+import { StorageError } from '../../storage/storage-error.ts';
+import { SystemClock } from '../time/system-clock.ts';
 import { FolderSockets, type OtherSocket } from './folder-sockets.ts';
 import { describeFolderUser, isOfThisHost, newFolderUserName, parseFolderUser } from './folder-user.ts';
 import { connectLocally, listenLocally } from './local-socket.ts';
-import { SystemClock } from './time/system-clock.ts';
 
 /**
  * Keeps a second server out of a data folder. The holder listens on a socket there, whose name identifies the process.

@@ -1,6 +1,6 @@
 import { connect, createServer, type Socket } from 'node:net';
-import type { Millis } from '../ports.ts';
-import { SystemClock } from './time/system-clock.ts';
+import type { Millis } from '../../ports.ts';
+import { SystemClock } from '../time/system-clock.ts';
 
 /**
  * A Unix socket or Windows named pipe that shows other processes that this one is alive. The system accepts connections
