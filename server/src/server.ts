@@ -81,6 +81,8 @@ export interface ServerOptions {
   readonly counterMax?: number;
   /** Supplies the machine details that admin commands report. Default: none. */
   readonly machine?: Machine;
+  /** Continues the metrics of an earlier server. Default: new ones. */
+  readonly metrics?: ServerMetrics;
   /** Called once if the server stops because it can't write its log or an invariant is broken. */
   readonly onFailure: (error: Error) => void;
 }
@@ -121,7 +123,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly connectionMemory: ConnectionMemory;
   readonly #refusals: RateLimitedLog;
   readonly statistics = new ServerStatistics();
-  readonly metrics = new ServerMetrics();
+  readonly metrics: ServerMetrics;
   readonly #startedAt: Millis;
   #servesSince: Millis = 0;
   readonly #clientPorts: ClientPorts;
@@ -144,6 +146,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   constructor(options: ServerOptions) {
     this.#options = options;
+    this.metrics = options.metrics ?? new ServerMetrics();
     this.#config = completeConfig(options.config);
     this.#clock = options.clock;
     this.#runLog = options.runLog;
@@ -201,6 +204,11 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   get #serving(): Serving | undefined {
     return this.#status.kind === 'running' ? this.#status.serving : undefined;
+  }
+
+  /** Undefined without a leader. */
+  get maintenance(): Serving['maintenance'] | undefined {
+    return this.#serving?.role === 'read-only' ? undefined : this.#serving?.maintenance;
   }
 
   /** The replicated state. Callers must not change it. */

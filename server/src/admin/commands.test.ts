@@ -37,7 +37,7 @@ test('the list has a link to each command, in order', () => {
     '<a href="/zk/configuration">configuration</a>',
     '<a href="/zk/connection_stat_reset">connection_stat_reset</a>',
   ]);
-  expect(links).toHaveLength(27);
+  expect(links).toHaveLength(29);
 });
 
 test('connections are told with exact session ids', () => {

@@ -51,10 +51,20 @@ export function runCommand(name: string, parameters: ReadonlyMap<string, string>
   return answer({ ...outcome.fields, command: primary, error: null });
 }
 
+export type BackupCommand = 'snapshot' | 'restore';
+
+/** The commands that transfer files, by all their names. `node/backup-http.ts` runs them. */
+export const BACKUP_COMMANDS: ReadonlyMap<string, BackupCommand> = new Map([
+  ['snapshot', 'snapshot'],
+  ['snap', 'snapshot'],
+  ['restore', 'restore'],
+  ['rest', 'restore'],
+]);
+
 /** The answer to `GET <commandURL>`: links to all commands. */
 export const commandLinks = (commandUrl: string): string =>
-  [...COMMANDS]
-    .map(({ names: [name] }) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
+  [...COMMANDS.map(({ names: [name] }) => name), ...new Set(BACKUP_COMMANDS.values())]
+    .map((name) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
     .sort()
     .join('');
 

@@ -229,6 +229,12 @@ export interface AdminServerConfig {
   readonly tls?: ServerTlsOptions | undefined;
   /** Whether the HTTPS port accepts plain HTTP too (`admin.portUnification`). Default: false. */
   readonly portUnification?: boolean;
+  /** Whether the command `snapshot` works (`admin.snapshot.enabled`). Default: false. */
+  readonly snapshotEnabled?: boolean;
+  /** Whether the command `restore` works (`admin.restore.enabled`). Default: false. */
+  readonly restoreEnabled?: boolean;
+  /** The least time between two snapshots, or two restores (`admin.rateLimiterIntervalInMS`). Default: 300 ms and 300 s. */
+  readonly rateLimitIntervalMs?: Millis;
 }
 
 /** Apache ZooKeeper's defaults. */
@@ -386,6 +392,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   requireSoundTls(config);
   requireWithin('listenBacklog', config.listenBacklog, -1, INT_MAX);
   if (config.admin !== undefined) requireWithin('admin.serverPort', config.admin.port, 0, 65_535);
+  requireWithin('admin.rateLimitIntervalMs', config.admin?.rateLimitIntervalMs ?? 0, 0, INT_MAX);
   if (config.prometheus !== undefined) requireWithin('metricsProvider.httpPort', config.prometheus.port, 0, 65_535);
   requireWithin('serverId', config.serverId, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
   for (const key of ['tickTimeMs', 'sessionlessTimeoutMs', 'containerCheckIntervalMs', 'frameBytesMax'] as const) {

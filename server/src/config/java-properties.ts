@@ -49,6 +49,12 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['admin.serverPort', lenientNumber((draft, value) => setAdmin(draft, { port: value }))],
   ['admin.commandURL', anyText((draft, value) => setAdmin(draft, { commandUrl: value.replace(/\/+$/, '') }))],
   ['admin.idleTimeout', lenientNumber((draft, value) => setAdmin(draft, { idleTimeoutMs: Math.max(value, 0) }))],
+  ['admin.snapshot.enabled', lenientFlag((draft, value) => setAdmin(draft, { snapshotEnabled: value }))],
+  ['admin.restore.enabled', lenientFlag((draft, value) => setAdmin(draft, { restoreEnabled: value }))],
+  [
+    'admin.rateLimiterIntervalInMS',
+    lenientNumber((draft, value) => setAdmin(draft, { rateLimitIntervalMs: Math.max(value, 0) })),
+  ],
   ['preAllocSize', lenientNumber((draft, value) => (draft.preallocateBytes = Math.max(value, 0) * 1024))],
   ['txnLogSizeLimitInKb', kibOrOff('logFileBytesMax')],
   // Only `no` turns it off.

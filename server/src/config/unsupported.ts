@@ -139,8 +139,15 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   { from: 'property', keys: /^pathStats\./, inOrder: FALSE, why: 'has no effect: there are no statistics of paths' },
   {
     from: 'property',
-    keys: /^admin\.(snapshot|restore|rateLimiterIntervalInMS|httpVersion)/,
-    why: 'has no effect: snapshot and restore over HTTP come later',
+    keys: /^admin\.httpVersion$/,
+    inOrder: /^11$/,
+    why: 'has no effect: the AdminServer speaks HTTP 1.0 and 1.1',
+  },
+  {
+    from: 'property',
+    keys: /^IPAuthenticationProvider\.usexforwardedfor$/,
+    asksFor: TRUE,
+    why: 'has no effect: any caller could claim any address; behind a proxy, use digest',
   },
   {
     from: 'property',

@@ -7,13 +7,14 @@ import { whyNotReady } from '../admin/readiness.ts';
 import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
 import type { Address } from '../ports.ts';
+import * as realTimers from './time/real-timers.ts';
 
 /**
  * The HTTP endpoints for admin commands and Prometheus metrics (Apache ZooKeeper's `JettyAdminServer` and
  * `PrometheusMetricsProvider`). They accept plain GET requests, and `admin/` produces the responses.
  *
  * As in Apache ZooKeeper, there is no login: anyone who reaches the port can run commands and reset statistics.
- * Responses contain no znode data.
+ * Responses contain no znode data. The exceptions are `snapshot` and `restore`, in `backup-http.ts`.
  */
 
 /** The AdminServer's port or the metrics port can't be opened. */
@@ -36,6 +37,7 @@ export async function startAdminServer(
   config: AdminServerConfig,
   view: () => ServerView,
   https?: HttpsGate,
+  intercept?: Intercept,
 ): Promise<HttpEndpoint> {
   const { commandUrl } = config;
   const route = ({ pathname, searchParams }: URL): Answer | undefined => {
@@ -48,7 +50,7 @@ export async function startAdminServer(
     return { contentType: 'application/json', body: runCommand(name, new Map(searchParams), view()) };
   };
   try {
-    return await HttpEndpoint.listen(config, route, https);
+    return await HttpEndpoint.listen(config, route, https, intercept);
   } catch (error) {
     throw new AdminServerError('admin.serverPort', `the AdminServer on ${config.host}:${config.port}`, error);
   }
@@ -101,6 +103,9 @@ interface Answer {
 /** Returns the response for a URL, or undefined for 404. */
 type Route = (url: URL) => Answer | undefined;
 
+/** Sees each request before the route. Returns true if it answers the request itself. */
+export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean;
+
 /** One listening port of HTTP. */
 export class HttpEndpoint {
   readonly address: Address;
@@ -115,11 +120,13 @@ export class HttpEndpoint {
     { host, port, idleTimeoutMs }: Address & { readonly idleTimeoutMs: number },
     route: Route,
     https?: HttpsGate,
+    intercept?: Intercept,
   ): Promise<HttpEndpoint> {
     // For Node as for Apache ZooKeeper, 0 is no limit.
     const timeouts = {
       keepAliveTimeout: idleTimeoutMs,
-      requestTimeout: idleTimeoutMs,
+      // Node's limit for a whole request can't exempt an upload: see `setDeadline`.
+      requestTimeout: 0,
       headersTimeout: idleTimeoutMs,
       // By default, Node checks these timeouts only every 30 seconds.
       ...(idleTimeoutMs === 0 ? {} : { connectionsCheckingInterval: Math.ceil(idleTimeoutMs / 2) }),
@@ -130,6 +137,8 @@ export class HttpEndpoint {
       if (admitted?.has(request.socket) === false) return void request.socket.destroy();
       if ('encrypted' in request.socket)
         response.setHeader('Strict-Transport-Security', 'max-age=86400; includeSubDomains');
+      if (idleTimeoutMs > 0) setDeadline(request, idleTimeoutMs);
+      if (intercept?.(request, response)) return;
       respond(request, response, route);
     });
     server.maxConnections = CONNECTIONS_MAX;
@@ -150,6 +159,26 @@ export class HttpEndpoint {
     this.#server.closeAllConnections();
   }
 }
+
+/** Cancels the deadline of a request. */
+const deadlines = new WeakMap<IncomingMessage, () => void>();
+
+/** Closes the connection unless the request's body arrives in time. */
+function setDeadline(request: IncomingMessage, ms: number): void {
+  const { socket, headers } = request;
+  if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
+  const timer = realTimers.setTimeout(() => request.complete || socket.destroy(), ms).unref();
+  const cancel = (): void => {
+    realTimers.clearTimeout(timer);
+    socket.off('close', cancel);
+  };
+  socket.once('close', cancel);
+  request.once('end', cancel);
+  deadlines.set(request, cancel);
+}
+
+/** Lets the body of an authorized request take any time. */
+export const liftDeadline = (request: IncomingMessage): void => deadlines.get(request)?.();
 
 /** Runs the TLS handshake on a new connection, and calls `serve` if the peer is admitted. */
 export type HttpsGate = (socket: Socket, serve: (socket: Socket) => void) => void;

@@ -32,12 +32,13 @@ export interface OpenFolders {
 
 /** Data folders on the file system, locked against other servers until they are closed. */
 export class DataFolders implements OpenFolders {
-  readonly disks: OpenFolders['disks'];
-  readonly #opened: readonly FileDisk[];
+  #disks: OpenFolders['disks'];
+  #opened: readonly FileDisk[];
+  #isClosed = false;
   readonly #locks: readonly FolderLock[];
 
   private constructor(disks: DataFolders['disks'], opened: readonly FileDisk[], locks: readonly FolderLock[]) {
-    this.disks = disks;
+    this.#disks = disks;
     this.#opened = opened;
     this.#locks = locks;
   }
@@ -71,7 +72,27 @@ export class DataFolders implements OpenFolders {
     return new DataFolders(disks, [logDisk, snapshotDisk, ...(noteDisk === undefined ? [] : [noteDisk])], locks);
   }
 
+  get disks(): OpenFolders['disks'] {
+    return this.#disks;
+  }
+
+  /** @throws Error if the folders are no longer locked */
+  requireOpen(): void {
+    if (this.#isClosed) throw new Error('the server has stopped');
+  }
+
+  /** Waits for outstanding writes and replaces {@link disks}, so that their former user can't change any file. */
+  async renewDisks(): Promise<void> {
+    await Promise.all(this.#opened.map((disk) => disk.close()));
+    this.requireOpen();
+    const renewed = new Map<unknown, FileDisk>(this.#opened.map((disk) => [disk, new FileDisk(disk.name)]));
+    const entries = Object.entries(this.#disks).map(([key, disk]) => [key, renewed.get(disk)]);
+    this.#opened = [...renewed.values()];
+    this.#disks = Object.fromEntries(entries);
+  }
+
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all(this.#opened.map((disk) => disk.close()));
     await Promise.all(this.#locks.map((lock) => lock.release()));
   }

@@ -187,7 +187,7 @@ export function acceptTls(
   });
 }
 
-const remoteOf = ({ remoteAddress: host, remotePort: port }: net.Socket): Address | undefined =>
+export const remoteOf = ({ remoteAddress: host, remotePort: port }: net.Socket): Address | undefined =>
   host === undefined || port === undefined ? undefined : { host: withoutMapping(host), port };
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */

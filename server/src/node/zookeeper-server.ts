@@ -1,26 +1,29 @@
+import type { Socket } from 'node:net';
 import { shareClasses } from 'zookeeper-protocol-ts';
+import { AuditLog } from '../admin/audit-log.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
 import { openPortsWarning } from '../quorum/open-ports-warning.ts';
-import { Server } from '../server.ts';
 import type { TlsPolicy } from '../tls/admission.ts';
 import { TlsGate } from '../tls/tls-gate.ts';
 import {
   AdminServerError,
   type HttpEndpoint,
   type HttpsGate,
+  type Intercept,
   startAdminServer,
   startPrometheus,
 } from './admin-http.ts';
+import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
 import { withoutFailures } from './run-log.ts';
+import { RunningCore } from './running-core.ts';
 import { systemHash } from './system-hash.ts';
 import { SystemMachine } from './system-machine.ts';
 import { SystemRandom } from './system-random.ts';
 import { acceptTls, TcpNetwork } from './tcp.ts';
-import { SystemClock } from './time/system-clock.ts';
 import { TlsContexts } from './tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -52,7 +55,7 @@ const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: ()
  * ```
  */
 export class ZooKeeperServer implements AsyncDisposable {
-  readonly #server: Server;
+  readonly #core: RunningCore;
   readonly #folders: DataFolders;
   readonly #tls: TlsContexts;
   readonly address: ServerAddress;
@@ -61,16 +64,20 @@ export class ZooKeeperServer implements AsyncDisposable {
   #admin: HttpEndpoint | undefined;
   #prometheus: HttpEndpoint | undefined;
   #securePrometheus: HttpEndpoint | undefined;
+  #backups: BackupHttp | undefined;
+  #audit: AuditLog | undefined;
+  /** The subjects of the verified certificates of HTTPS clients. */
+  readonly #subjects = new WeakMap<Socket, string>();
   #closing: Promise<void> | undefined;
 
   private constructor(started: {
-    readonly server: Server;
+    readonly core: RunningCore;
     readonly folders: DataFolders;
     readonly tls: TlsContexts;
     readonly address: ServerAddress;
     readonly failed: Promise<Error>;
   }) {
-    this.#server = started.server;
+    this.#core = started.core;
     this.#folders = started.folders;
     this.#tls = started.tls;
     this.address = started.address;
@@ -100,16 +107,15 @@ export class ZooKeeperServer implements AsyncDisposable {
     });
     const tls = await TlsContexts.load(config, runLog);
     const folders = await DataFolders.open(config, runLog);
-    const server = new Server({
+    const core = new RunningCore({
       config,
-      clock: new SystemClock(),
       network: new TcpNetwork({
         backlog: config.listenBacklog,
         keepAlive: config.clientTcpKeepAlive,
         dialMsMax: config.cnxTimeoutMs,
         tls,
       }),
-      ...folders.disks,
+      folders,
       gzip: nodeGzip,
       random: new SystemRandom(),
       hash: systemHash,
@@ -123,9 +129,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     });
     let address: Address;
     try {
-      address = await new Promise((resolve, reject) => {
-        server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));
-      });
+      address = await core.start();
     } catch (error) {
       tls.close();
       await folders.close();
@@ -133,7 +137,9 @@ export class ZooKeeperServer implements AsyncDisposable {
     }
     const warning = openPortsWarning(config);
     if (warning !== undefined) runLog.warn(warning);
-    const started = new ZooKeeperServer({ server, folders, tls, address, failed });
+    const started = new ZooKeeperServer({ core, folders, tls, address, failed });
+    if (config.auditEnabled) started.#audit = new AuditLog({ runLog, machine: core.server.view().machine });
+    started.#audit?.write({ operation: 'serverStart', result: 'success' });
     try {
       await started.#startEndpoints(config, runLog);
     } catch (error) {
@@ -144,14 +150,23 @@ export class ZooKeeperServer implements AsyncDisposable {
   }
 
   async #startEndpoints({ admin, ensemble, prometheus }: ServerConfig, runLog: RunLog): Promise<void> {
-    const view = () => this.#server.view();
+    const view = () => this.#core.server.view();
     if (admin !== undefined) {
       try {
         const { tls: options, portUnification: allowsPlainText = false } = admin;
         const https =
           options && this.#httpsGate('admin', { options, allowsPlainText, demandedBy: 'admin.needClientAuth' }, runLog);
         const hasLogin = options !== undefined && !allowsPlainText && (options.clientAuth ?? 'need') === 'need';
-        this.#admin = await startAdminServer(admin, view, https);
+        const backups = new BackupHttp({
+          admin,
+          runLog,
+          core: this.#core,
+          audit: this.#audit,
+          subjects: this.#subjects,
+        });
+        this.#backups = backups;
+        const intercept: Intercept = (request, response) => backups.take(request, response);
+        this.#admin = await startAdminServer(admin, view, https, intercept);
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
         if (!hasLogin && !isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
@@ -173,22 +188,25 @@ export class ZooKeeperServer implements AsyncDisposable {
   }
 
   #httpsGate(purpose: 'admin' | 'prometheus', policy: TlsPolicy, runLog: RunLog): HttpsGate {
-    const { metrics } = this.#server;
+    const { metrics } = this.#core.server;
     const context = this.#tls.get(purpose);
-    const reporting = { metrics, refusals: new RateLimitedLog(runLog), now: () => this.#server.now() };
+    const reporting = { metrics, refusals: new RateLimitedLog(runLog), now: () => this.#core.server.now() };
     // The endpoint limits its connections itself.
     const gate = new TlsGate(purpose, { ...reporting, handshakesMax: 0, handshakesPerHostMax: 0 });
     return (socket, serve) =>
       acceptTls(socket, context, gate, (opened, peer) => {
         if (!gate.admits(peer, policy)) return void opened.destroy();
         if (peer.tls === undefined) metrics.counters.insecure_admin_count++;
+        const certificate = peer.tls?.certificate;
+        if (certificate !== undefined && certificate.problem === undefined)
+          this.#subjects.set(opened, certificate.subject);
         serve(opened);
       });
   }
 
   /** Where `secureClientPort` listens, if it is set. */
   get secureAddress(): ServerAddress | undefined {
-    return this.#server.secureAddress;
+    return this.#core.server.secureAddress;
   }
 
   /** Checks the key stores and trust stores for changes now. A store that does not load is logged, and the old one stays. */
@@ -225,9 +243,9 @@ export class ZooKeeperServer implements AsyncDisposable {
 
   async #close(): Promise<void> {
     try {
-      await new Promise<void>((resolve, reject) => {
-        this.#server.close((error) => (error === null ? resolve() : reject(error)));
-      });
+      if (this.#backups !== undefined) await this.#backups.close();
+      await this.#core.close();
+      this.#audit?.write({ operation: 'serverStop', result: 'invoked' });
     } finally {
       await this.#folders.close();
     }

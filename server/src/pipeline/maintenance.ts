@@ -6,7 +6,7 @@ import type { Database } from '../database.ts';
 import type { Clock, Millis, Random } from '../ports.ts';
 import type { Ask } from '../request/request.ts';
 import { SnapshotSchedule } from '../storage/snapshot-schedule.ts';
-import type { Snapshots } from '../storage/snapshots.ts';
+import type { SnapshotOutcome, Snapshots } from '../storage/snapshots.ts';
 import { dueForRemoval } from '../tree/expiring-znodes.ts';
 
 export interface MaintenanceOptions {
@@ -62,11 +62,18 @@ export class Maintenance {
     this.takeSnapshot();
   }
 
+  /** Starts a snapshot, unless one is being written. */
   takeSnapshot(): void {
+    if (!this.#options.snapshots.isWriting) this.requestSnapshot(() => undefined);
+  }
+
+  /** Writes a snapshot that has all transactions delivered so far. */
+  requestSnapshot(done: (outcome: SnapshotOutcome) => void): void {
     const { clock, database, snapshots } = this.#options;
     const start = clock.now();
-    snapshots.take(database, (error) => {
-      if (error === null) this.onSnapshotTaken(clock.now() - start);
+    snapshots.request(database, (outcome) => {
+      if (!('error' in outcome)) this.onSnapshotTaken(clock.now() - start);
+      done(outcome);
     });
   }
 

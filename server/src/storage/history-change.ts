@@ -79,6 +79,18 @@ export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid,
   inOrder(steps, done);
 }
 
+/** The steps that remove all present logs and snapshots, once a snapshot with a later zxid has replaced them. */
+export const removeHistory = ({ logDisk, snapshotDisk }: Folders): Step[] => [
+  ...forgetMark(logDisk),
+  ...snapshotsIn(snapshotDisk.list()).map(
+    ({ name }): Step =>
+      (next) =>
+        snapshotDisk.remove(name, next),
+  ),
+  (next) => snapshotDisk.syncDirectory(next),
+  ...removeFromTheEnd(logDisk, logsInOrder(logDisk.list())),
+];
+
 /** Removes the newest log first and syncs after each removal, so that a crash leaves no gap. */
 const removeFromTheEnd = (disk: Disk, logs: readonly string[]): Step[] =>
   logs.toReversed().flatMap((name): Step[] => [(next) => disk.remove(name, next), (next) => disk.syncDirectory(next)]);

@@ -55,7 +55,7 @@ export function openStorage(
  * deleted like one. Apache ZooKeeper deletes such znodes too, unless it runs with `emulate353TTLNodes`.
  * @returns its path
  */
-export function oldTtlZnode({ tree, sessions }: Database): string | undefined {
+export function oldTtlZnode({ tree, sessions }: Pick<Database, 'tree' | 'sessions'>): string | undefined {
   for (const sessionId of tree.sessionsWithEphemerals()) {
     // The owner is the top bit plus a TTL in ms of under 34 years. Real session ids hold the server's start time in
     // between.
@@ -88,7 +88,7 @@ function finishRecovery(recovered: Recovered, database: Database, runLog: RunLog
 }
 
 /** Falls back to no compression if gzip is unavailable. A large snapshot is better than none. */
-const compressorOf = (compression: SnapshotCompression, gzip: Gzip | undefined): SnapshotCompressor => {
+export const compressorOf = (compression: SnapshotCompression, gzip: Gzip | undefined): SnapshotCompressor => {
   if (compression !== 'gz') return { kind: compression };
   return gzip === undefined ? { kind: 'none' } : { kind: compression, gzip };
 };

@@ -1,7 +1,7 @@
 import type { Zxid } from 'zookeeper-protocol-ts';
-import type { Disk, DiskFile, Done } from '../ports.ts';
+import type { Disk, Done } from '../ports.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
-import { SECTION_END, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
+import { compressionOf, SECTION_END, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { inOrder, type Step } from './steps.ts';
 
 export interface RetentionOptions {
@@ -69,7 +69,7 @@ export function removeObsolete({ logDisk, snapshotDisk }: RetentionOptions, obso
 function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
   const file = disk.open(name);
   try {
-    if (compression !== 'none') return beginsWith(file, COMPRESSED_BEGINNING[compression]);
+    if (compression !== 'none') return compressionOf(file) === compression;
     return (
       file.size >= SNAPSHOT_BYTES_MIN && Buffer.compare(file.readAt(file.size - END.length, END.length), END) === 0
     );
@@ -78,13 +78,6 @@ function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
   }
 }
 
-const beginsWith = (file: DiskFile, beginning: Uint8Array): boolean =>
-  Buffer.compare(file.readAt(0, beginning.length), beginning) === 0;
-
 const SNAPSHOT_BYTES_MIN = 10;
 /** {@link SECTION_END} as jute writes it. */
 const END = Uint8Array.of(0, 0, 0, 1, SECTION_END.charCodeAt(0));
-const COMPRESSED_BEGINNING = {
-  gz: Uint8Array.of(0x1f, 0x8b),
-  snappy: Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00),
-} as const;

@@ -1,4 +1,5 @@
 import { toZxid, type Zxid } from 'zookeeper-protocol-ts';
+import type { DiskFile } from '../ports.ts';
 
 /**
  * The snapshot file, byte for byte Apache ZooKeeper's (`FileSnap`, `SnapStream`, `DataTree.serialize`):
@@ -34,6 +35,18 @@ export const LAST_ZXID_SECTION_BYTES = 8;
 
 /** How a file is compressed, by the end of its name. */
 export type SnapshotCompression = 'none' | 'gz' | 'snappy';
+
+const COMPRESSED_BEGINNING = {
+  gz: Uint8Array.of(0x1f, 0x8b),
+  snappy: Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00),
+} as const;
+
+/** How a file is compressed, by its first bytes. */
+export const compressionOf = (file: Pick<DiskFile, 'readAt'>): SnapshotCompression =>
+  (['gz', 'snappy'] as const).find((kind) => {
+    const beginning = COMPRESSED_BEGINNING[kind];
+    return Buffer.compare(file.readAt(0, beginning.length), beginning) === 0;
+  }) ?? 'none';
 
 const SNAPSHOT_NAME = /^snapshot\.([0-9a-f]{1,16})(?:\.(gz|snappy))?$/;
 const UNFINISHED_NAME = /^unfinished-snapshot\.[0-9a-f]{1,16}$/;

@@ -1,9 +1,9 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { toZxid } from 'zookeeper-protocol-ts';
 import { Database } from '../database.ts';
 import type { DiskOperation, MemoryDisk } from './memory-disk.ts';
 import { obsoleteFiles } from './retention.ts';
-import { apply, createTxn, snapshotOf, steppedDisk, variedDatabase } from './snapshot.fixture.ts';
+import { apply, createTxn, snapshotOf, steppedDisk, variedDatabase, WRITER_DEFAULTS } from './snapshot.fixture.ts';
 import { SnapshotSchedule } from './snapshot-schedule.ts';
 import { Snapshots } from './snapshots.ts';
 
@@ -187,4 +187,23 @@ describe('Snapshots', () => {
     expect(disk.list()).toEqual([]);
     expect(lines).toEqual([]);
   });
+});
+
+test.each([
+  [false, { name: 'snapshot.1' }],
+  [true, { error: expect.any(Error) }],
+])('a requested snapshot waits for the one in progress, and has an outcome (closing: %s)', (closes, expected) => {
+  const { disk, completeAll } = steppedDisk();
+  const runLog = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const snapshots = new Snapshots({
+    ...WRITER_DEFAULTS,
+    ...{ logDisk: disk, snapshotDisk: disk, retained: 3, recoveredFrom: undefined, runLog },
+  });
+  const [database, done] = [new Database(), vi.fn()];
+  snapshots.take(database);
+  apply(database, createTxn('/a'));
+  snapshots.request(database, done);
+  if (closes) snapshots.close(vi.fn());
+  completeAll();
+  expect(done.mock.calls).toMatchObject([[expected]]);
 });

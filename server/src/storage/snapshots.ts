@@ -21,6 +21,9 @@ export interface SnapshotsOptions {
   readonly runLog: RunLog;
 }
 
+export type WrittenSnapshot = Pick<SnapshotWriter, 'name' | 'zxid'>;
+export type SnapshotOutcome = WrittenSnapshot | { readonly error: Error };
+
 /**
  * The snapshots of a server: writes them, one at a time, and purges old ones. A failed snapshot only causes a warning,
  * because the transaction log has everything, and the next one may succeed (ZOOKEEPER-3082).
@@ -28,6 +31,8 @@ export interface SnapshotsOptions {
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   #writing: SnapshotWriter | undefined;
+  /** Requests that wait for the current writer. */
+  readonly #waiting: (() => void)[] = [];
   #purging = false;
   #closing: (() => void)[] = [];
   /** The newest snapshot that is known to be good. */
@@ -52,7 +57,13 @@ export class Snapshots {
    * @param done called when the snapshot is durable or has failed; not called if none was started
    */
   take(database: Database, done: Done = () => undefined): void {
-    if (this.isWriting) return;
+    if (!this.isWriting) this.request(database, (outcome) => done('error' in outcome ? outcome.error : null));
+  }
+
+  /** Like {@link take}, but waits for a snapshot in progress, which may lack the latest writes. Always calls `done`. */
+  request(database: Database, done: (outcome: SnapshotOutcome) => void): void {
+    if (this.isWriting) return void this.#waiting.push(() => this.request(database, done));
+    if (this.#closing.length > 0) return done({ error: new Error('the data folder is being closed') });
     const { snapshotDisk: disk, runLog, compressor, withDigest, withLastZxid } = this.#options;
     const writer = new SnapshotWriter({ disk, database, compressor, withDigest, withLastZxid });
     this.#writing = writer;
@@ -64,7 +75,8 @@ export class Snapshots {
       } else if (this.#closing.length === 0) {
         runLog.warn(`${writer.name} could not be written: ${error.message}`);
       }
-      done(error);
+      done(error === null ? writer : { error });
+      for (const next of this.#waiting.splice(0)) next();
       this.#closeIfIdle();
     });
   }

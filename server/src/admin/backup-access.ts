@@ -1,0 +1,58 @@
+import { type Id, Permission } from 'zookeeper-protocol-ts';
+import type { Hash } from '../ports.ts';
+import { authenticate, SUPERUSER } from '../request/authenticate.ts';
+import { isAllowed } from '../tree/permissions.ts';
+import type { ServerView } from './server-view.ts';
+
+/** Decides who may run `snapshot` and `restore`, which read and replace all data regardless of its ACLs. */
+
+/** A command was refused. The message is the `error` of its answer. */
+export class CommandRefusal extends Error {
+  override readonly name = 'CommandRefusal';
+  /** The HTTP status. */
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export interface Caller {
+  /** The header `Authorization`: `digest user:password`, `ip` or `x509`. */
+  readonly authorization: string | undefined;
+  readonly address: string;
+  /** The subject of a verified client certificate. */
+  readonly subject: string | undefined;
+}
+
+/** @throws CommandRefusal */
+export function identify(caller: Caller, config: ServerView['config'], hash: Hash): readonly Id[] {
+  const { authorization, address, subject } = caller;
+  if (!authorization) throw new CommandRefusal(401, 'Auth info is missing for the command');
+  const [scheme = '', secret, ...rest] = authorization.split(' ');
+  if (scheme === 'x509' && subject && rest.length === 0)
+    return [...(subject === config.x509SuperUser ? [SUPERUSER] : []), { scheme, id: subject }];
+  // A header has one character for each byte.
+  const auth = secret === undefined ? null : Buffer.from(secret, 'latin1');
+  const identities = authenticate({ type: 0, scheme, auth }, { address, config, hash }) ?? [];
+  if (identities.length === 0 || rest.length > 0) throw new CommandRefusal(401, 'Not authenticated');
+  return identities;
+}
+
+const NEEDED = [Permission.CREATE, Permission.DELETE, Permission.READ, Permission.WRITE, Permission.ADMIN];
+
+/**
+ * Requires every permission on the root (ZOOKEEPER-4964). An open root proves nothing, so it admits only the super
+ * user. Apache ZooKeeper then accepts any password.
+ * @throws CommandRefusal
+ */
+export function authorize(identities: readonly Id[], { database: { tree } }: ServerView): void {
+  if (identities.includes(SUPERUSER)) return;
+  const root = tree.find('/');
+  const acl = root === undefined ? [] : tree.aclOf(root);
+  if (isAllowed(acl, Permission.ADMIN, { identities: [], isSuperuser: false }))
+    throw new CommandRefusal(403, 'Not authorized: / is open to anyone. Set its ACL, or log in as the super user');
+  if (!NEEDED.every((permission) => isAllowed(acl, permission, { identities, isSuperuser: false })))
+    throw new CommandRefusal(403, 'Not authorized');
+}
