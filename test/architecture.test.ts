@@ -87,6 +87,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   server: [
     'ensemble fifo invariant ports',
+    'membership',
     'election session tree zab',
     'database quorum-peer watch',
     'observer request storage',
@@ -105,7 +106,7 @@ const layers: Record<PackageName, readonly string[]> = {
 const core = /^protocol\/|^server\/src\/(?!node\/|testing\/)|^client\/src\/session\//;
 /** Agreement and the replicated state are functions of their inputs. Each of the two imports only from its own list. */
 const pure = {
-  agreement: ['election', 'zab', 'observer', 'quorum-peer', 'ensemble', 'fifo', 'invariant', 'ports'],
+  agreement: ['election', 'zab', 'observer', 'quorum-peer', 'ensemble', 'membership', 'fifo', 'invariant', 'ports'],
   'the replicated state': ['tree', 'session', 'watch', 'request', 'database', 'fifo', 'invariant', 'ports'],
 };
 

@@ -14,7 +14,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { assert, assertNever } from './invariant.ts';
 import { endsSession } from './session/session-end.ts';
-import { DataTree } from './tree/data-tree.ts';
+import { CONFIG_PATH, DataTree } from './tree/data-tree.ts';
 import { CONTAINER_OWNER, NO_OWNER, ttlOwner } from './tree/owner.ts';
 import { Quotas } from './tree/quota.ts';
 import { quotaAclOf } from './tree/read-access.ts';
@@ -40,6 +40,7 @@ export class Database {
   #lastZxid: Zxid;
   /** A fuzzy snapshot may hold parts of transactions up to this zxid. Undefined if that zxid is unknown. */
   readonly #digestsCountFrom: Zxid | undefined;
+  #formerConfig: ConfigText | undefined;
   #digestMismatches = 0;
   readonly #digestLog: DigestLogEntry[] = [];
 
@@ -56,6 +57,17 @@ export class Database {
   /** The zxid of the last applied transaction, or of the snapshot. */
   get lastZxid(): Zxid {
     return this.#lastZxid;
+  }
+
+  /** The text of `/zookeeper/config` before the last reconfiguration that was applied, and now. */
+  get configs(): readonly ConfigText[] {
+    return [this.#formerConfig, this.#config()].filter((config) => config !== undefined);
+  }
+
+  #config(): ConfigText | undefined {
+    const node = this.tree.find(CONFIG_PATH);
+    if (node === undefined) return undefined;
+    return { text: Buffer.from(this.tree.data(node) ?? []).toString(), mzxid: this.tree.stat(node).mzxid };
   }
 
   get endingSessions(): ReadonlySet<SessionId> {
@@ -145,7 +157,9 @@ export class Database {
       case OpCode.deleteContainer:
         return this.#delete(body.path, header.zxid, changes) ? DONE : NO_NODE;
       case OpCode.setData:
+        return this.#setData(header, body, changes);
       case OpCode.reconfig:
+        this.#formerConfig = this.#config();
         return this.#setData(header, body, changes);
       case OpCode.setACL: {
         const node = this.tree.find(body.path);
@@ -240,6 +254,11 @@ export interface DatabaseContents {
   readonly lastZxid?: Zxid;
   /** Transaction digests must match the tree after this zxid. Undefined if unknown. */
   readonly digestsCountFrom?: Zxid | undefined;
+}
+
+interface ConfigText {
+  readonly text: string;
+  readonly mzxid: Zxid;
 }
 
 export interface DigestLogEntry {

@@ -42,6 +42,7 @@ export class Ensemble {
   readonly #members: ReadonlyMap<ServerId, Member>;
   readonly #groups: ReadonlyMap<number, readonly ServerId[]>;
   readonly #weights: ReadonlyMap<ServerId, number>;
+  #text: string | undefined;
   readonly version: bigint;
   /** The voting members, sorted by id. */
   readonly voters: readonly ServerId[];
@@ -66,6 +67,21 @@ export class Ensemble {
   get isAlone(): boolean {
     const [only] = this.#members.values();
     return this.#members.size === 1 && only?.quorumAddress.port === 0;
+  }
+
+  withVersion(version: bigint): Ensemble {
+    return new Ensemble({ members: [...this.members], groups: this.#groups, weights: this.#weights, version });
+  }
+
+  get hasGroups(): boolean {
+    return this.#groups.size > 0;
+  }
+
+  /** A member with a wildcard address, while others run on other machines. Only that member can use such a list. */
+  get undialable(): ServerId | undefined {
+    const members = [...this.members];
+    if (members.every(({ quorumAddress }) => isLocalHost(quorumAddress.host))) return undefined;
+    return members.find(({ quorumAddress }) => WILDCARD.test(quorumAddress.host))?.id;
   }
 
   get members(): Iterable<Member> {
@@ -96,6 +112,11 @@ export class Ensemble {
 
   /** The configuration text that servers exchange and store in `/zookeeper/config`. */
   get text(): string {
+    this.#text ??= this.#format();
+    return this.#text;
+  }
+
+  #format(): string {
     const lines = [...this.#members.values()].map((member) => `server.${member.id}=${memberText(member)}`);
     for (const [group, ids] of this.#groups) lines.push(`group.${group}=${ids.join(':')}`);
     if (this.#groups.size > 0) for (const id of this.voters) lines.push(`weight.${id}=${this.weightOf(id)}`);
@@ -124,9 +145,16 @@ export class Ensemble {
 /** All addresses of a member, in the order of its line. */
 export const addressesOf = (member: Member): readonly MemberAddresses[] => [member, ...(member.otherAddresses ?? [])];
 
+const WILDCARD = /^(0\.0\.0\.0|[0:]+)$/;
+
+/** Whether a host means "this machine": a wildcard or the loopback. */
+export const isLocalHost = (host: string): boolean =>
+  WILDCARD.test(host) || /^(localhost|127\.[\d.]+|[0:]+:1)$/i.test(host);
+
 const inBrackets = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
-function memberText(member: Member): string {
+/** The value of a `server.N` line. */
+export function memberText(member: Member): string {
   const { type, clientAddress } = member;
   const addresses = addressesOf(member)
     .map(({ quorumAddress: { host, port }, electionAddress }) => `${inBrackets(host)}:${port}:${electionAddress.port}`)

@@ -1,8 +1,10 @@
 /** How a server gets from one role to the next: what comes too early, what it answers while it is brought up to date, and how it rests. */
+
 import { describe, expect, it } from 'vitest';
 import { makeZxid, type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
 import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
 import { Ensemble, type Member } from './ensemble.ts';
+import { Membership } from './membership.ts';
 import { type Output, QuorumPeer } from './quorum-peer.ts';
 import type { LinkId } from './zab/contract.ts';
 import type { QuorumMessage } from './zab/messages.ts';
@@ -23,7 +25,14 @@ const ensemble = new Ensemble({ members: [ONE, TWO, THREE].map(memberOf) });
 function looking(self: ServerId, { acceptedEpoch = 0 } = {}): QuorumPeer {
   const epochs = { accepted: toEpoch(acceptedEpoch), current: toEpoch(0) };
   const timing = { tickTimeMs: TICK_MS, initLimit: 10, syncLimit: 5 };
-  const peer = new QuorumPeer({ self, ensemble, lastZxid: toZxid(0n), commitLogCount: 500, epochs, timing });
+  const peer = new QuorumPeer({
+    self,
+    membership: new Membership({ self, ensemble }),
+    lastZxid: toZxid(0n),
+    commitLogCount: 500,
+    epochs,
+    timing,
+  });
   peer.start(0);
   return peer;
 }

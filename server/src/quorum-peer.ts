@@ -4,6 +4,7 @@ import { NOTIFICATION_VERSION, type Notification } from './election/notification
 import { NO_HISTORY, type Vote } from './election/vote.ts';
 import type { Ensemble } from './ensemble.ts';
 import { assert, assertNever } from './invariant.ts';
+import type { Membership } from './membership.ts';
 import type { Millis } from './ports.ts';
 import { Broadcast } from './zab/broadcast.ts';
 import type { EpochKind, LinkId, Input as ZabInput, Output as ZabOutput, ZabState } from './zab/contract.ts';
@@ -18,6 +19,8 @@ export type Role = 'standalone' | 'leader' | 'follower' | 'observer';
 
 export type Input =
   | ZabInput
+  /** This committed list is durable. */
+  | { readonly kind: 'membershipSaved'; readonly committed: Ensemble }
   | { readonly kind: 'notification'; readonly from: ServerId; readonly notification: Notification }
   /** The election connection to `server` was lost or can't be made. */
   | { readonly kind: 'unreachable'; readonly server: ServerId };
@@ -25,12 +28,14 @@ export type Input =
 export type Output =
   | Exclude<ZabOutput, { readonly kind: 'established' | 'abandoned' }>
   | Extract<ElectionOutput, { readonly kind: 'notify' }>
+  /** Store the member lists, and listen where they say. Answered by `membershipSaved`. */
+  | { readonly kind: 'membershipChanged' }
   /** Serve in this role. Undefined means: stop serving, because an election begins. */
   | { readonly kind: 'roleChanged'; readonly role: Role | undefined; readonly reason: string };
 
 export interface QuorumPeerOptions {
   readonly self: ServerId;
-  readonly ensemble: Ensemble;
+  readonly membership: Membership;
   /** Where the recovered history ends. */
   readonly lastZxid: Zxid;
   /** The last proposals of that history, for learners that lack them. Default: none. */
@@ -65,14 +70,14 @@ const NOT_LEADING = 'this server does not lead';
 /**
  * - `alone`: a standalone server, which needs no election.
  * - `settling`: waits for the previous role's disk writes, because its vote depends on them. After repeated failures it
- *   also backs off until `until`.
+ *   also backs off until `until`. With a designated `successor`, it skips the election.
  * - `looking`: takes part in an election.
  * - `leading`, `learning`: the election is over. These cover discovery and all later phases.
  */
 type Status =
   | { readonly kind: 'new' }
   | { readonly kind: 'alone'; readonly broadcast: Broadcast }
-  | { readonly kind: 'settling'; readonly until: Millis }
+  | { readonly kind: 'settling'; readonly until: Millis; readonly successor: ServerId | undefined }
   | { readonly kind: 'looking' }
   | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote }
   | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote };
@@ -84,7 +89,7 @@ type Status =
  */
 export class QuorumPeer {
   readonly #self: ServerId;
-  readonly #ensemble: Ensemble;
+  readonly membership: Membership;
   readonly #timing: ZabTiming;
   readonly #counterMax: number | undefined;
   readonly #version: AnnouncedVersion;
@@ -105,10 +110,23 @@ export class QuorumPeer {
   /** Consecutive attempts to lead or follow that were abandoned. Reset when a role is established. */
   #failures = 0;
   #nextLink = 1;
+  /** The last revision of the membership that was output. */
+  #revision = 0;
+  /** The last committed list that is durable. */
+  #saved: Ensemble | undefined;
+  /**
+   * A log sync that waits until the committed list is durable. So a write after a change proves that a quorum has
+   * stored the new list, and will never need the old members again.
+   */
+  #heldSync: Zxid | undefined;
+  /** Whether the last leader designated the present one, without an election. */
+  #isHandover = false;
+  /** When a leader next notifies its absent members. */
+  #inviteAt: Millis = 0;
 
   constructor({
     self,
-    ensemble,
+    membership,
     lastZxid,
     recent = [],
     commitLogCount,
@@ -123,12 +141,13 @@ export class QuorumPeer {
     this.#version = version;
     this.#abstainsWhileEmpty = abstainsWhileEmpty;
     this.#counterMax = counterMax;
-    this.#ensemble = ensemble;
+    this.membership = membership;
+    this.#saved = membership.isDynamic ? undefined : membership.committed;
     this.#timing = timing;
     this.#epochs = epochs;
-    const recentMax = ensemble.isAlone ? 0 : commitLogCount;
+    const recentMax = membership.committed.isAlone ? 0 : commitLogCount;
     this.#history = new History(lastZxid, { recentMax, recent, proposalBytesMax: proposalBytesMax(frameBytesMax) });
-    this.#election = new FastLeaderElection({ self, ensemble });
+    this.#election = new FastLeaderElection({ self, membership });
   }
 
   get role(): Role | undefined {
@@ -139,7 +158,7 @@ export class QuorumPeer {
         return this.#status.leader.isEstablished ? 'leader' : undefined;
       case 'learning':
         if (!this.#status.learner.isEstablished) return undefined;
-        return this.#isVoter ? 'follower' : 'observer';
+        return this.#status.learner.isFollower ? 'follower' : 'observer';
       default:
         return undefined;
     }
@@ -224,16 +243,16 @@ export class QuorumPeer {
   /** A server that is an ensemble by itself leads at once; others look for a leader. */
   start(now: Millis): Output[] {
     assert(this.#status.kind === 'new', 'ZAB-1: agreement is started once');
-    if (this.#ensemble.isAlone) {
+    if (this.membership.committed.isAlone) {
       const broadcast = new Broadcast({
-        ensemble: this.#ensemble,
+        membership: this.membership,
         history: this.#history,
         lastZxid: this.#history.lastLogged,
       });
       this.#status = { kind: 'alone', broadcast };
       return [{ kind: 'roleChanged', role: 'standalone', reason: 'it is alone' }];
     }
-    return this.#look(now);
+    return this.#withMembership(this.#look(now));
   }
 
   /**
@@ -241,14 +260,26 @@ export class QuorumPeer {
    * @param clockMs time for leases: the machine's monotonic clock, including freezes
    */
   step(input: Input, now: Millis, clockMs = now): Output[] {
+    return this.#withMembership(this.#step(input, now, clockMs));
+  }
+
+  #withMembership(outputs: Output[]): Output[] {
+    if (this.#revision === this.membership.revision) return outputs;
+    this.#revision = this.membership.revision;
+    return [{ kind: 'membershipChanged' }, ...outputs];
+  }
+
+  #step(input: Input, now: Millis, clockMs: Millis): Output[] {
     switch (input.kind) {
       case 'propose':
         return this.#propose(input.proposal, now);
       case 'sync':
         return this.#sync(input.id, clockMs);
       case 'synced':
-        this.#history.onSynced(input.zxid);
         return this.#onSynced(input.zxid, now);
+      case 'membershipSaved':
+        this.#saved = input.committed;
+        return this.#heldSync === undefined ? this.#settle(now) : this.#onSynced(this.#heldSync, now);
       case 'notification':
         this.#election.onHeard(input.from);
         return this.#onNotification(input.from, input.notification, now);
@@ -305,8 +336,8 @@ export class QuorumPeer {
     return this.#status.learner.send(message) as Output[]; // sends only
   }
 
-  get #isVoter(): boolean {
-    return this.#ensemble.isVoter(this.#self);
+  get #isListSaved(): boolean {
+    return this.#saved === this.membership.committed;
   }
 
   #propose(proposal: Proposal, now: Millis): Output[] {
@@ -327,6 +358,9 @@ export class QuorumPeer {
   }
 
   #onSynced(zxid: Zxid, now: Millis): Output[] {
+    this.#heldSync = this.#isListSaved ? undefined : zxid;
+    if (this.#heldSync !== undefined) return [];
+    this.#history.onSynced(zxid);
     const status = this.#status;
     switch (status.kind) {
       case 'alone':
@@ -363,7 +397,7 @@ export class QuorumPeer {
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
       case 'leading':
-        return this.#intercept(status.leader.onTick(now, clockMs), now);
+        return [...this.#invite(status, now), ...this.#intercept(status.leader.onTick(now, clockMs), now)];
       case 'learning':
         return this.#intercept(
           status.learner.onTick(now, () => this.nextLink()),
@@ -380,7 +414,7 @@ export class QuorumPeer {
     if (status.kind === 'learning' && link === status.learner.link) {
       return this.#intercept(status.learner.onMessage(link, message, now, clockMs), now);
     }
-    if (status.kind === 'looking' && message.kind === 'learnerInfo' && !this.#earlyLearners.has(link)) {
+    if (this.#mayLeadSoon && message.kind === 'learnerInfo' && !this.#earlyLearners.has(link)) {
       this.#earlyLearners.set(link, message);
       return [];
     }
@@ -388,54 +422,97 @@ export class QuorumPeer {
     return [{ kind: 'close', link, reason: NOT_LEADING }];
   }
 
+  /** In a handover, other servers may learn before this one that it is the designated leader. */
+  get #mayLeadSoon(): boolean {
+    const status = this.#status;
+    if (status.kind === 'settling') return status.successor === this.#self;
+    if (status.kind !== 'learning') return status.kind === 'looking';
+    const { leader, leaderVersion, isEstablished } = status.learner;
+    return isEstablished && leaderVersion === undefined && this.membership.proposed?.isVoter(leader) === false;
+  }
+
   // --- election ------------------------------------------------------------------------------------------------------
 
   #onNotification(from: ServerId, notification: Notification, now: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'looking') {
-      // A notification from a non-voter is only a query.
-      if (!this.#ensemble.isVoter(from)) return [this.#election.notify(from)] as Output[];
-      return this.#elect(this.#election.onNotification(from, notification, now), now);
-    }
-    if (status.kind === 'settling' && this.#ensemble.member(from) !== undefined) this.#unread.set(from, notification);
+    const { membership } = this;
+    if (status.kind === 'looking') return this.#onVote(from, notification, now);
+    if (status.kind === 'settling' && membership.member(from) !== undefined) this.#unread.set(from, notification);
     if (status.kind !== 'leading' && status.kind !== 'learning') return [];
-    if (this.#ensemble.isVoter(from) && notification.state !== 'LOOKING') return [];
+    if (notification.state !== 'LOOKING') return [];
+    if (status.kind === 'leading' && this.#isHandover && membership.isVoter(from)) {
+      // That voter has missed the handover, or has a longer history (ZOOKEEPER-2746).
+      this.#unread.set(from, notification);
+      return this.#intercept(status.leader.abandon(`server ${from} asks for an election`), now);
+    }
     return [{ kind: 'notify', to: from, notification: this.#currentVote(status) }];
+  }
+
+  #onVote(from: ServerId, notification: Notification, now: Millis): Output[] {
+    const { membership } = this;
+    const theirList = membership.onNotified(from, notification.configuration, notification.proposed);
+    if (theirList === 'newer') {
+      this.#election.stop();
+      this.#unread.set(from, notification);
+      return this.#look(now);
+    }
+    // A notification from a non-voter is only a query.
+    const isQuery = !membership.isVoter(from) && membership.committed.isVoter(this.#self);
+    const needsAnswer = notification.state === 'LOOKING' && (isQuery || theirList === 'older');
+    const answer = needsAnswer ? [this.#election.notify(from)] : [];
+    return this.#elect([...answer, ...this.#election.onNotification(from, notification, now)], now);
+  }
+
+  /** Sends the list to absent members. One that has missed several changes may know none of the present voters. */
+  #invite(status: Extract<Status, { readonly kind: 'leading' }>, now: Millis): Output[] {
+    if (!this.membership.isDynamic || now < this.#inviteAt) return [];
+    this.#inviteAt = now + this.#timing.syncLimit * this.#timing.tickTimeMs;
+    const present = new Set([this.#self, ...[...status.leader.learners].map(({ id }) => id)]);
+    return [...this.membership.committed.members]
+      .filter(({ id }) => !present.has(id))
+      .map(({ id }) => ({ kind: 'notify', to: id, notification: this.#currentVote(status) }));
   }
 
   /** Builds the reply to a server that is still looking: the current leader and epoch. */
   #currentVote(status: Extract<Status, { readonly vote: Vote }>): Notification {
     const role = status.kind === 'leading' ? status.leader : status.learner;
-    const state = status.kind === 'leading' ? 'LEADING' : this.#isVoter ? 'FOLLOWING' : 'OBSERVING';
+    const state = status.kind === 'leading' ? 'LEADING' : status.learner.isFollower ? 'FOLLOWING' : 'OBSERVING';
     return {
       ...status.vote,
       peerEpoch: role.isEstablished ? role.epoch : status.vote.peerEpoch,
       state,
       round: this.#election.round,
       version: NOTIFICATION_VERSION,
-      configuration: this.#ensemble.text,
+      configuration: this.membership.committed.text,
+      proposed: this.membership.proposed?.text,
     };
   }
 
   /** Starts an election once disk writes have finished and the back-off has passed. */
-  #look(now: Millis): Output[] {
+  #look(now: Millis, successor?: ServerId): Output[] {
     const backoffMs =
       this.#failures <= IMMEDIATE_RETRIES ? 0 : BACKOFF_MS_MIN * 2 ** (this.#failures - IMMEDIATE_RETRIES - 1);
-    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs) };
+    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs), successor };
     return this.#settle(now);
   }
 
   get #isDiskBusy(): boolean {
+    if (!this.#isListSaved) return true;
     return this.#writes > 0 || this.#history.lastSynced < this.#history.lastLogged;
   }
 
   #settle(now: Millis): Output[] {
     if (this.#status.kind !== 'settling' || now < this.#status.until || this.#isDiskBusy) return [];
+    const { successor } = this.#status;
     this.#status = { kind: 'looking' };
+    this.#isHandover = successor !== undefined;
     const { lastLogged } = this.#history;
     const zxid = this.#abstainsWhileEmpty && lastLogged === 0n && this.#epochs.current === 0 ? NO_HISTORY : lastLogged;
-    const candidate = this.#isVoter ? { zxid, peerEpoch: this.#epochs.current } : undefined;
-    const outputs = this.#elect(this.#election.start(candidate, now), now);
+    const history = { zxid, peerEpoch: this.#epochs.current };
+    const outputs =
+      successor === undefined
+        ? this.#elect(this.#election.start(this.membership.isCandidate ? history : undefined, now), now)
+        : this.#onElected({ ...history, leader: successor }, now);
     const unread = [...this.#unread];
     this.#unread.clear();
     return [...outputs, ...unread.flatMap(([from, notification]) => this.#onNotification(from, notification, now))];
@@ -448,7 +525,7 @@ export class QuorumPeer {
   #onElected(vote: Vote, now: Millis): Output[] {
     const options = {
       self: this.#self,
-      ensemble: this.#ensemble,
+      membership: this.membership,
       history: this.#history,
       epochs: this.#epochs,
       timing: this.#timing,
@@ -464,7 +541,7 @@ export class QuorumPeer {
       return this.#intercept(outputs, now);
     }
     const link = this.nextLink();
-    const learner = new Learner({ ...options, isVoter: this.#isVoter, leader: vote.leader, link });
+    const learner = new Learner({ ...options, leader: vote.leader, link });
     this.#status = { kind: 'learning', learner, vote };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
     return [...closes, ...this.#intercept(learner.start(), now)];
@@ -484,10 +561,14 @@ export class QuorumPeer {
           return [output];
         case 'established':
           this.#failures = 0;
+          this.#isHandover = false;
           return [{ kind: 'roleChanged', role: this.role, reason: `epoch ${output.epoch} has begun` }];
         case 'abandoned':
           this.#failures++;
-          return [{ kind: 'roleChanged', role: undefined, reason: output.reason }, ...this.#look(now)];
+          return [
+            { kind: 'roleChanged', role: undefined, reason: output.reason },
+            ...this.#look(now, output.successor),
+          ];
         default:
           return [output];
       }

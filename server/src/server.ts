@@ -22,8 +22,8 @@ import { ConnectionMemory } from './connection/connection-memory.ts';
 import { Connections } from './connection/connections.ts';
 import { RateLimitedLog } from './connection/rate-limited-log.ts';
 import type { Database } from './database.ts';
-import { Ensemble } from './ensemble.ts';
 import { assert } from './invariant.ts';
+import type { Membership } from './membership.ts';
 import { ReadOnlyTimer } from './pipeline/read-only-timer.ts';
 import { Serving, type ServingRole } from './pipeline/serving.ts';
 import {
@@ -40,6 +40,8 @@ import {
   type RunLog,
   type Stream,
 } from './ports.ts';
+import { showMembers } from './quorum/membership/ensemble-text.ts';
+import { StoredMembership } from './quorum/membership/stored-membership.ts';
 import { QuorumAuthentication } from './quorum/quorum-authentication.ts';
 import { QuorumDriver, type QuorumDriverUser } from './quorum/quorum-driver.ts';
 import { QuorumMetrics } from './quorum/quorum-metrics.ts';
@@ -72,6 +74,8 @@ export interface ServerOptions {
    * Default: the secret is stored with the snapshots, and there is no note.
    */
   readonly noteDisk?: Disk;
+  /** The folder of `config.configFile`. Default: member lists are stored with the snapshots. */
+  readonly configDisk?: Disk;
   /** Required to read or write gzip-compressed snapshots. */
   readonly gzip?: Gzip;
   readonly random: Random;
@@ -127,7 +131,6 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   readonly #startedAt: Millis;
   #servesSince: Millis = 0;
   readonly #clientPorts: ClientPorts;
-  readonly #quorumNetwork: Network;
 
   #status: Status = { kind: 'new' };
   /** How long the first snapshot of an empty folder took. Cleared once `Maintenance` has recorded it. */
@@ -160,9 +163,11 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#readOnlyTimer = new ReadOnlyTimer(this.#config);
     this.connectionMemory = new ConnectionMemory(this.#config);
     this.#refusals = new RateLimitedLog(this.#runLog);
-    const reporting = { refusals: this.#refusals, metrics: this.metrics, now: () => this.#clock.now() };
-    this.#clientPorts = new ClientPorts(this.#config, reporting);
-    this.#quorumNetwork = withQuorumTls(options.network, this.#config, reporting);
+    this.#clientPorts = new ClientPorts(this.#config, this.#reporting);
+  }
+
+  get #reporting() {
+    return { refusals: this.#refusals, metrics: this.metrics, now: () => this.#clock.now() };
   }
 
   /** The current state, for admin commands and metrics. */
@@ -245,38 +250,43 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   #run(recent: readonly Proposal[], started: Started): void {
     const { logDisk, snapshotDisk = logDisk } = this.#options;
-    const network = this.#quorumNetwork;
-    const { serverId, ensemble: members, tickTimeMs, initLimit, syncLimit, frameBytesMax } = this.#config;
+    const { serverId, tickTimeMs, initLimit, syncLimit, frameBytesMax } = this.#config;
     const self = toServerId(serverId);
-    const ensemble = members ?? Ensemble.of(self);
+    const isAlone = this.#config.ensemble?.isAlone ?? true;
     const { lastZxid } = this.#history.database;
     let epochs: SavedEpochs;
+    let lists: StoredMembership;
     try {
-      epochs = ensemble.isAlone ? epochsOf(lastZxid) : readEpochs(snapshotDisk, lastZxid);
+      lists = new StoredMembership({ ...this.#options, config: this.#config, database: this.database, snapshotDisk });
+      epochs = isAlone ? epochsOf(lastZxid) : readEpochs(snapshotDisk, lastZxid);
     } catch (error) {
       return this.#failToStart(toError(error), started);
     }
+    const { membership } = lists;
+    const network = withQuorumTls(this.#options.network, this.#config, membership, this.#reporting);
+    const onClientAddress = (address: Address) => this.#clientPorts.moveTo(address, this.#runLog);
+    onClientAddress(lists.clientAddress);
     const timing = { tickTimeMs, initLimit, syncLimit };
     const peer = new QuorumPeer({
-      ...{ self, ensemble, lastZxid, recent, epochs, timing, frameBytesMax },
+      ...{ self, membership, lastZxid, recent, epochs, timing, frameBytesMax },
       commitLogCount: this.#config.commitLogCount,
       version: OWN_VERSION,
       abstainsWhileEmpty: !this.#config.createsDatabase && !hasCurrentEpoch(snapshotDisk),
       counterMax: this.#options.counterMax,
     });
     const agreement = new QuorumDriver({
-      ...{ self, ensemble, peer, timing, network, frameBytesMax, ports: this.#config },
+      ...{ self, lists, onClientAddress, peer, timing, network, frameBytesMax, ports: this.#config },
       history: this.#history,
-      metrics: ensemble.isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
+      metrics: isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
       disk: snapshotDisk,
       runLog: this.#runLog,
       now: () => this.#presentMs(),
       clockMs: () => this.#clock.now(),
-      authentication: this.#newQuorumAuthentication(ensemble),
+      authentication: this.#newQuorumAuthentication(membership),
       user: this,
     });
     let address: Address | undefined;
-    let isWithPeers = ensemble.isAlone;
+    let isWithPeers = isAlone;
     const onBound = (): void => {
       if (isWithPeers && address !== undefined) started({ address });
     };
@@ -309,7 +319,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     started({ error });
   }
 
-  #newQuorumAuthentication(ensemble: Ensemble): QuorumAuthentication | undefined {
+  #newQuorumAuthentication(ensemble: Membership): QuorumAuthentication | undefined {
     const { quorumSasl: config, syncLimit, tickTimeMs } = this.#config;
     if (config === undefined) return undefined;
     const { hash, random, runLog } = this.#options;
@@ -358,8 +368,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       return log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
     const { hash, random, machine } = this.#options;
     const { database, snapshots } = this.#history;
-    const { ensemble } = this.#config;
-    if (ensemble !== undefined) database.tree.setConfig(Buffer.from(ensemble.text), this.#clock.wallTime());
+    showMembers(agreement.peer.membership, database, this.#clock.wallTime());
     const next = new Serving({
       ...{ role, hash, random, machine, database, snapshots, agreement },
       config: this.#config,
@@ -439,10 +448,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   #listen(listening: (address: Address) => void, started: Started): Closeable {
     const { clientPortAddress: host, clientPort: port } = this.#config;
-    if (this.#clientPorts.isEmpty) {
-      this.#clock.soon(() => this.#guard(() => listening({ host, port })));
-      return { close: () => undefined };
-    }
+    if (this.#clientPorts.isEmpty) this.#clock.soon(() => this.#guard(() => listening({ host, port })));
     return this.#clientPorts.open(this.#options.network, {
       onListening: (address) => {
         const secure = this.secureAddress;

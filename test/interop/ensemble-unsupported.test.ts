@@ -25,13 +25,15 @@ async function expectToLeave(member: EnsembleMember, reason: RegExp): Promise<vo
 }
 
 describe.skipIf(missing !== undefined)('a member of ours leaves an ensemble of Apache ZooKeeper', () => {
-  it('whose members are changed, also when it comes back, until its zoo.cfg has the new list', async () => {
-    await using ensemble = await EnsembleOfProcesses.start({
+  it('whose members are changed while it has no reconfigEnabled, until its zoo.cfg has the new list', async () => {
+    await using ensemble = await EnsembleOfProcesses.prepare({
       // The last one leads at first.
       runners: [ours, java, java],
       settings: settingsWith('reconfigEnabled=true', 'skipACL=yes'),
     });
     const [own, other] = [ensemble.member(1), ensemble.member(2)];
+    await appendFile(join(own.folder, 'zoo.cfg'), 'reconfigEnabled=false\n');
+    await ensemble.startAll();
     await using client = await connectThrough(other.connectString);
     await client.create('/before');
     const [quorum, election, clients] = await freePorts(3);

@@ -3,9 +3,11 @@
  * keeps what was synced and some of the rest, two epochs, a database that is the list of what was applied. It performs what the
  * machine asks for, each with a delay of its own, so nothing is done in the order in which it was asked for unless it must be.
  */
+
 import { type Epoch, type ServerId, toEpoch, toHex, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import type { Notification } from '../../server/src/election/notification.ts';
 import type { Ensemble } from '../../server/src/ensemble.ts';
+import { Membership } from '../../server/src/membership.ts';
 import { type Input, type Output, QuorumPeer, type Role } from '../../server/src/quorum-peer.ts';
 import type { EpochKind, LinkId } from '../../server/src/zab/contract.ts';
 import type { QuorumMessage } from '../../server/src/zab/messages.ts';
@@ -114,7 +116,7 @@ export class AgreementPeer {
     this.applied = [...this.log];
     this.#peer = new QuorumPeer({
       self: this.id,
-      ensemble: this.#around.ensemble,
+      membership: new Membership({ self: this.id, ensemble: this.#around.ensemble }),
       lastZxid: this.last,
       recent: this.log.slice(-RECENT_MAX).map(({ zxid, value }) => ({ zxid, bytes: Buffer.from(value) })),
       commitLogCount: this.#around.between(0, 3) === 0 ? 3 : 500,

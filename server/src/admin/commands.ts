@@ -336,7 +336,7 @@ function observers(view: ServerView): JsonObject {
 function zabState(view: ServerView): JsonObject {
   const { ensemble: found } = view;
   const lastZxid = lastZxidOf(view);
-  const member = found?.ensemble.member(found.self);
+  const member = found?.ensemble.member(found.self) ?? found?.own;
   if (found === undefined || member === undefined) return { voting: false, zabstate: '' };
   return {
     myid: member.id,
@@ -344,7 +344,7 @@ function zabState(view: ServerView): JsonObject {
     quorum_address: addresses(member.quorumAddress),
     election_address: addresses(member.electionAddress),
     client_address: ownClientAddress(view),
-    voting: member.type === 'participant',
+    voting: found.ensemble.isVoter(found.self),
     last_zxid: toHex(lastZxid),
     zab_epoch: epochOf(lastZxid),
     zab_counter: counterOf(lastZxid),

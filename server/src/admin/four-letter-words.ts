@@ -181,7 +181,7 @@ function configuration(view: ServerView): string {
 
 /** The ensemble section of `conf`. Its last line has no newline. */
 function membership({ config, mode, ensemble: view }: ServerView): string {
-  const member = view?.ensemble.member(view.self);
+  const member = view?.ensemble.member(view.self) ?? view?.own;
   if (view === undefined || member === undefined || mode === 'read-only') return '';
   return lines(
     `initLimit=${config.initLimit}`,

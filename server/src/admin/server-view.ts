@@ -1,7 +1,7 @@
 import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
-import type { Ensemble } from '../ensemble.ts';
+import type { Ensemble, Member } from '../ensemble.ts';
 import type { Machine, Millis } from '../ports.ts';
 import type { ConnectionStatistics } from './connection-statistics.ts';
 import type { LearnerStatistics } from './learner-statistics.ts';
@@ -53,6 +53,8 @@ export interface ServerView {
 export interface EnsembleView {
   readonly ensemble: Ensemble;
   readonly self: ServerId;
+  /** This server's addresses, also if the list doesn't name it. */
+  readonly own?: Member | undefined;
   /** The current or newly elected leader. */
   readonly leader: ServerId | undefined;
   /** As in `zab/contract.ts`. */

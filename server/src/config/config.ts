@@ -176,8 +176,12 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly extendedTypesEnabled: boolean;
   /** Whether the server rejects writes that exceed a hard quota. Default: false. */
   readonly enforceQuota: boolean;
-  /** Whether clients may request a reconfig. A standalone server then rejects it with another code. Default: false. */
+  /** Whether the members of an ensemble can change while it runs. Default: false. */
   readonly reconfigEnabled: boolean;
+  /** Whether a list of one server means a standalone server. A reconfig must then leave two voters. Default: true. */
+  readonly standaloneEnabled: boolean;
+  /** The zoo.cfg that a reconfiguration rewrites. Default: none, and new member lists go into the data folder. */
+  readonly configFile: string | undefined;
   /** Whether the server skips all ACL checks (`skipACL=yes`). Default: false. */
   readonly skipAcl: boolean;
   /**
@@ -359,6 +363,8 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     extendedTypesEnabled: options.extendedTypesEnabled ?? false,
     enforceQuota: options.enforceQuota ?? false,
     reconfigEnabled: options.reconfigEnabled ?? false,
+    standaloneEnabled: options.standaloneEnabled ?? true,
+    configFile: options.configFile,
     sessionSecretEnabled: options.sessionSecretEnabled ?? true,
     readOnlyModeEnabled: options.readOnlyModeEnabled ?? false,
     localSessionsEnabled: options.localSessionsEnabled ?? false,
@@ -400,7 +406,11 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   }
   for (const key of ['initLimit', 'syncLimit'] as const) requireWithin(key, config[key], 1, INT_MAX);
   for (const key of ['electionPortBindRetry', 'cnxTimeoutMs'] as const) requireWithin(key, config[key], 0, INT_MAX);
-  if (config.ensemble !== undefined && config.ensemble.member(toServerId(config.serverId)) === undefined) {
+  if (
+    !config.reconfigEnabled &&
+    config.ensemble !== undefined &&
+    config.ensemble.member(toServerId(config.serverId)) === undefined
+  ) {
     throw new ConfigError(`serverId: ${config.serverId} is no member of the ensemble`);
   }
   for (const key of ['minSessionTimeoutMs', 'maxSessionTimeoutMs', 'maxClientCnxns', 'maxCnxns'] as const) {

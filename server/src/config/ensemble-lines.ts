@@ -49,6 +49,10 @@ export class EnsembleLines {
     return true;
   }
 
+  get version(): bigint {
+    return this.#version;
+  }
+
   /** The member, if the list has exactly one. */
   get only(): Member | undefined {
     const [only] = this.#members.values();

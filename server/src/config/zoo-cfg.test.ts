@@ -84,6 +84,7 @@ describe('parseZooCfg', () => {
       logFileBytesMax: undefined,
       purgeIntervalMs: 0,
       reconfigEnabled: false,
+      standaloneEnabled: true,
       serializeLastZxid: true,
       sessionSecretEnabled: true,
       readOnlyModeEnabled: false,

@@ -1,4 +1,6 @@
+import type { ServerId } from 'zookeeper-protocol-ts';
 import type { Ensemble, Member } from '../ensemble.ts';
+import { isReconfigured } from '../membership.ts';
 import { CONNECTION_THROTTLE_DEFAULTS, SESSION_WEIGHT_DEFAULTS } from '../session/connection-throttle.ts';
 import {
   ADMIN_SERVER_DEFAULTS,
@@ -72,12 +74,15 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   if (others.some(isEnsembleProvider)) draft.ensembleNames ??= [];
   const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
 
-  const { standaloneEnabled = true } = draft;
+  const { reconfigEnabled = false } = draft;
+  // After an ensemble has shrunk to one voter, each of its servers would otherwise start as a standalone server.
+  const standaloneEnabled = (draft.standaloneEnabled ?? true) && !(reconfigEnabled && isReconfigured(lines));
   const ensemble = inPlace(file, () => lines.complete({ standaloneEnabled }));
   const isAlone = ensemble === undefined;
   if (isAlone && !standaloneEnabled) throw badSetting(at('standaloneEnabled'), 'there are no server lines');
-  const self = isAlone ? lines.only : selfIn(ensemble, { ...options, dataDir });
-  if (!isAlone) requireOfMember(draft, self, at);
+  const serverId = isAlone ? undefined : idIn(ensemble, { ...options, dataDir, reconfigEnabled });
+  const self = serverId === undefined ? lines.only : ensemble?.member(serverId);
+  if (!isAlone) requireOfMember(draft, serverId, at);
   const authentication = readSaslSettings(others, options, { isAlone, remarks });
   const type = self?.type ?? 'participant';
   if ((draft.peerType ?? type) !== type) {
@@ -88,7 +93,8 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
   if (clientAddress.clientPort === NO_CLIENT_PORT && draft.secureClientPort === undefined) {
     // Apache ZooKeeper would start without serving any client.
     if (isAlone) throw new ConfigError(`${file}: clientPort is not set`);
-    remarks.push({ setting: at('clientPort'), what: 'is not set: no client can connect' });
+    // A removed server takes the port from its line in an earlier list.
+    if (self !== undefined) remarks.push({ setting: at('clientPort'), what: 'is not set: no client can connect' });
   }
   try {
     const config = completeConfig({
@@ -96,7 +102,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg 
       ...authentication,
       authSchemes: new Set([draft, authentication].flatMap(({ authSchemes = [] }) => [...authSchemes])),
       ...clientAddress,
-      ...(isAlone || self === undefined ? {} : { ensemble, serverId: self.id }),
+      ...(serverId === undefined ? {} : { ensemble, serverId }),
       dataDir,
       dataLogDir,
       admin: adminOf(draft, { isAlone, at, remarks }),
@@ -155,14 +161,16 @@ function linesOfDynamicConfig(setting: Setting, { readDynamicConfig }: ZooCfgOpt
   return lines;
 }
 
-/** Which of the members this server is. */
-function selfIn(ensemble: Ensemble, { file, readMyid, dataDir }: ZooCfgOptions & { readonly dataDir: string }): Member {
+/** This server's id. If the members can change, the list need not name it. */
+function idIn(
+  ensemble: Ensemble,
+  { file, readMyid, dataDir, reconfigEnabled }: ZooCfgOptions & Pick<ServerConfig, 'dataDir' | 'reconfigEnabled'>,
+): ServerId {
   // Only the first line counts.
   const text = /^[^\r\n]*/.exec(readMyid?.(dataDir) ?? '')?.[0].trim() ?? '';
   const id = inPlace(`${dataDir}/myid`, () => serverIdOf(text));
-  const member = ensemble.member(id);
-  if (member === undefined) throw new ConfigError(`${dataDir}/myid: ${file} has no server.${id}`);
-  return member;
+  if (reconfigEnabled || ensemble.member(id) !== undefined) return id;
+  throw new ConfigError(`${dataDir}/myid: ${file} has no server.${id}`);
 }
 
 /** Turns an `EnsembleLineError` into a `ConfigError` that names the location. */
@@ -198,15 +206,12 @@ function foldersOf(
   return { dataDir, dataLogDir: draft.dataLogDir === undefined ? dataDir : choose('dataLogDir', draft.dataLogDir) };
 }
 
-function requireOfMember(draft: ConfigDraft, self: Member | undefined, at: Surroundings['at']): void {
+function requireOfMember(draft: ConfigDraft, id: ServerId | undefined, at: Surroundings['at']): void {
   for (const key of ['initLimit', 'syncLimit'] as const) {
     if ((draft[key] ?? 1) < 1) throw badSetting(at(key), `${draft[key]} is not above 0`);
   }
-  if (draft.extendedTypesEnabled === true && self !== undefined && self.id > EXTENDED_ID_MAX) {
-    throw badSetting(
-      at('extendedTypesEnabled'),
-      `server ${self.id} can't have them, only servers up to ${EXTENDED_ID_MAX}`,
-    );
+  if (draft.extendedTypesEnabled === true && id !== undefined && id > EXTENDED_ID_MAX) {
+    throw badSetting(at('extendedTypesEnabled'), `server ${id} can't have them, only servers up to ${EXTENDED_ID_MAX}`);
   }
 }
 
@@ -215,12 +220,14 @@ const EXTENDED_ID_MAX = 254;
 
 /** Resolves the client address. `clientPort` and a specific `clientPortAddress` override the `server.N` line. */
 function clientAddressOf(
-  { clientPort, clientPortAddress = ALL_ADDRESSES }: ConfigDraft,
+  { clientPort, clientPortAddress = ALL_ADDRESSES, secureClientPort }: ConfigDraft,
   self: Member | undefined,
 ): { readonly clientPort: number; readonly clientPortAddress: string } {
   const ofLine = self?.clientAddress;
+  // A server with only a TLS port announces that port in its line.
+  const plainPort = ofLine?.port === secureClientPort ? undefined : ofLine?.port;
   return {
-    clientPort: clientPort ?? ofLine?.port ?? NO_CLIENT_PORT,
+    clientPort: clientPort ?? plainPort ?? NO_CLIENT_PORT,
     clientPortAddress: isAnyAddress(clientPortAddress) ? (ofLine?.host ?? clientPortAddress) : clientPortAddress,
   };
 }
@@ -246,7 +253,7 @@ function adminOf(
 
 /** Converts the draft to `ServerConfig` fields, and drops the fields that only parsing needs. */
 function settled(draft: ConfigDraft, { isAlone }: { readonly isAlone: boolean }): Partial<ServerConfig> {
-  const { adminEnabled, adminServer, dynamicConfigFile, standaloneEnabled, peerType, ...others } = draft;
+  const { adminEnabled, adminServer, dynamicConfigFile, peerType, ...others } = draft;
   const { usesPrometheus, prometheusServer, ...ofServer } = others;
   const { frameBytesMaxIfAlone, requestThrottleEnabled, throttle, weights, weightsEnabled, ...config } = ofServer;
   const { initLimit, syncLimit, ...ofServerAlone } = config;

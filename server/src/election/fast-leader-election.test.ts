@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
 import { Ensemble, type Member } from '../ensemble.ts';
+import { Membership } from '../membership.ts';
 import { type ElectionOutput, FastLeaderElection } from './fast-leader-election.ts';
 import { NOTIFICATION_VERSION, type Notification } from './notification.ts';
 import { isBetter, type Vote } from './vote.ts';
@@ -27,7 +28,10 @@ const says = (vote: Vote, changes: Partial<Notification> = {}): Notification => 
 
 /** Server 1 looks for a leader since time 0. */
 function looking(voters = 3) {
-  const election = new FastLeaderElection({ self: toServerId(1), ensemble: ensembleOf(voters) });
+  const election = new FastLeaderElection({
+    self: toServerId(1),
+    membership: new Membership({ self: toServerId(1), ensemble: ensembleOf(voters) }),
+  });
   const started = election.start({ zxid: toZxid(0n), peerEpoch: toEpoch(0) }, 0);
   const hear = (from: number, notification: Notification, now = 0): ElectionOutput[] =>
     election.onNotification(toServerId(from), notification, now);
@@ -243,7 +247,10 @@ describe('a server that comes to an ensemble with a leader', () => {
   });
 
   it('votes for nobody if it is an observer, and joins all the same', () => {
-    const observer = new FastLeaderElection({ self: toServerId(9), ensemble: ensembleOf(3) });
+    const observer = new FastLeaderElection({
+      self: toServerId(9),
+      membership: new Membership({ self: toServerId(9), ensemble: ensembleOf(3) }),
+    });
     const [first] = observer.start(undefined, 0);
     expect(first).toMatchObject({ notification: { zxid: -(1n << 63n) } });
     observer.onNotification(toServerId(2), decided('FOLLOWING'), 0);

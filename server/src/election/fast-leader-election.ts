@@ -1,5 +1,5 @@
 import { type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
-import type { Ensemble } from '../ensemble.ts';
+import type { Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
 import { NOTIFICATION_VERSION, type Notification } from './notification.ts';
 import { isBetter, isSameVote, NO_HISTORY, type Vote } from './vote.ts';
@@ -11,7 +11,7 @@ export type ElectionOutput =
 
 export interface ElectionOptions {
   readonly self: ServerId;
-  readonly ensemble: Ensemble;
+  readonly membership: Membership;
   readonly timing?: Partial<ElectionTiming>;
 }
 
@@ -56,7 +56,7 @@ interface Received extends Vote {
  */
 export class FastLeaderElection {
   readonly #self: ServerId;
-  readonly #ensemble: Ensemble;
+  readonly #membership: Membership;
   readonly #timing: ElectionTiming;
   #round = 0;
   /** This server's initial vote. */
@@ -74,9 +74,9 @@ export class FastLeaderElection {
   #finalAt: Millis = Number.POSITIVE_INFINITY;
   #isLooking = false;
 
-  constructor({ self, ensemble, timing }: ElectionOptions) {
+  constructor({ self, membership, timing }: ElectionOptions) {
     this.#self = self;
-    this.#ensemble = ensemble;
+    this.#membership = membership;
     this.#timing = { ...TIMING, ...timing };
     this.#repeatMs = this.#timing.repeatMs;
   }
@@ -136,8 +136,14 @@ export class FastLeaderElection {
   }
 
   onNotification(from: ServerId, notification: Notification, now: Millis): ElectionOutput[] {
-    if (!this.#isLooking || !this.#ensemble.isVoter(from) || !this.#ensemble.isVoter(notification.leader)) return [];
-    this.#repeatAt = now + this.#repeatMs;
+    if (!this.#isLooking || !this.#membership.isVoter(from)) return [];
+    if (!this.#membership.isVoter(notification.leader)) {
+      // A new voter may not know yet that it is one. It then proposes nobody, but its round counts.
+      const abstains = this.#membership.isDynamic && notification.state === 'LOOKING';
+      return abstains ? this.#onLooking(from, { ...notification, ...NOBODY }, now) : [];
+    }
+    // A non-voter doesn't answer older rounds, so it must keep repeating its own.
+    if (this.#membership.committed.isVoter(this.#self)) this.#repeatAt = now + this.#repeatMs;
     switch (notification.state) {
       case 'LOOKING':
         if (notification.zxid === NO_HISTORY || this.#initial.zxid === NO_HISTORY) return [];
@@ -153,7 +159,7 @@ export class FastLeaderElection {
   /** Builds a notification with the current vote. */
   notify(to: ServerId): ElectionOutput {
     const { leader, zxid, peerEpoch } = this.#proposal;
-    const configuration = this.#ensemble.text;
+    const { committed, proposed } = this.#membership;
     return {
       kind: 'notify',
       to,
@@ -164,7 +170,8 @@ export class FastLeaderElection {
         peerEpoch,
         round: this.#round,
         version: NOTIFICATION_VERSION,
-        configuration,
+        configuration: committed.text,
+        proposed: proposed?.text,
       },
     };
   }
@@ -176,7 +183,8 @@ export class FastLeaderElection {
       this.#received.clear();
       outputs.push(...this.#propose(this.#better(notification, this.#initial)));
     } else if (notification.round < this.#round) {
-      return [this.notify(from)];
+      // A voter answers each notification of a non-voter, so answering in turn would never end.
+      return this.#membership.committed.isVoter(this.#self) ? [this.notify(from)] : [];
     } else if (isBetter(notification, this.#proposal, this.#weightOf)) {
       outputs.push(...this.#propose(notification));
     }
@@ -186,8 +194,9 @@ export class FastLeaderElection {
 
   /** Ends the election if a quorum agrees: now if no better vote can come, otherwise after the final wait. */
   #decide(now: Millis): ElectionOutput[] {
-    const isAgreed = this.#ensemble.hasQuorum((voter) => this.#proposes(voter));
-    if (isAgreed && !this.#ensemble.voters.some((voter) => this.#mayStillVote(voter))) {
+    const isAgreed =
+      this.#proposal.leader !== NOBODY.leader && this.#membership.hasQuorum((voter) => this.#proposes(voter));
+    if (isAgreed && !this.#membership.voters.some((voter) => this.#mayStillVote(voter))) {
       return this.#elect(this.#proposal);
     }
     this.#finalAt = isAgreed ? Math.min(this.#finalAt, now + this.#timing.finalWaitMs) : Number.POSITIVE_INFINITY;
@@ -213,7 +222,9 @@ export class FastLeaderElection {
   }
 
   #isElected(vote: Notification, votes: ReadonlyMap<ServerId, Received>): boolean {
-    const isAgreed = this.#ensemble.hasQuorum((voter) => {
+    // Another leader counts with its own lists. This server's proposed list may have been dropped long ago.
+    const lists = vote.leader === this.#self ? this.#membership : this.#membership.committed;
+    const isAgreed = lists.hasQuorum((voter) => {
       // The others may have decided with this server's vote, and have no quorum without it.
       if (voter === this.#self) return votes === this.#received && isSameVote(vote, this.#proposal);
       const other = votes.get(voter);
@@ -241,7 +252,7 @@ export class FastLeaderElection {
   }
 
   #notifyAll(): ElectionOutput[] {
-    return this.#ensemble.voters.filter((voter) => voter !== this.#self).map((voter) => this.notify(voter));
+    return this.#membership.voters.filter((voter) => voter !== this.#self).map((voter) => this.notify(voter));
   }
 
   #elect({ leader, zxid, peerEpoch }: Vote): ElectionOutput[] {
@@ -249,7 +260,7 @@ export class FastLeaderElection {
     return [{ kind: 'elected', vote: { leader, zxid, peerEpoch }, round: this.#round }];
   }
 
-  readonly #weightOf = (server: ServerId): number => this.#ensemble.weightOf(server);
+  readonly #weightOf = (server: ServerId): number => this.#membership.weightOf(server);
 }
 
 /** Decided servers agree if leader and epoch match. The oldest protocol version sends no epoch. */

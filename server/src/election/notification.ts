@@ -7,6 +7,7 @@ import type { Vote } from './vote.ts';
  *     state int, leader long, zxid long, round long           28 bytes, all that the oldest servers send
  *     peerEpoch long, version int                             3.4: version 1
  *     configuration: length int, text                         3.5 and later: version 2
+ *     proposed: length int, text                              only ours, during a reconfiguration; others ignore it
  */
 
 /** A server's election state, in the order of the wire values. */
@@ -20,6 +21,8 @@ export interface Notification extends Vote {
   readonly version: number;
   /** The sender's configuration as text; empty if it sends none. */
   readonly configuration: string;
+  /** The uncommitted member list in the sender's history, if there is one. */
+  readonly proposed?: string | undefined;
 }
 
 const STATES: readonly PeerState[] = ['LOOKING', 'FOLLOWING', 'LEADING', 'OBSERVING'];
@@ -46,7 +49,9 @@ export function readNotification(bytes: Uint8Array): Notification {
   // 3.4 sends version 1, which is treated like version 0.
   if (version < NOTIFICATION_VERSION) return { state, leader, zxid, round, peerEpoch, version: 0, configuration: '' };
   const configuration = reader.readBuffer()?.toString('utf8') ?? '';
-  return { state, leader, zxid, round, peerEpoch, version, configuration };
+  const hasProposed = version === NOTIFICATION_VERSION && reader.remaining > 0;
+  const proposed = hasProposed ? reader.readBuffer()?.toString('utf8') : undefined;
+  return { state, leader, zxid, round, peerEpoch, version, configuration, proposed };
 }
 
 export function writeNotification(notification: Notification): Uint8Array {
@@ -58,5 +63,6 @@ export function writeNotification(notification: Notification): Uint8Array {
   writer.writeLongFromNumber(notification.peerEpoch);
   writer.writeInt(NOTIFICATION_VERSION);
   writer.writeBuffer(Buffer.from(notification.configuration));
+  if (notification.proposed !== undefined) writer.writeString(notification.proposed);
   return writer.take();
 }

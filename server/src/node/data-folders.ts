@@ -1,8 +1,8 @@
-import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { accessSync, constants, existsSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { toEpoch, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
-import type { ServerConfig } from '../config/config.ts';
+import { ConfigError, type ServerConfig } from '../config/config.ts';
 import type { RunLog } from '../ports.ts';
 import type { ServerOptions } from '../server.ts';
 import { saveEpoch } from '../storage/epoch-files.ts';
@@ -17,7 +17,7 @@ export const versionFolder = (above: string): string => join(above, 'version-2')
 
 export type DataFolderConfig = Pick<
   ServerConfig,
-  'dataDir' | 'dataLogDir' | 'createsFolders' | 'createsDatabase' | 'ensemble'
+  'dataDir' | 'dataLogDir' | 'createsFolders' | 'createsDatabase' | 'ensemble' | 'configFile' | 'reconfigEnabled'
 >;
 
 /** A file of this name beside `version-2` allows one start without data, despite `db.autocreate=false`. */
@@ -25,7 +25,7 @@ export const INITIALIZE_MARKER = 'initialize';
 
 /** The data folders of a running server. */
 export interface OpenFolders {
-  readonly disks: Pick<ServerOptions, 'logDisk' | 'snapshotDisk' | 'noteDisk'>;
+  readonly disks: Pick<ServerOptions, 'logDisk' | 'snapshotDisk' | 'noteDisk' | 'configDisk'>;
   /** Waits for outstanding writes, then unlocks the folders. May be called twice. */
   close(): Promise<void>;
 }
@@ -45,6 +45,7 @@ export class DataFolders implements OpenFolders {
 
   /** @throws StorageError when a folder can't be used, or another server uses it */
   static async open(config: DataFolderConfig, runLog: RunLog): Promise<DataFolders> {
+    const configDisk = configDiskOf(config);
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
     const markers = markersOf(config);
@@ -68,8 +69,13 @@ export class DataFolders implements OpenFolders {
     const disks = {
       ...{ logDisk, snapshotDisk: folders.length === 1 ? logDisk : snapshotDisk },
       ...(noteDisk === undefined ? {} : { noteDisk }),
+      ...(configDisk === undefined ? {} : { configDisk }),
     };
-    return new DataFolders(disks, [logDisk, snapshotDisk, ...(noteDisk === undefined ? [] : [noteDisk])], locks);
+    return new DataFolders(
+      disks,
+      [logDisk, snapshotDisk, noteDisk, configDisk].filter((disk) => disk !== undefined),
+      locks,
+    );
   }
 
   get disks(): OpenFolders['disks'] {
@@ -95,6 +101,18 @@ export class DataFolders implements OpenFolders {
     this.#isClosed = true;
     await Promise.all(this.#opened.map((disk) => disk.close()));
     await Promise.all(this.#locks.map((lock) => lock.release()));
+  }
+}
+
+/** Opens the folder of zoo.cfg, if the members can change. New files get the mode of zoo.cfg, which may hold passwords. */
+function configDiskOf({ configFile, reconfigEnabled, ensemble }: DataFolderConfig): FileDisk | undefined {
+  if (configFile === undefined || !reconfigEnabled || ensemble === undefined) return undefined;
+  try {
+    accessSync(configFile, constants.W_OK);
+    return new FileDisk(dirname(configFile), statSync(configFile).mode & 0o666);
+  } catch (cause) {
+    const what = `reconfigEnabled needs a writable folder and file, to store the members: ${toError(cause).message}`;
+    throw new ConfigError(`${configFile}: ${what}`, { cause });
   }
 }
 

@@ -15,12 +15,14 @@ import { nextTick, setImmediate } from './time/real-timers.ts';
 export class FileDisk implements Disk {
   readonly name: string;
   readonly #operations: Operations;
+  readonly #fileMode: number;
 
   /**
    * Creates the folder if it is missing.
    * @throws StorageError FOLDER_UNUSABLE when it can't be created, is not a folder, or may not be written
    */
-  constructor(folder: string) {
+  constructor(folder: string, fileMode = DATA_FILE_MODE) {
+    this.#fileMode = fileMode;
     this.name = folder;
     this.#operations = new Operations(`the folder ${folder}`);
     try {
@@ -41,7 +43,7 @@ export class FileDisk implements Disk {
 
   open(name: string): DiskFile {
     this.#operations.requireOpen();
-    return new OpenFile(join(this.name, name), this.#operations);
+    return new OpenFile(join(this.name, name), this.#operations, this.#fileMode);
   }
 
   rename(from: string, to: string, done: Done): void {
@@ -165,11 +167,11 @@ class OpenFile implements DiskFile {
   readonly #operations: Operations;
   #isClosed = false;
 
-  constructor(path: string, ofFolder: Operations) {
+  constructor(path: string, ofFolder: Operations, mode: number) {
     this.#path = path;
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
-    this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, DATA_FILE_MODE);
+    this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, mode);
     this.#size = fs.fstatSync(this.#descriptor).size;
   }
 

@@ -1,5 +1,6 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
-import { addressesOf, type Ensemble } from '../ensemble.ts';
+import { addressesOf } from '../ensemble.ts';
+import type { Membership } from '../membership.ts';
 import type { Address, Millis } from '../ports.ts';
 
 export interface MasterChoiceOptions {
@@ -38,9 +39,9 @@ export class MasterChoice {
   }
 
   /** @returns undefined if the leader is not in the list */
-  next(ensemble: Ensemble, leader: ServerId, now: Millis): { server: ServerId; addresses: Address[] } | undefined {
-    const server = this.#nextFollower(ensemble, leader, now) ?? leader;
-    const member = ensemble.member(server);
+  next(membership: Membership, leader: ServerId, now: Millis): { server: ServerId; addresses: Address[] } | undefined {
+    const server = this.#nextFollower(membership, leader, now) ?? leader;
+    const member = membership.member(server);
     this.#last = server;
     if (member === undefined) return undefined;
     const addresses = addressesOf(member).map(({ quorumAddress }) =>
@@ -49,10 +50,10 @@ export class MasterChoice {
     return { server, addresses };
   }
 
-  #nextFollower(ensemble: Ensemble, leader: ServerId, now: Millis): ServerId | undefined {
-    const { self, port, patienceMs } = this.#options;
-    const followers = ensemble.voters.filter((voter) => voter !== leader);
-    if (port === 0 || ensemble.member(self)?.type !== 'observer' || followers.length === 0) return undefined;
+  #nextFollower(membership: Membership, leader: ServerId, now: Millis): ServerId | undefined {
+    const { port, patienceMs } = this.#options;
+    const followers = membership.committed.voters.filter((voter) => voter !== leader);
+    if (port === 0 || membership.isFollowerOf(leader) || followers.length === 0) return undefined;
     if (this.#search?.leader !== leader) this.#search = { leader, since: now, followersTried: 0 };
     const search = this.#search;
     if (search.followersTried >= followers.length && now - search.since >= patienceMs) {

@@ -20,7 +20,7 @@ import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, RunLog } from '../ports.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
-import { TxnTooLargeError } from '../request/outlook.ts';
+import { type Outlook, TxnTooLargeError } from '../request/outlook.ts';
 import { OutstandingChanges } from '../request/outstanding-changes.ts';
 import { prepare } from '../request/prepare.ts';
 import { prepareEphemeralsDelete } from '../request/prepare-delete.ts';
@@ -44,6 +44,7 @@ export interface ProposalsOptions {
   readonly refusals: RateLimitedLog;
   /** A larger transaction is rejected. */
   readonly txnBytesMax: number;
+  readonly reconfigure?: Outlook['reconfigure'];
 }
 
 /** The write path of a leader or standalone server. It turns each write into a transaction and proposes it. */
@@ -79,7 +80,7 @@ export class Proposals<R extends Request> implements Writes<R> {
   }
 
   #prepare(request: R): TxnBody {
-    const { agreement, config, database, runLog, sessions, txnBytesMax } = this.#options;
+    const { agreement, config, database, runLog, sessions, txnBytesMax, reconfigure } = this.#options;
     const { quotas } = database;
     const { origin } = request;
     const home = origin instanceof ForwardedOrigin ? origin.link : 'here';
@@ -91,7 +92,15 @@ export class Proposals<R extends Request> implements Writes<R> {
     }
     const { nextZxid: zxid } = agreement;
     const isOpen = isLocal ? () => true : sessions.isOpen;
-    const body = prepare(request, { zxid, changes: this.#changes, quotas, rules: config, txnBytesMax, isOpen });
+    const body = prepare(request, {
+      zxid,
+      changes: this.#changes,
+      quotas,
+      rules: config,
+      txnBytesMax,
+      reconfigure,
+      isOpen,
+    });
     for (const line of quotas.takeWarnings()) runLog.warn(line);
     return body;
   }

@@ -39,6 +39,7 @@ import { Forwarding } from './forwarding.ts';
 import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
+import { reconfigureOf } from './reconfigure.ts';
 import { WatchNotifier } from './watch-notifier.ts';
 import { WriteAudit } from './write-audit.ts';
 
@@ -122,6 +123,7 @@ export class Serving {
       ? new Proposals({
           ...{ config, clock, runLog, database, agreement, sessions, refusals },
           txnBytesMax: txnBytesMaxOf(role, config),
+          reconfigure: reconfigureOf(options),
         })
       : new Forwarding(agreement);
     this.maintenance = new Maintenance({

@@ -31,7 +31,8 @@ export type MultiAddressSettings = Partial<
 
 export interface ElectionConnectionsOptions extends MultiAddressSettings {
   readonly self: ServerId;
-  readonly ensemble: Ensemble;
+  /** If it is dynamic, a member may have moved since this server saw its line. */
+  readonly ensemble: Pick<Ensemble, 'member'> & { readonly isDynamic?: boolean };
   readonly network: Network;
   readonly authentication?: QuorumAuthentication | undefined;
   readonly runLog: RunLog;
@@ -63,9 +64,12 @@ export class ElectionConnections {
   /** The next id for an observer without one. */
   #nextAnonymous = Number.MIN_SAFE_INTEGER;
   #isClosed = false;
+  /** The id in this server's greetings. */
+  #self: ServerId;
 
   constructor(options: ElectionConnectionsOptions) {
     this.#options = options;
+    this.#self = greetingIdOf(options);
     this.#handshakes = new HandshakeDeadlines(options.silenceMsMax);
     this.#reachability = new Reachability(options.runLog);
   }
@@ -108,6 +112,14 @@ export class ElectionConnections {
     return reachabilityCheckEnabled && hasChoice && now() - silentSince >= reachabilityCheckTimeoutMs;
   }
 
+  /** Reconnects under this server's real id, once it has an address. */
+  onMembersChanged(): void {
+    const self = greetingIdOf(this.#options);
+    if (self === this.#self) return;
+    this.#self = self;
+    for (const { stream } of [...this.#peers.values()]) stream?.close();
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const { stream } of this.#peers.values()) stream?.close();
@@ -132,7 +144,9 @@ export class ElectionConnections {
     this.#peer(from).stream?.close();
     const isMember = ensemble.member(from) !== undefined;
     const whereItCameFrom = port === undefined ? [] : [{ host: stream.remoteHost, port }];
-    this.#dial(from, isMember ? this.#listedAddresses(from) : whereItCameFrom);
+    const listed = this.#listedAddresses(from);
+    const hasMoved = ensemble.isDynamic === true && !listed.some((address) => address.port === port);
+    this.#dial(from, isMember && !hasMoved ? listed : [...listed, ...whereItCameFrom]);
     return undefined;
   }
 
@@ -193,7 +207,7 @@ export class ElectionConnections {
   }
 
   #dial(to: ServerId, addresses: readonly Address[]): void {
-    const { self, network, now } = this.#options;
+    const { network, now } = this.#options;
     const peer = this.#peer(to);
     const isDialling = peer.dialledAt !== undefined && !this.#mayBeCut(to, peer.dialledAt);
     if (addresses.length === 0 || isDialling || this.#isClosed) return;
@@ -210,7 +224,7 @@ export class ElectionConnections {
         peer.dialledAt = undefined;
         if (this.#isClosed) return undefined;
         // The server with the larger id opens the connection. This greeting only asks it to.
-        if (self < to) {
+        if (this.#self < to) {
           peer.askedAt ??= now();
           stream.close();
           return undefined;
@@ -237,7 +251,8 @@ export class ElectionConnections {
 
   #greeting(): Uint8Array {
     const { self, multiAddressEnabled: all = false } = this.#options;
-    return writeGreeting(self, this.#listedAddresses(self), { all });
+    const addresses = this.#listedAddresses(self);
+    return writeGreeting(this.#self, addresses.length > 0 ? addresses : [NOWHERE], { all });
   }
 
   #peer(id: ServerId): Peer {
@@ -258,6 +273,14 @@ export class ElectionConnections {
     this.#peers.delete(oldest);
   }
 }
+
+const NOWHERE: Address = { host: '127.0.0.1', port: 0 };
+
+/** Nobody can call back a server without an election port. So it uses an id above all others, and keeps its connections. */
+const greetingIdOf = ({ self, ensemble }: ElectionConnectionsOptions): ServerId =>
+  ensemble.isDynamic && ensemble.member(self) === undefined
+    ? toServerId(Number.MAX_SAFE_INTEGER - Math.abs(self))
+    : self;
 
 interface Peer {
   stream: ElectionStream | undefined;

@@ -12,7 +12,8 @@ export interface PeerPortSettings {
 }
 
 export interface PeerPortsOptions {
-  readonly self: Member;
+  /** Undefined for a server that no list has named yet. */
+  readonly self: Member | undefined;
   readonly settings: PeerPortSettings;
   readonly network: Network;
   readonly runLog: RunLog;
@@ -45,21 +46,40 @@ export class PeerPorts {
 
   constructor(options: PeerPortsOptions) {
     this.#options = options;
-    const { electionPortBindRetry = TRIES_MAX_DEFAULT, quorumListenOnAllIPs = false } = options.settings;
+    const { electionPortBindRetry = TRIES_MAX_DEFAULT } = options.settings;
     const triesMax = electionPortBindRetry === 0 ? Number.POSITIVE_INFINITY : electionPortBindRetry;
+    this.#doors = this.#doorsOf(options.self, triesMax);
+  }
+
+  #doorsOf(self: Member | undefined, triesMax: number): Door[] {
+    if (self === undefined) return [];
+    const { quorumListenOnAllIPs = false } = this.#options.settings;
     const reachable = ({ host, port }: Address): Address => ({ host: quorumListenOnAllIPs ? ANY_HOST : host, port });
-    const doors = addressesOf(options.self).flatMap(({ quorumAddress, electionAddress }) => [
+    const doors = addressesOf(self).flatMap(({ quorumAddress, electionAddress }) => [
       new Door('quorum', reachable(quorumAddress), Number.POSITIVE_INFINITY),
       new Door('election', reachable(electionAddress), triesMax),
     ]);
     // With `quorumListenOnAllIPs`, several listed addresses may map to the same one.
-    this.#doors = doors.filter((door, index) => doors.findIndex(({ text }) => text === door.text) === index);
+    return doors.filter((door, index) => doors.findIndex(({ text }) => text === door.text) === index);
   }
 
   /** @param opened called once: with null when peers can connect, or with the election port's bind error */
   open(opened: (error: Error | null) => void): void {
     this.#opened = opened;
-    for (const door of [...this.#doors]) this.#try(door);
+    if (this.#doors.length === 0) this.#tell(null);
+    else for (const door of [...this.#doors]) this.#try(door);
+  }
+
+  /** Follows a reconfiguration. Unchanged ports and established connections stay. A new port is tried until it opens. */
+  moveTo(self: Member | undefined): void {
+    const before = this.#doors.splice(0);
+    const wanted = [
+      ...this.#doorsOf(self, Number.POSITIVE_INFINITY),
+      ...before.filter(({ port }) => port === 'observer master'),
+    ];
+    this.#doors.push(...wanted.map((door) => before.find(({ text }) => text === door.text) ?? door));
+    for (const door of before) if (!this.#doors.includes(door)) door.listener?.close();
+    for (const door of this.#doors) if (!before.includes(door)) this.#try(door);
   }
 
   /** Opens or closes `observerMasterPort`, on the hosts of the quorum port. Only followers listen there. */

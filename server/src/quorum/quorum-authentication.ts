@@ -20,7 +20,7 @@ import { textOf } from './reachability.ts';
 
 export interface QuorumAuthenticationOptions {
   readonly config: QuorumSaslConfig;
-  readonly ensemble: Ensemble;
+  readonly ensemble: Pick<Ensemble, 'members'>;
   readonly hash: Hash;
   readonly random: Random;
   readonly runLog: RunLog;

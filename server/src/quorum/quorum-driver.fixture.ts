@@ -2,6 +2,7 @@
  * Agreement of one server without the server: a network, a disk and a clock that the test moves, the shipped state machine and the
  * shipped history on them, and whoever is at the other end as bytes.
  */
+
 import {
   JuteWriter,
   type QuorumPacket,
@@ -17,6 +18,7 @@ import { completeConfig, type ServerConfig } from '../config/config.ts';
 import { FakeNetwork, FakeRunLog, type FakeStream } from '../connection/fake-network.fixture.ts';
 import { NOTIFICATION_VERSION, type Notification, writeNotification } from '../election/notification.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
+import { Membership } from '../membership.ts';
 import { FakeClock } from '../pipeline/client-sessions.fixture.ts';
 import { QuorumPeer } from '../quorum-peer.ts';
 import { type DiskOperation, MemoryDisk } from '../storage/memory-disk.ts';
@@ -145,12 +147,12 @@ export class Stage {
     this.settle();
     const timing = { tickTimeMs: TICK_MS, initLimit: 10, syncLimit: 5 };
     const peer = new QuorumPeer({
-      ...{ self, ensemble, timing, lastZxid: this.history.database.lastZxid },
+      ...{ self, membership: new Membership({ self, ensemble }), timing, lastZxid: this.history.database.lastZxid },
       commitLogCount: 500,
       epochs: { accepted: toEpoch(0), current: toEpoch(0) },
     });
     this.agreement = new QuorumDriver({
-      ...{ self, ensemble, peer, timing, network, runLog, user: this.user, disk: this.disk, history: this.history },
+      ...{ self, peer, timing, network, runLog, user: this.user, disk: this.disk, history: this.history },
       ...{ frameBytesMax: config.frameBytesMax, now: () => clock.now(), clockMs: () => clock.now() },
     });
   }

@@ -2,11 +2,19 @@ import { type Epoch, type ServerId, type SessionId, toError, toHex, ZERO_ZXID, t
 import type { EnsembleView } from '../admin/server-view.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { readNotification, writeNotification } from '../election/notification.ts';
-import type { Ensemble } from '../ensemble.ts';
 import { assertNever } from '../invariant.ts';
 import { MasterChoice } from '../observer/master-choice.ts';
 import { ObserverRouting } from '../observer/observer-routing.ts';
-import { type Disk, type ListenHandler, log, type Millis, type Network, type RunLog, type Stream } from '../ports.ts';
+import {
+  type Address,
+  type Disk,
+  type ListenHandler,
+  log,
+  type Millis,
+  type Network,
+  type RunLog,
+  type Stream,
+} from '../ports.ts';
 import type { Input, Output, QuorumPeer, Role } from '../quorum-peer.ts';
 import { type EpochFile, saveEpoch } from '../storage/epoch-files.ts';
 import type { ReceivedSnapshot } from '../storage/history-change.ts';
@@ -25,6 +33,8 @@ import type { Proposal } from '../zab/proposal.ts';
 import { dialServer } from './dial-server.ts';
 import { ElectionConnections, type MultiAddressSettings } from './election-connections.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
+import { listsIn } from './membership/ensemble-text.ts';
+import type { StoredMembership } from './membership/stored-membership.ts';
 import { type PeerPortSettings, PeerPorts } from './peer-ports.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
 import type { QuorumMetrics } from './quorum-metrics.ts';
@@ -73,7 +83,10 @@ export class PeerPortError extends Error {
 
 export interface QuorumDriverOptions {
   readonly self: ServerId;
-  readonly ensemble: Ensemble;
+  /** Needed only if the member list can change. */
+  readonly lists?: Pick<StoredMembership, 'save' | 'clientAddress'>;
+  /** A new member list may have changed this server's client address. */
+  readonly onClientAddress?: (address: Address) => void;
   readonly peer: QuorumPeer;
   readonly timing: ZabTiming;
   readonly network: Network;
@@ -142,13 +155,14 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#user = options.user;
     this.#runLog = options.runLog;
     this.#reachability = new Reachability(options.runLog);
-    const { self, ensemble, network, runLog, now, ports } = options;
+    const { self, network, runLog, now, ports } = options;
+    const { membership } = options.peer;
     const { tickTimeMs, initLimit, syncLimit } = options.timing;
     this.#handshakes = new HandshakeDeadlines(initLimit * tickTimeMs);
     const port = ports?.observerMasterPort ?? 0;
     this.#masters = new MasterChoice({ self, port, patienceMs: syncLimit * tickTimeMs });
-    if (ensemble.isAlone) return;
-    if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => ensemble.text });
+    if (membership.committed.isAlone) return;
+    if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => membership.committed.text });
     const onMessage = (from: ServerId, bytes: Uint8Array) => {
       this.step({ kind: 'notification', from, notification: readNotification(bytes) });
     };
@@ -157,13 +171,16 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#elections = new ElectionConnections({
       ...ports,
       authentication: options.authentication,
-      ...{ self, ensemble, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
+      ...{ self, ensemble: membership, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
       ...{ onDeadline, onMessage, onUnreachable },
     });
   }
 
   /** A read-only view of the state machine. */
-  get peer(): Pick<QuorumPeer, 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState'> {
+  get peer(): Pick<
+    QuorumPeer,
+    'membership' | 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState'
+  > {
     return this.#peer;
   }
 
@@ -178,7 +195,8 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** The ensemble as this server sees it, for an administrator. */
   view(): EnsembleView | undefined {
-    const { ensemble, self } = this.#options;
+    const { self } = this.#options;
+    const { committed: ensemble, own } = this.#peer.membership;
     if (ensemble.isAlone) return undefined;
     const { leader, zabState, reign } = this.#peer;
     const viewOf = ({ link, id, phase, isVoter = false }: SyncProgress & { isVoter?: boolean }) => {
@@ -189,6 +207,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     return {
       ensemble,
       self,
+      own,
       leader,
       zabState,
       master: this.#masters.last,
@@ -203,16 +222,16 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** @param started called once: with null when peers can connect, or with the error */
   start(started: (error: Error | null) => void): void {
-    const { self, ensemble, network, now, authentication, ports: settings = {} } = this.#options;
+    const { self, network, now, authentication, ports: settings = {} } = this.#options;
     const elections = this.#elections;
-    const member = ensemble.member(self);
+    const member = this.#peer.membership.own;
     const begin = (): void => {
       started(null);
       this.#perform(this.#peer.start(now()));
       // The election now has a deadline, which must fire even if no peer responds.
       this.#user.askForTurn();
     };
-    if (elections === undefined || member === undefined) return begin();
+    if (elections === undefined) return begin();
     const guarded = (port: 'election' | 'quorum', open: ListenHandler['onStream']): ListenHandler['onStream'] =>
       authentication === undefined ? open : (stream) => authentication.accept(stream, port, open);
     this.#ports = new PeerPorts({
@@ -299,7 +318,8 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#handshakes.delete(link);
     if (message.kind === 'learnerInfo') this.#servers.set(link, message.learner);
     this.#options.metrics?.onReceived(message, this.#servers.get(link));
-    const reason = whyNotWith(message, this.#options.ensemble);
+    const { isDynamic, committed } = this.#peer.membership;
+    const reason = isDynamic ? undefined : whyNotWith(message, committed);
     if (reason === undefined) this.step({ kind: 'message', link, message });
     else this.#user.onFailure(new Error(reason));
   }
@@ -433,6 +453,8 @@ export class QuorumDriver implements QuorumStreamOwner {
         return this.#searchLog(output);
       case 'sendLog':
         return this.#sendLog(output);
+      case 'membershipChanged':
+        return this.#onMembershipChanged();
       case 'roleChanged':
         this.#ports?.acceptObservers(output.role === 'follower');
         if (output.role !== undefined) this.#masters.onEstablished();
@@ -455,14 +477,27 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.toLearner(link, { kind: 'pong', zxid, touched });
   }
 
+  #onMembershipChanged(): void {
+    const { lists, onClientAddress } = this.#options;
+    this.#ports?.moveTo(this.#peer.membership.own);
+    this.#elections?.onMembersChanged();
+    lists?.save((error) => {
+      if (this.#isStopped) return;
+      if (error !== null) return this.#user.onFailure(error);
+      onClientAddress?.(lists.clientAddress);
+      this.step({ kind: 'membershipSaved', committed: this.#peer.membership.committed });
+    });
+    if (lists !== undefined && !this.#isStopped) onClientAddress?.(lists.clientAddress);
+  }
+
   #append(proposal: Proposal): void {
     this.#history.log.append(proposal.zxid, proposal.bytes);
     this.#user.onAppended(proposal);
   }
 
   #dial(leader: ServerId, link: LinkId): void {
-    const { ensemble, network } = this.#options;
-    const master = this.#masters.next(ensemble, leader, this.#options.now());
+    const { network } = this.#options;
+    const master = this.#masters.next(this.#peer.membership, leader, this.#options.now());
     if (master === undefined) return this.step({ kind: 'linkClosed', link });
     const { server, addresses } = master;
     dialServer(network, addresses, {
@@ -531,6 +566,11 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   // --- this server's history becomes the leader's ---------------------------------------------------------------------
 
+  #onRecovered(input: Input): void {
+    this.#peer.membership.onRecovered(listsIn(this.#history.database));
+    this.step(input);
+  }
+
   #truncate(after: Zxid): void {
     if (!this.#history.goesBackTo(after)) {
       // Reconnect rather than lose all data. Next time the leader may send a snapshot, or have a longer history.
@@ -539,7 +579,7 @@ export class QuorumDriver implements QuorumStreamOwner {
         `the history can't be truncated to ${toHex(after)}: the stored logs do not contain that zxid`,
       );
     }
-    this.#history.truncate(after, () => this.step({ kind: 'truncated', zxid: after }));
+    this.#history.truncate(after, () => this.#onRecovered({ kind: 'truncated', zxid: after }));
     this.#regulate();
   }
 
@@ -562,7 +602,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       end: () => {
         this.#receiving = undefined;
         this.step({ kind: 'snapshotReceived', link });
-        this.#history.install(snapshot, zxid, () => this.step({ kind: 'snapshotInstalled', zxid }));
+        this.#history.install(snapshot, zxid, () => this.#onRecovered({ kind: 'snapshotInstalled', zxid }));
         this.#regulate();
       },
     });
@@ -570,7 +610,9 @@ export class QuorumDriver implements QuorumStreamOwner {
 }
 
 const changesLearners = (input: Input): boolean =>
-  input.kind === 'linkClosed' || (input.kind === 'message' && input.message.kind === 'learnerInfo');
+  input.kind === 'membershipSaved' ||
+  input.kind === 'linkClosed' ||
+  (input.kind === 'message' && input.message.kind === 'learnerInfo');
 
 /** Limit for received snapshot bytes that wait for the disk. */
 const RECEIVED_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,19 +1,17 @@
-import { JuteReader, OpCode, txn as txnCodec } from 'zookeeper-protocol-ts';
-import { EnsembleLineError, EnsembleLines } from '../config/ensemble-lines.ts';
 import { addressesOf, type Ensemble, type Member, type MemberAddress } from '../ensemble.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import { inOneLine, parseEnsemble, proposedText } from './membership/ensemble-text.ts';
 
 /**
- * Detects a reconfiguration, which only Apache ZooKeeper servers can perform. If this server kept its old member list,
+ * Detects a reconfiguration on a server without `reconfigEnabled`. If this server kept its old member list,
  * it would count false quorums.
  * @returns the reason to stop, if the leader's list differs from `own`
  */
 export function whyNotWith(message: QuorumMessage, own: Ensemble): string | undefined {
   const text = configurationIn(message);
   if (text === undefined || isSame(own, text)) return undefined;
-  const list = text.trim().replaceAll('\n', ', ');
-  return `the members of the ensemble were changed by a reconfiguration, which this server can't follow: write the new list into its zoo.cfg (${list})`;
+  const list = inOneLine(text);
+  return `the members of the ensemble were changed by a reconfiguration, which this server can't follow: set reconfigEnabled=true, or write the new list into its zoo.cfg (${list})`;
 }
 
 function configurationIn(message: QuorumMessage): string | undefined {
@@ -23,35 +21,17 @@ function configurationIn(message: QuorumMessage): string | undefined {
       return /^version=0*[1-9a-f]/im.test(message.configuration) ? message.configuration : undefined;
     case 'proposal':
     case 'inform':
-      return isReconfiguration(message.proposal) ? proposed(message.proposal) : undefined;
+      return proposedText(message.proposal.bytes);
     default:
       return undefined;
   }
 }
 
-/** Checks the last byte of the type, which follows session, cxid, zxid and time. No other type ends in this byte. */
-const isReconfiguration = ({ bytes }: Proposal): boolean => bytes[31] === OpCode.reconfig;
-
-function proposed({ bytes }: Proposal): string {
-  const { body } = txnCodec.read(new JuteReader(bytes));
-  return body.type === OpCode.reconfig ? Buffer.from(body.data ?? []).toString() : '';
-}
-
 function isSame(own: Ensemble, text: string): boolean {
-  const lines = new EnsembleLines();
-  try {
-    for (const line of text.split('\n')) {
-      const at = line.indexOf('=');
-      lines.take(line.slice(0, at), line.slice(at + 1));
-    }
-    const theirs = lines.complete({ standaloneEnabled: false });
-    if (theirs === undefined || [...theirs.members].length !== [...own.members].length) return false;
-    if (groupsOf(theirs) !== groupsOf(own)) return false;
-    return [...own.members].every((member) => isSameMember(member, theirs.member(member.id)));
-  } catch (error) {
-    if (error instanceof EnsembleLineError) return false;
-    throw error;
-  }
+  const theirs = parseEnsemble(text);
+  if (theirs === undefined || [...theirs.members].length !== [...own.members].length) return false;
+  if (groupsOf(theirs) !== groupsOf(own)) return false;
+  return [...own.members].every((member) => isSameMember(member, theirs.member(member.id)));
 }
 
 const groupsOf = ({ text }: Ensemble): string =>

@@ -32,7 +32,6 @@ const DISABLED = 'sessionSecretEnabled is false';
 
 export class SecretExchange {
   readonly #options: SecretExchangeOptions;
-  readonly #members: readonly ServerId[];
   #mode: PasswordMode = 'pending';
   #lastLogged = '';
   /**
@@ -44,7 +43,10 @@ export class SecretExchange {
 
   constructor(options: SecretExchangeOptions) {
     this.#options = options;
-    this.#members = [...(options.config.ensemble?.members ?? [])].map(({ id }) => id);
+  }
+
+  get #members(): readonly ServerId[] {
+    return [...this.#options.agreement.peer.membership.committed.members].map(({ id }) => id);
   }
 
   /** Which password a new session gets. */

@@ -1,4 +1,4 @@
-import { type ErrorCode, Permission, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import { type ErrorCode, Permission, type ReconfigRequest, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import { isAllowed, type Principal } from '../tree/permissions.ts';
 import { type Quotas, quotaGuardOf } from '../tree/quota.ts';
 import type { OutstandingChanges, ZnodeOutlook } from './outstanding-changes.ts';
@@ -15,6 +15,8 @@ export interface Outlook {
   readonly txnBytesMax: number;
   /** Whether a session may still write: known, and not about to be closed. */
   isOpen(session: SessionId): boolean;
+  /** Checks a change of the members, and returns the new list. Undefined if the members can't change. */
+  readonly reconfigure?: ((change: ReconfigRequest, sender: { isAllowed: boolean }) => string | Refusal) | undefined;
 }
 
 /** The settings that affect writes, named as in Apache ZooKeeper. */

@@ -8,6 +8,7 @@ import {
   type SetDataRequest,
   type TxnBody,
 } from 'zookeeper-protocol-ts';
+import { CONFIG_PATH } from '../tree/data-tree.ts';
 import { expandAcl, validAcl } from '../tree/permissions.ts';
 import { ANY_VERSION, mayDo, type Outlook, principalOf, type Refusal } from './outlook.ts';
 import { changed } from './outstanding-changes.ts';
@@ -18,13 +19,15 @@ import type { Request } from './request.ts';
 export function prepareSetData(
   request: Request,
   { path, data, version }: SetDataRequest,
-  { zxid, changes, quotas, rules, isOpen }: Outlook,
+  { zxid, changes, quotas, rules, isOpen, reconfigure }: Outlook,
 ): TxnBody | Refusal {
   if (!isOpen(request.sessionId)) return { refused: ErrorCode.SESSION_EXPIRED };
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
   const node = changes.get(path);
   if (node === undefined) return { refused: ErrorCode.NO_NODE };
   if (!mayDo(request, node, Permission.WRITE, changes)) return { refused: ErrorCode.NO_AUTH };
+  // Recovery reads the members from this znode.
+  if (reconfigure !== undefined && path === CONFIG_PATH) return { refused: ErrorCode.BAD_ARGUMENTS };
   const dataLength = data?.length ?? 0;
   if (!quotas.isEmpty) {
     const added = { bytes: dataLength - node.dataLength, count: 0 };

@@ -14,6 +14,7 @@ import {
   sequenceSuffix,
   type TxnBody,
 } from 'zookeeper-protocol-ts';
+import { CONFIG_PATH } from '../tree/data-tree.ts';
 import { CONTAINER_OWNER, NO_OWNER, TTL_MS_MAX, ttlOwner } from '../tree/owner.ts';
 import { expandAcl, validAcl } from '../tree/permissions.ts';
 import { mayDo, type Outlook, passesQuotaGuard, principalOf, type Refusal } from './outlook.ts';
@@ -32,7 +33,7 @@ export function prepareCreate(
   request: Request,
   type: CreateOpCode,
   create: CreateRequest | CreateTtlRequest,
-  { zxid, changes, quotas, rules, isOpen }: Outlook,
+  { zxid, changes, quotas, rules, isOpen, reconfigure }: Outlook,
 ): TxnBody | Refusal {
   const { flags, data } = create;
   if (!isCreateMode(flags)) return { refused: ErrorCode.BAD_ARGUMENTS };
@@ -46,6 +47,7 @@ export function prepareCreate(
   const parent = changes.get(parentOf(create.path));
   if (parent === undefined) return { refused: ErrorCode.NO_NODE };
   if (!mayDo(request, parent, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };
+  if (reconfigure !== undefined && parent.path === CONFIG_PATH) return { refused: ErrorCode.BAD_ARGUMENTS };
   const path = isSequential(flags) ? create.path + sequenceSuffix(parent.cversion) : create.path;
   if (pathProblem(path) !== undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
   if (!passesQuotaGuard(request, path, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };

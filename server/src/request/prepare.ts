@@ -13,6 +13,7 @@ import { type Outlook, type Refusal, TxnTooLargeError } from './outlook.ts';
 import { prepareCheck, prepareSetAcl, prepareSetData } from './prepare-change.ts';
 import { prepareCreate } from './prepare-create.ts';
 import { prepareCloseSession, prepareDelete, prepareDeleteContainer } from './prepare-delete.ts';
+import { prepareReconfig } from './prepare-reconfig.ts';
 import type { Request } from './request.ts';
 
 /**
@@ -51,8 +52,7 @@ function prepareChecked(request: Request, outlook: Outlook): TxnBody | Refusal {
         // The body is read again for the answer.
         return prepareMulti(request, operations.multi.request.read(new JuteReader(body.peekRemaining())), outlook);
       case OpCode.reconfig:
-        operations.reconfig.request.read(body);
-        return { refused: whyNoReconfig(request, outlook) };
+        return prepareReconfig(request, operations.reconfig.request.read(body), outlook);
       case OpCode.createSession:
         if (request.origin !== undefined) return refuseUnknown(request, outlook);
         return { type, timeoutMs: body.readInt() };
@@ -126,9 +126,3 @@ function preparePart(request: Request, part: MultiOperation, outlook: Outlook): 
       return prepareCreate(request, part.type, part.request, outlook);
   }
 }
-
-/** The error code for reconfig, which this server doesn't implement. */
-const whyNoReconfig = ({ sessionId }: Request, { rules, isOpen }: Outlook): ErrorCode => {
-  if (!rules.reconfigEnabled) return ErrorCode.RECONFIG_DISABLED;
-  return isOpen(sessionId) ? ErrorCode.UNIMPLEMENTED : ErrorCode.SESSION_EXPIRED;
-};

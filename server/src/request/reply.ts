@@ -25,6 +25,10 @@ export function writeReplyBody(
     case OpCode.setACL:
       if (node !== undefined) tree.writeStat(node, writer);
       return;
+    case OpCode.reconfig:
+      if (node === undefined) return;
+      writer.writeBuffer(tree.data(node));
+      return tree.writeStat(node, writer);
     case OpCode.multi:
       if (results !== undefined) operations.multi.response.write(writer, multiResults(results, body));
       return;

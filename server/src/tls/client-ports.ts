@@ -1,6 +1,6 @@
 import type { Id } from 'zookeeper-protocol-ts';
-import { NO_CLIENT_PORT, type ServerConfig } from '../config/config.ts';
-import type { Address, Closeable, ListenHandler, Network, Stream } from '../ports.ts';
+import { isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../config/config.ts';
+import type { Address, Closeable, ListenHandler, Network, RunLog, Stream } from '../ports.ts';
 import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
 
 type Reporting = Pick<TlsGateOptions, 'refusals' | 'metrics' | 'now'>;
@@ -10,6 +10,11 @@ export class ClientPorts {
   readonly #config: ServerConfig;
   readonly #reporting: Reporting;
   readonly #gate: TlsGate;
+  /** Where `clientPort` should listen. A reconfiguration can change it. */
+  #wanted: Address;
+  #listener: Closeable | undefined;
+  /** Undefined unless the ports are open. */
+  #opened: { readonly network: Network; readonly handler: ListenHandler } | undefined;
   /** Where `clientPort` listens. */
   address: Address | undefined;
   /** Where `secureClientPort` listens. */
@@ -17,6 +22,7 @@ export class ClientPorts {
 
   constructor(config: ServerConfig, reporting: Reporting) {
     this.#config = config;
+    this.#wanted = { host: config.clientPortAddress, port: config.clientPort };
     this.#reporting = reporting;
     this.#gate = new TlsGate('client', {
       ...reporting,
@@ -26,14 +32,13 @@ export class ClientPorts {
   }
 
   get isEmpty(): boolean {
-    return this.#config.clientPort === NO_CLIENT_PORT && this.#config.secureClientPort === undefined;
+    return this.#wanted.port === NO_CLIENT_PORT && this.#config.secureClientPort === undefined;
   }
 
   /** Calls `onListening` once all ports are open, with the address of `clientPort` if there is one. */
   open(network: Network, handler: ListenHandler): Closeable {
-    const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress, clientPortUnification } =
-      this.#config;
-    const hasClientPort = clientPort !== NO_CLIENT_PORT;
+    const { clientPortAddress, secureClientPort, secureClientPortAddress, clientPortUnification } = this.#config;
+    const hasClientPort = this.#wanted.port !== NO_CLIENT_PORT;
     const hasSecurePort = secureClientPort !== undefined;
     let opening = Number(hasClientPort) + Number(hasSecurePort);
     const handlerOf = (which: 'address' | 'secureAddress', accepts: Accepts): ListenHandler => ({
@@ -48,21 +53,48 @@ export class ClientPorts {
       onFailure: (error) => handler.onFailure(error),
       onStream: (stream) => (this.#admits(stream, accepts) ? handler.onStream(stream) : undefined),
     });
-    const listeners: Closeable[] = [];
-    if (hasClientPort) {
-      const accepts = this.#config.tls === undefined || hasSecurePort ? 'plain' : 'tls';
-      const address = { host: clientPortAddress, port: clientPort };
-      listeners.push(network.listen(address, handlerOf('address', clientPortUnification ? 'both' : accepts)));
-    }
+    let secureListener: Closeable | undefined;
+    const accepts = this.#config.tls === undefined || hasSecurePort ? 'plain' : 'tls';
+    this.#opened = { network, handler: handlerOf('address', clientPortUnification ? 'both' : accepts) };
+    if (hasClientPort) this.#listener = network.listen(this.#wanted, this.#opened.handler);
     if (hasSecurePort) {
       const address = { host: secureClientPortAddress ?? clientPortAddress, port: secureClientPort };
-      listeners.push(network.listen(address, handlerOf('secureAddress', 'tls')));
+      secureListener = network.listen(address, handlerOf('secureAddress', 'tls'));
     }
     return {
       close: () => {
-        for (const listener of listeners) listener.close();
+        this.#opened = undefined;
+        this.#listener?.close();
+        secureListener?.close();
       },
     };
+  }
+
+  /** Moves `clientPort`. Its connections stay. If the new address can't be opened, it returns to the old one. */
+  moveTo(address: Address, runLog: RunLog): void {
+    const before = this.#wanted;
+    const isSameHost = address.host === before.host || (isAnyAddress(address.host) && isAnyAddress(before.host));
+    if (isSameHost && address.port === before.port) return;
+    this.#wanted = address;
+    this.#listenAtFirst(this.address === undefined ? [address] : [address, this.address], runLog);
+  }
+
+  #listenAtFirst([address, ...others]: readonly Address[], runLog: RunLog): void {
+    if (this.#opened === undefined || address === undefined) return;
+    const { network, handler } = this.#opened;
+    this.#listener?.close();
+    this.#listener = network.listen(address, {
+      ...handler,
+      onListening: (bound) => {
+        runLog.info(`the client port is now ${bound.host}:${bound.port}`);
+        handler.onListening(bound);
+      },
+      onFailure: (error) => {
+        const advice = 'free it and restart this server, or choose another with reconfig';
+        runLog.error(`the client port ${address.host}:${address.port} can't be opened: ${error.message}; ${advice}`);
+        this.#listenAtFirst(others, runLog);
+      },
+    });
   }
 
   /** What the certificate of an admitted stream proves (Java's `X509AuthenticationProvider`). */

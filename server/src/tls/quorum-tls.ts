@@ -1,5 +1,5 @@
 import type { ServerConfig } from '../config/config.ts';
-import { addressesOf } from '../ensemble.ts';
+import { addressesOf, type Ensemble } from '../ensemble.ts';
 import type { Address, DialHandler, ListenHandler, Network } from '../ports.ts';
 import { refusalOf, type TlsPolicy } from './admission.ts';
 import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
@@ -10,16 +10,19 @@ const HANDSHAKES_PER_HOST_MAX = 64;
 /** The network between servers, as `sslQuorum` and `portUnification` demand. Its users see only admitted streams. */
 export function withQuorumTls(
   network: Network,
-  { quorumTls: options, sslQuorum = false, portUnification = false, ensemble }: ServerConfig,
+  { quorumTls: options, sslQuorum = false, portUnification = false }: ServerConfig,
+  ensemble: Pick<Ensemble, 'members'>,
   reporting: Pick<TlsGateOptions, 'refusals' | 'metrics' | 'now'>,
 ): Network {
-  if (options === undefined || ensemble === undefined) return network;
+  if (options === undefined) return network;
   const gate = new TlsGate('server', { ...reporting, handshakesMax: 0, handshakesPerHostMax: HANDSHAKES_PER_HOST_MAX });
   const inbound: TlsPolicy = {
     options,
     demandedBy: 'ssl.quorum.clientAuth=need',
     allowsPlainText: portUnification,
-    memberHosts: [...ensemble.members].flatMap(addressesOf).map(({ quorumAddress }) => quorumAddress.host),
+    get memberHosts() {
+      return [...ensemble.members].flatMap(addressesOf).map(({ quorumAddress }) => quorumAddress.host);
+    },
   };
   const accepting = (handler: ListenHandler): ListenHandler => ({
     tls: { context: 'quorum', onHandshake: (remote) => gate.onHandshake(remote) },

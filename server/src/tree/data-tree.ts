@@ -20,6 +20,9 @@ import { TreeImage } from './tree-image.ts';
 import { ROOT, StatField, type Znode, ZnodeColumns } from './znode.ts';
 import { type Contents, type NewZnode, NO_STAT, type RestoredZnode } from './znode-contents.ts';
 
+/** The znode that shows the members of the ensemble. */
+export const CONFIG_PATH = '/zookeeper/config';
+
 /**
  * The tree of znodes (Apache ZooKeeper's `DataTree`): what it holds, and how a transaction changes it. It checks
  * neither permissions nor versions; that was done before the transaction was proposed.
@@ -478,18 +481,19 @@ export class DataTree {
    * Shows the members of the ensemble in `/zookeeper/config`. Each server does this locally, outside transactions and
    * the digest.
    */
-  setConfig(text: Uint8Array, time: number): void {
-    const node = this.#slots.get('/zookeeper/config');
+  setConfig(text: Uint8Array, time: number, version: Zxid = ZERO_ZXID): void {
+    const node = this.#slots.get(CONFIG_PATH);
     assert(node !== undefined, 'TREE-1: a reserved znode is missing');
-    this.setData(node, text, -1, ZERO_ZXID, time);
+    // After a reconfiguration, its transaction has set the text already.
+    if (version === ZERO_ZXID || this.stat(node).mzxid !== version) this.setData(node, text, -1, version, time);
   }
 
   #addReserved(): void {
-    for (const path of ['/zookeeper', '/zookeeper/quota', '/zookeeper/config']) {
+    for (const path of ['/zookeeper', '/zookeeper/quota', CONFIG_PATH]) {
       if (this.#slots.get(path) !== undefined) continue;
       const parent = this.#slots.get(parentOf(path));
       assert(parent !== undefined, 'TREE-1: a reserved znode has no parent', { path });
-      const isConfig = path === '/zookeeper/config';
+      const isConfig = path === CONFIG_PATH;
       const aclId = this.#acls.acquire(isConfig ? READ_ACL : null);
       // Apache ZooKeeper sets this ACL with the version "any", and stores that.
       const stat = isConfig ? { ...NO_STAT, aversion: -1 } : NO_STAT;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toServerId, toZxid } from 'zookeeper-protocol-ts';
 import { Ensemble, type Member } from '../ensemble.ts';
 import { InvariantError } from '../invariant.ts';
+import { Membership } from '../membership.ts';
 import { Broadcast } from './broadcast.ts';
 import { History } from './history.ts';
 import type { Proposal } from './proposal.ts';
@@ -19,7 +20,7 @@ const ensembleOf = (voters: number): Ensemble => {
 const broadcastAt = (last: bigint, voters = 1) => {
   const lastZxid = toZxid(last);
   return new Broadcast({
-    ensemble: ensembleOf(voters),
+    membership: new Membership({ self: toServerId(1), ensemble: ensembleOf(voters) }),
     history: new History(lastZxid, { recentMax: 0 }),
     lastZxid,
   });

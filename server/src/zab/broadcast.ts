@@ -1,7 +1,7 @@
 import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
-import type { Ensemble } from '../ensemble.ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
+import type { Membership } from '../membership.ts';
 import type { Output } from './contract.ts';
 import type { History } from './history.ts';
 import type { Proposal } from './proposal.ts';
@@ -14,7 +14,7 @@ type CommitOutput = Extract<Output, { readonly kind: 'deliver' | 'syncCompleted'
  * a quorum of voters has them in a durable log. The leader counts itself only when its own log is synced.
  */
 export class Broadcast {
-  readonly #ensemble: Ensemble;
+  readonly #membership: Membership;
   readonly #history: History;
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
@@ -25,8 +25,8 @@ export class Broadcast {
   #confirmedRound = 0;
 
   /** @param lastZxid the zxid before the first proposal: the end of a committed history, or the start of an epoch */
-  constructor({ ensemble, history, lastZxid }: { ensemble: Ensemble; history: History; lastZxid: Zxid }) {
-    this.#ensemble = ensemble;
+  constructor({ membership, history, lastZxid }: { membership: Membership; history: History; lastZxid: Zxid }) {
+    this.#membership = membership;
     this.#history = history;
     this.#lastProposed = lastZxid;
     this.#lastCommitted = lastZxid;
@@ -54,6 +54,7 @@ export class Broadcast {
     assert(proposal.zxid === this.nextZxid, 'LOG-2: a proposal must have the next zxid');
     this.#lastProposed = proposal.zxid;
     this.#history.append(proposal);
+    this.#membership.onLogged(proposal.bytes);
   }
 
   /**
@@ -63,8 +64,14 @@ export class Broadcast {
   onAck(voter: ServerId, zxid: Zxid): CommitOutput[] {
     if (zxid > this.#lastProposed || zxid <= (this.#durable.get(voter) ?? this.#lastCommitted)) return [];
     this.#durable.set(voter, zxid);
-    if (!this.#ensemble.hasQuorum((each) => (this.#durable.get(each) ?? 0n) > this.#lastCommitted)) return [];
-    this.#lastCommitted = this.#durableAtQuorum();
+    return this.commit();
+  }
+
+  /** Commits what a quorum has. It stops after a reconfiguration: call it again once the new list is active. */
+  commit(): CommitOutput[] {
+    const zxid = this.#committable();
+    if (zxid === this.#lastCommitted) return [];
+    this.#lastCommitted = zxid;
     const outputs: CommitOutput[] = [];
     for (const proposal of this.#history.deliverUpTo(this.#lastCommitted)) {
       // A quorum for a later proposal confirms the leader as well as a ping does. So no write overtakes a sync.
@@ -105,11 +112,20 @@ export class Broadcast {
     this.#durable.delete(voter);
   }
 
-  /** The highest zxid that is durable on a quorum. */
+  #committable(): Zxid {
+    const zxid = this.#durableAtQuorum();
+    const { proposed } = this.#membership;
+    if (proposed === undefined || zxid < proposed.version) return zxid;
+    const isTransferred = proposed.hasQuorum((voter) => (this.#durable.get(voter) ?? 0n) >= proposed.version);
+    return (isTransferred ? proposed.version : proposed.version - 1n) as Zxid;
+  }
+
+  /** The highest zxid that is durable on a quorum of the committed list. */
   #durableAtQuorum(): Zxid {
+    const { committed } = this.#membership;
     let highest = this.#lastCommitted;
     for (const candidate of this.#durable.values()) {
-      if (candidate > highest && this.#ensemble.hasQuorum((voter) => (this.#durable.get(voter) ?? 0n) >= candidate)) {
+      if (candidate > highest && committed.hasQuorum((voter) => (this.#durable.get(voter) ?? 0n) >= candidate)) {
         highest = candidate;
       }
     }

@@ -108,5 +108,5 @@ export type Output =
   | { readonly kind: 'secret'; readonly link: LinkId; readonly message: SecretMessage }
   /** Serve in this role from now on. */
   | { readonly kind: 'established'; readonly epoch: Epoch }
-  /** Leading or following has ended: look for a leader. */
-  | { readonly kind: 'abandoned'; readonly reason: string };
+  /** Leading or following has ended: look for a leader, unless the last one has designated a `successor`. */
+  | { readonly kind: 'abandoned'; readonly reason: string; readonly successor?: ServerId | undefined };

@@ -1,7 +1,9 @@
 /** One test for each sentence of what a leader must do, in the order of a reign. */
+
 import { describe, expect, it } from 'vitest';
 import { toEpoch } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
+import { Membership } from '../membership.ts';
 import type { Output } from './contract.ts';
 import { History } from './history.ts';
 import { Leader } from './leader.ts';
@@ -14,7 +16,7 @@ function leaderWith({ accepted = 1, current = 1, recentMax = 500 } = {}) {
   const ensemble = ensembleOf(3, 1);
   const leader = new Leader({
     self: server(1),
-    ensemble,
+    membership: new Membership({ self: server(1), ensemble }),
     history,
     epochs: { accepted: toEpoch(accepted), current: toEpoch(current) },
     timing: TIMING,

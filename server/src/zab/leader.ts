@@ -6,10 +6,12 @@ import {
   type ServerId,
   toEpoch,
   toHex,
+  toZxid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import type { Ensemble } from '../ensemble.ts';
 import { assert } from '../invariant.ts';
+import type { Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
 import { Broadcast } from './broadcast.ts';
 import { type EpochKind, type LinkId, type LogPlace, type Output, send, type ZabState } from './contract.ts';
@@ -36,7 +38,7 @@ export interface ZabTiming {
 
 export interface LeaderOptions {
   readonly self: ServerId;
-  readonly ensemble: Ensemble;
+  readonly membership: Membership;
   readonly history: History;
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
@@ -75,7 +77,7 @@ type Phase =
  */
 export class Leader {
   readonly #self: ServerId;
-  readonly #ensemble: Ensemble;
+  readonly #membership: Membership;
   readonly #history: History;
   readonly #sync: LearnerSync;
   readonly #epochs: Epochs;
@@ -99,12 +101,12 @@ export class Leader {
   /** When the next pings and quorum check are due. */
   #nextPing: Millis;
 
-  constructor({ self, ensemble, history, epochs, timing, now, version, counterMax = COUNTER_MAX }: LeaderOptions) {
+  constructor({ self, membership, history, epochs, timing, now, version, counterMax = COUNTER_MAX }: LeaderOptions) {
     this.#self = self;
     this.#version = version;
-    this.#lease = new LeaderLease(self, ensemble, timing.tickTimeMs);
+    this.#lease = new LeaderLease(self, membership.committed, timing.tickTimeMs);
     this.#counterMax = counterMax;
-    this.#ensemble = ensemble;
+    this.#membership = membership;
     this.#history = history;
     this.#sync = new LearnerSync(history);
     this.#epochs = epochs;
@@ -157,20 +159,23 @@ export class Leader {
 
   /** Starts discovery with this server's own epoch. This server alone may already be a quorum. */
   start(): Output[] {
-    this.#acceptedEpochs.set(this.#self, this.#epochs.accepted);
+    // Zxids become versions, so they must exceed the list's version, even if the list is newer than the data.
+    const { isDynamic, committed } = this.#membership;
+    const ofList = isDynamic ? epochOf(toZxid(committed.version)) : 0;
+    this.#acceptedEpochs.set(this.#self, toEpoch(Math.max(this.#epochs.accepted, ofList)));
     return this.#discover();
   }
 
   onTick(now: Millis, clockMs = now): Output[] {
     if (this.#phase.kind === 'ended') return [];
     if (this.#phase.kind !== 'broadcast' && now >= this.#establishedBy) {
-      return this.#abandon(`no quorum of followers within ${this.#timing.initLimit} ticks`);
+      return this.abandon(`no quorum of followers within ${this.#timing.initLimit} ticks`);
     }
     if (now < this.#nextPing) return [];
     this.#nextPing = now + this.#timing.tickTimeMs / 2;
     const outputs = this.#dropSilent(now);
     if (this.#phase.kind === 'broadcast') {
-      if (!this.#hasFollowers()) return [...outputs, ...this.#abandon('a quorum of followers is gone')];
+      if (!this.#hasFollowers()) return [...outputs, ...this.abandon('a quorum of followers is gone')];
       outputs.push(...this.#ping(() => true, clockMs));
     }
     return outputs;
@@ -234,7 +239,7 @@ export class Leader {
     if (this.#phase.kind !== 'broadcast') return [];
     if (this.#isConnected(learner.id)) return [];
     this.#phase.broadcast.forget(learner.id);
-    return this.#hasFollowers() ? [] : this.#abandon('a quorum of followers is gone');
+    return this.#hasFollowers() ? [] : this.abandon('a quorum of followers is gone');
   }
 
   onEpochSaved(which: EpochKind): Output[] {
@@ -268,7 +273,7 @@ export class Leader {
     }
     // The next proposal would need a new epoch, which only an election can begin (ZOOKEEPER-1277).
     if (counterOf(proposal.zxid) >= this.#counterMax)
-      outputs.push(...this.#abandon('the zxids of this epoch are used up'));
+      outputs.push(...this.abandon('the zxids of this epoch are used up'));
     return outputs;
   }
 
@@ -287,7 +292,7 @@ export class Leader {
   }
 
   /** Gives up: all learners are dropped. */
-  #abandon(reason: string): Output[] {
+  abandon(reason: string): Output[] {
     this.#phase = { kind: 'ended' };
     const closes = [...this.#learners.keys()].map((link): Output => ({ kind: 'close', link, reason }));
     this.#learners.clear();
@@ -310,7 +315,7 @@ export class Leader {
   #onPong(learner: LearnerProgress, zxid: Zxid, clockMs: Millis): Output[] {
     const ping = learner.lease.onPong(zxid, clockMs);
     if (ping === undefined) return [];
-    if (learner.isVoter && this.#ensemble.isVoter(learner.id)) this.#lease.onAnswered(learner.id, ping);
+    if (learner.isVoter && this.#membership.isVoter(learner.id)) this.#lease.onAnswered(learner.id, ping);
     return [
       ...this.#advanceSyncs(clockMs),
       ...this.#ping(({ lease }) => lease.needsRenewal(this.#lease.end, clockMs), clockMs),
@@ -362,7 +367,7 @@ export class Leader {
     this.#learners.set(link, learner);
     if (isRelayed) return outputs;
     if (this.#phase.kind === 'discovery') {
-      if (isVoter && this.#ensemble.isVoter(id)) this.#acceptedEpochs.set(id, acceptedEpoch);
+      if (isVoter && this.#membership.isVoter(id)) this.#acceptedEpochs.set(id, acceptedEpoch);
       return [...outputs, ...this.#discover()];
     }
     if (this.#phase.kind !== 'savingAccepted') outputs.push(...this.#sendEpoch(learner));
@@ -370,7 +375,7 @@ export class Leader {
   }
 
   #discover(): Output[] {
-    if (!this.#ensemble.hasQuorum((voter) => this.#acceptedEpochs.has(voter))) return [];
+    if (!this.#membership.hasQuorum((voter) => this.#acceptedEpochs.has(voter))) return [];
     this.#epoch = toEpoch(Math.max(...this.#acceptedEpochs.values()) + 1);
     this.#phase = { kind: 'savingAccepted' };
     return [{ kind: 'saveEpoch', which: 'accepted', epoch: this.#epoch }];
@@ -403,7 +408,7 @@ export class Leader {
   }
 
   #accept(): Output[] {
-    if (!this.#ensemble.hasQuorum((voter) => this.#acceptors.has(voter))) return [];
+    if (!this.#membership.hasQuorum((voter) => this.#acceptors.has(voter))) return [];
     this.#phase = { kind: 'savingCurrent' };
     return [{ kind: 'saveEpoch', which: 'current', epoch: this.#epoch }];
   }
@@ -434,8 +439,13 @@ export class Leader {
     if (isVoter) for (const proposal of this.#history.pending) outputs.push(send(link, { kind: 'proposal', proposal }));
     // The learner has to acknowledge only the proposals after this zxid.
     learner.acked = this.#phase.kind === 'broadcast' ? this.#phase.broadcast.lastCommitted : makeZxid(this.#epoch, 0);
-    outputs.push(send(link, { kind: 'newLeader', epoch: this.#epoch, configuration: this.#ensemble.text }));
+    outputs.push(send(link, { kind: 'newLeader', epoch: this.#epoch, configuration: this.#listAtUpToDate.text }));
     return outputs;
+  }
+
+  /** Learners activate the list of NEWLEADER at UPTODATE, so it must be committed by then. */
+  get #listAtUpToDate(): Ensemble {
+    return this.isEstablished ? this.#membership.committed : this.#membership.listFor(this.#epoch);
   }
 
   #countSelf(): Output[] {
@@ -465,9 +475,13 @@ export class Leader {
 
   #establish(): Output[] {
     if (this.#phase.kind !== 'synchronization') return [];
-    if (!this.#ensemble.hasQuorum((voter) => this.#syncedVoters.has(voter))) return [];
+    if (!this.#membership.hasQuorum((voter) => this.#syncedVoters.has(voter))) return [];
+    const { proposed } = this.#membership;
+    this.#membership.onEstablished(this.#listAtUpToDate.text, this.#history.lastLogged);
+    if (proposed !== undefined && !this.#mayLead) return this.abandon(NO_VOTE);
+    this.#lease.onActivated(this.#membership.committed);
     const broadcast = new Broadcast({
-      ensemble: this.#ensemble,
+      membership: this.#membership,
       history: this.#history,
       lastZxid: makeZxid(this.#epoch, 0),
     });
@@ -481,7 +495,7 @@ export class Leader {
   #serve(learner: LearnerProgress): Output[] {
     learner.phase = 'serving';
     const outputs: Output[] = [send(learner.link, { kind: 'upToDate' })];
-    for (const zxid of learner.heldCommits) outputs.push(send(learner.link, { kind: 'commit', zxid }));
+    for (const commit of learner.heldCommits) outputs.push(send(learner.link, commit));
     learner.heldCommits.length = 0;
     return outputs;
   }
@@ -495,15 +509,29 @@ export class Leader {
       if (output.kind === 'deliver') this.#sendCommit(output.proposal, outputs);
       outputs.push(output);
     }
-    return outputs;
+    return this.#membership.onCommitted(this.#history.lastDelivered) ? [...outputs, ...this.#onActivated()] : outputs;
+  }
+
+  #onActivated(): Output[] {
+    if (!this.#mayLead) return this.abandon(NO_VOTE);
+    const broadcast = this.#broadcast();
+    this.#lease.onActivated(this.#membership.committed);
+    return [...broadcast.onConfirmed(this.#lease.confirmedRound), ...this.#commit(broadcast.commit())];
+  }
+
+  get #mayLead(): boolean {
+    return this.#membership.weightOf(this.#self) > 0;
   }
 
   #sendCommit(proposal: Proposal, outputs: Output[]): void {
+    // A leader that leaves designates no other: an election is fast, and finds the longest history (ZOOKEEPER-2746).
+    const designated = proposal.zxid === this.#membership.proposed?.version ? this.#self : undefined;
+    const commit: QuorumMessage = { kind: 'commit', zxid: proposal.zxid, designated };
     for (const { link, phase, isVoter, isRelayed, heldCommits } of this.#learners.values()) {
       if (isRelayed || !isForwarded(phase)) continue;
-      if (!isVoter) outputs.push(send(link, { kind: 'inform', proposal }));
-      else if (phase === 'serving') outputs.push(send(link, { kind: 'commit', zxid: proposal.zxid }));
-      else heldCommits.push(proposal.zxid);
+      if (!isVoter) outputs.push(send(link, { kind: 'inform', proposal, designated }));
+      else if (phase === 'serving') outputs.push(send(link, commit));
+      else heldCommits.push(commit);
     }
   }
 
@@ -514,7 +542,7 @@ export class Leader {
 
   /** Whether this server and those that follow it are still a quorum. */
   #hasFollowers(): boolean {
-    return this.#ensemble.hasQuorum((voter) => voter === this.#self || this.#isConnected(voter));
+    return this.#membership.hasQuorum((voter) => voter === this.#self || this.#isConnected(voter));
   }
 
   #isConnected(id: ServerId): boolean {
@@ -551,6 +579,7 @@ export class Leader {
 }
 
 const COUNTER_MAX = 0xffff_fffe;
+const NO_VOTE = 'it has no vote in the new member list';
 
 /** Whether a learner in this phase receives new proposals. */
 const isForwarded = (phase: LearnerProgress['phase']): boolean =>

@@ -2,7 +2,7 @@ import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
 import type { LinkId } from './contract.ts';
 import type { GrantedLease } from './lease.ts';
-import type { AnnouncedVersion } from './messages.ts';
+import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 
 /**
  * A learner's phase, as its leader sees it:
@@ -41,5 +41,5 @@ export interface LearnerProgress {
   /** When the learner last acknowledged a new proposal, or had none to acknowledge. */
   ackedAt: Millis;
   /** Commits held until UPTODATE. Version 3.8 fails on a commit between NEWLEADER and UPTODATE (ZOOKEEPER-4394). */
-  readonly heldCommits: Zxid[];
+  readonly heldCommits: QuorumMessage[];
 }

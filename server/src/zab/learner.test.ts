@@ -1,11 +1,13 @@
 /** One test for each sentence of what a learner must do, in the order of a learner's life. */
+
 import { describe, expect, it } from 'vitest';
 import { toEpoch, toServerId } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
+import { Membership } from '../membership.ts';
 import type { Output } from './contract.ts';
 import { History } from './history.ts';
 import { Learner } from './learner.ts';
-import { kindsOf, link, proposal, saidOn, TIMING, zxid } from './zab.fixture.ts';
+import { ensembleOf, kindsOf, link, proposal, saidOn, TIMING, zxid } from './zab.fixture.ts';
 
 const LEADER = 3;
 
@@ -14,7 +16,7 @@ function learnerWith({ isVoter = true, accepted = 1, current = 1 } = {}) {
   const history = new History(zxid(1, 5), { recentMax: 500 });
   const learner = new Learner({
     self: toServerId(1),
-    isVoter,
+    membership: new Membership({ self: toServerId(1), ensemble: isVoter ? ensembleOf(3) : ensembleOf(0, 1) }),
     leader: toServerId(LEADER),
     link: link(LEADER),
     history,

@@ -1,5 +1,6 @@
 import { type Epoch, epochOf, makeZxid, type ServerId, toHex, type Zxid } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
+import { isReconfigured, type Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
 import { type EpochKind, type LinkId, type Output, send, type ZabState } from './contract.ts';
 import type { History } from './history.ts';
@@ -10,8 +11,7 @@ import type { Proposal } from './proposal.ts';
 
 export interface LearnerOptions {
   readonly self: ServerId;
-  /** Whether it votes: a follower, or else an observer. */
-  readonly isVoter: boolean;
+  readonly membership: Membership;
   readonly leader: ServerId;
   readonly link: LinkId;
   readonly history: History;
@@ -64,7 +64,13 @@ const DIAL_MS_MAX = 600;
  */
 export class Learner {
   readonly #self: ServerId;
+  readonly #membership: Membership;
+  /** Whether it acknowledges proposals: a follower, or else an observer. */
   readonly #isVoter: boolean;
+  /** The member list in NEWLEADER. */
+  #leaderList = '';
+  /** The server that leads after the last reconfiguration. */
+  #designated: ServerId;
   readonly #leader: ServerId;
   readonly #history: History;
   readonly #epochs: Epochs;
@@ -84,10 +90,12 @@ export class Learner {
   readonly #dialUntil: Millis;
   #nextDial = Number.POSITIVE_INFINITY;
 
-  constructor({ self, isVoter, leader, link, history, epochs, timing, now, version }: LearnerOptions) {
+  constructor({ self, membership, leader, link, history, epochs, timing, now, version }: LearnerOptions) {
     this.#self = self;
     this.#version = version;
-    this.#isVoter = isVoter;
+    this.#membership = membership;
+    this.#isVoter = membership.isFollowerOf(leader);
+    this.#designated = leader;
     this.#leader = leader;
     this.#link = link;
     this.#history = history;
@@ -102,6 +110,10 @@ export class Learner {
 
   get leader(): ServerId {
     return this.#leader;
+  }
+
+  get isFollower(): boolean {
+    return this.#isVoter;
   }
 
   get leaderVersion(): AnnouncedVersion {
@@ -164,12 +176,14 @@ export class Learner {
     this.#phase = { kind: 'discovery' };
     this.#heardAt = now;
     const { accepted } = this.#epochs;
+    const { isDynamic, committed } = this.#membership;
     return [
       this.#send({
         kind: 'learnerInfo',
         learner: this.#self,
         isVoter: this.#isVoter,
         acceptedEpoch: accepted,
+        listVersion: isDynamic && isReconfigured(committed) ? committed.version : undefined,
         version: this.#version,
       }),
     ];
@@ -200,15 +214,16 @@ export class Learner {
       case 'snap':
         return this.#onSync(message);
       case 'newLeader':
+        this.#leaderList = message.configuration;
         return this.#onNewLeader(message.epoch);
       case 'upToDate':
         return this.#onUpToDate();
       case 'proposal':
         return this.#onProposal(message.proposal);
       case 'commit':
-        return this.#onCommit(message.zxid);
+        return this.#onCommit(message.zxid, message.designated);
       case 'inform':
-        return [...this.#onProposal(message.proposal), ...this.#onCommit(message.proposal.zxid)];
+        return [...this.#onProposal(message.proposal), ...this.#onCommit(message.proposal.zxid, message.designated)];
       case 'revalidated':
         return [{ kind: 'revalidated', sessionId: message.sessionId, isValid: message.isValid }];
       case 'secret':
@@ -310,14 +325,26 @@ export class Learner {
     if (epochOf(zxid) === epochOf(last) && zxid !== last + 1n) {
       return this.#abandon(`proposal ${toHex(zxid)} does not follow ${toHex(last)}`);
     }
+    this.#membership.onLogged(proposal.bytes);
     this.#history.append(proposal);
     return [{ kind: 'append', proposal }];
   }
 
-  #onCommit(zxid: Zxid): Output[] {
+  #onCommit(zxid: Zxid, designated: ServerId | undefined): Output[] {
     if (zxid > this.#history.lastLogged) return this.#abandon(`a commit of ${toHex(zxid)}, which was not proposed`);
     if (zxid > this.#committed) this.#committed = zxid;
-    return this.#deliver();
+    if (designated !== undefined && this.#membership.isDynamic) this.#designated = designated;
+    const delivered = this.#deliver();
+    const isActivated = this.isEstablished && this.#membership.onCommitted(this.#committed);
+    return isActivated ? [...delivered, ...(this.#leaveIfReassigned() ?? [])] : delivered;
+  }
+
+  /** A new list may give this server another leader or another role. Both need a new connection. */
+  #leaveIfReassigned(): Output[] | undefined {
+    const successor = this.#designated;
+    if (successor !== this.#leader) return this.#abandon(`the leader hands over to server ${successor}`, successor);
+    if (this.#membership.isFollowerOf(this.#leader) === this.#isVoter) return undefined;
+    return this.#abandon(`the new member list makes it ${this.#isVoter ? 'an observer' : 'a follower'}`);
   }
 
   #onNewLeader(epoch: Epoch): Output[] {
@@ -344,7 +371,9 @@ export class Learner {
       return this.#abandon('unexpected UPTODATE: it must follow NEWLEADER, once');
     this.#phase = { kind: 'broadcast' };
     const again = this.#send({ kind: 'ack', zxid: makeZxid(this.#epoch, 0) });
-    return [again, ...this.#deliver(), { kind: 'established', epoch: this.#epoch }];
+    this.#membership.onEstablished(this.#leaderList, this.#committed);
+    const established: Output = { kind: 'established', epoch: this.#epoch };
+    return [again, ...this.#deliver(), ...(this.#leaveIfReassigned() ?? [established])];
   }
 
   #deliver(): Output[] {
@@ -363,11 +392,11 @@ export class Learner {
     return outputs;
   }
 
-  #abandon(reason: string): Output[] {
+  #abandon(reason: string, successor?: ServerId): Output[] {
     this.#phase = { kind: 'ended' };
     return [
       { kind: 'close', link: this.#link, reason },
-      { kind: 'abandoned', reason },
+      { kind: 'abandoned', reason, successor },
     ];
   }
 

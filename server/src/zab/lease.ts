@@ -27,21 +27,29 @@ interface Ping {
 /** The leader's own lease, and the rounds of pings that renew it. */
 export class LeaderLease {
   readonly #self: ServerId;
-  readonly #ensemble: Ensemble;
+  #ensemble: Ensemble;
   readonly #leaseMs: Millis;
   /** The newest ping that each voter has answered. */
   readonly #answered = new Map<ServerId, Ping>();
   /** The newest ping that a quorum has answered. */
   #confirmed: Ping = { round: 0, at: NEVER };
-  #lastRound = 0;
+  #lastPing: Ping = this.#confirmed;
 
   constructor(self: ServerId, ensemble: Ensemble, tickTimeMs: Millis) {
     this.#self = self;
     this.#ensemble = ensemble;
     this.#leaseMs = LEASE_TICKS * tickTimeMs;
+    this.onActivated(ensemble);
+  }
+
+  /** Only the committed list counts: another leader needs a quorum of it until this one has activated the next. */
+  onActivated(ensemble: Ensemble): void {
+    this.#ensemble = ensemble;
     // Nobody can replace a leader that is a quorum by itself.
-    if (ensemble.hasQuorum((voter) => voter === self)) {
+    if (ensemble.hasQuorum((voter) => voter === this.#self)) {
       this.#confirmed = { round: Number.POSITIVE_INFINITY, at: Number.POSITIVE_INFINITY };
+    } else if (this.#confirmed.round > this.#lastPing.round) {
+      this.#confirmed = this.#lastPing;
     }
   }
 
@@ -50,7 +58,7 @@ export class LeaderLease {
   }
 
   get lastRound(): number {
-    return this.#lastRound;
+    return this.#lastPing.round;
   }
 
   get confirmedRound(): number {
@@ -58,7 +66,8 @@ export class LeaderLease {
   }
 
   startRound(now: Millis): Ping {
-    return { round: ++this.#lastRound, at: now };
+    this.#lastPing = { round: this.#lastPing.round + 1, at: now };
+    return this.#lastPing;
   }
 
   onAnswered(voter: ServerId, ping: Ping): void {

@@ -15,6 +15,7 @@ import {
   type ServerId,
   type SessionId,
   toEpoch,
+  toServerId,
   toSessionId,
   toXid,
   toZxid,
@@ -36,6 +37,8 @@ export type QuorumMessage =
       readonly learner: ServerId;
       readonly isVoter: boolean;
       readonly acceptedEpoch: Epoch;
+      /** The version of its committed list. An Apache leader with an older one refuses it; ours compares histories. */
+      readonly listVersion?: bigint | undefined;
       readonly version?: AnnouncedVersion;
       /** It has arrived in a {@link RelayMessage}: a follower has synchronized this observer. */
       readonly isRelayed?: boolean;
@@ -60,9 +63,9 @@ export type QuorumMessage =
   /** All proposals up to `zxid` are durable. The last of several acks can replace the others. */
   | { readonly kind: 'ack'; readonly zxid: Zxid }
   /** All proposals up to `zxid` are committed. */
-  | { readonly kind: 'commit'; readonly zxid: Zxid }
+  | { readonly kind: 'commit'; readonly zxid: Zxid; readonly designated?: Designated }
   /** Proposal and commit in one message, for observers. */
-  | { readonly kind: 'inform'; readonly proposal: Proposal }
+  | { readonly kind: 'inform'; readonly proposal: Proposal; readonly designated?: Designated }
   /** Every learner echoes `zxid` and does nothing else with it. Our leader puts the number of the round there. */
   | { readonly kind: 'ping'; readonly zxid: Zxid; readonly grant?: LeaseGrant }
   /** The answer to a ping: the sessions that were active since the last one, with their timeouts. */
@@ -92,6 +95,9 @@ export interface RelayMessage {
  * data of the member's first packet as `curator-ts/<version>`, which those servers ignore.
  */
 export type AnnouncedVersion = string | undefined;
+
+/** Only in the commit of a reconfiguration (COMMITANDACTIVATE, INFORMANDACTIVATE): the server that leads next. */
+type Designated = ServerId | undefined;
 
 /** The learner's lease ends `ms` after it answered the ping of this round. In the data of a PING: two longs. */
 export interface LeaseGrant {
@@ -141,8 +147,6 @@ export type Sender = 'leader' | 'learner';
 const NO_ZXID = toZxid(-1n);
 const NO_EPOCH = -1;
 const EMPTY = Buffer.alloc(0);
-/** The size of a server id. */
-const LEADER_BYTES = 8;
 
 /** @throws MarshallingError for a packet that this sender can't send */
 export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: Sender): QuorumMessage {
@@ -188,14 +192,17 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       return { kind: 'proposal', proposal: { zxid, bytes: required(data, 'proposal') } };
     case QuorumPacketType.INFORM:
       return { kind: 'inform', proposal: { zxid, bytes: required(data, 'inform') } };
-    // INFORM for a reconfiguration. Skip the designated leader's id in front: an election finds the leader too.
-    case QuorumPacketType.INFORMANDACTIVATE:
-      return { kind: 'inform', proposal: { zxid, bytes: required(data, 'inform').subarray(LEADER_BYTES) } };
+    case QuorumPacketType.INFORMANDACTIVATE: {
+      const reader = contents(data, 'inform');
+      const designated = toServerId(reader.readLongAsNumber());
+      return { kind: 'inform', proposal: { zxid, bytes: reader.readRemaining() }, designated };
+    }
     case QuorumPacketType.ACK:
       return { kind: 'ack', zxid };
     case QuorumPacketType.COMMIT:
-    case QuorumPacketType.COMMITANDACTIVATE:
       return { kind: 'commit', zxid };
+    case QuorumPacketType.COMMITANDACTIVATE:
+      return { kind: 'commit', zxid, designated: toServerId(contents(data, 'leader').readLongAsNumber()) };
     case QuorumPacketType.PING:
       return sender === 'leader' ? readPing(zxid, data) : { kind: 'pong', zxid, touched: readTouched(data) };
     case QuorumPacketType.REQUEST:
@@ -220,9 +227,9 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
 export function toPacket(message: QuorumMessage): QuorumPacket {
   switch (message.kind) {
     case 'learnerInfo': {
-      const { learner, isVoter, acceptedEpoch } = message;
+      const { learner, isVoter, acceptedEpoch, listVersion = 0n } = message;
       const type = isVoter ? QuorumPacketType.FOLLOWERINFO : QuorumPacketType.OBSERVERINFO;
-      const info = { serverId: learner, protocolVersion: LEARNER_PROTOCOL_VERSION, configVersion: 0n };
+      const info = { serverId: learner, protocolVersion: LEARNER_PROTOCOL_VERSION, configVersion: listVersion };
       return packet(
         type,
         makeZxid(acceptedEpoch, 0),
@@ -261,12 +268,16 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       return packet(QuorumPacketType.UPTODATE, NO_ZXID);
     case 'proposal':
       return packet(QuorumPacketType.PROPOSAL, message.proposal.zxid, message.proposal.bytes);
-    case 'inform':
-      return packet(QuorumPacketType.INFORM, message.proposal.zxid, message.proposal.bytes);
+    case 'inform': {
+      const { proposal, designated } = message;
+      if (designated === undefined) return packet(QuorumPacketType.INFORM, proposal.zxid, proposal.bytes);
+      return packet(QuorumPacketType.INFORMANDACTIVATE, proposal.zxid, writeActivation(designated, proposal.bytes));
+    }
     case 'ack':
       return packet(QuorumPacketType.ACK, message.zxid);
     case 'commit':
-      return packet(QuorumPacketType.COMMIT, message.zxid);
+      if (message.designated === undefined) return packet(QuorumPacketType.COMMIT, message.zxid);
+      return packet(QuorumPacketType.COMMITANDACTIVATE, message.zxid, writeActivation(message.designated, EMPTY));
     case 'ping':
       return packet(QuorumPacketType.PING, message.zxid, message.grant && writeGrant(message.grant));
     case 'pong':
@@ -311,10 +322,12 @@ export function writeMessage(writer: JuteWriter, message: QuorumMessage): void {
     case 'proposal':
       return writeBare(writer, QuorumPacketType.PROPOSAL, message.proposal.zxid, message.proposal.bytes);
     case 'inform':
+      if (message.designated !== undefined) return quorumPacket.write(writer, toPacket(message));
       return writeBare(writer, QuorumPacketType.INFORM, message.proposal.zxid, message.proposal.bytes);
     case 'ack':
       return writeBare(writer, QuorumPacketType.ACK, message.zxid, null);
     case 'commit':
+      if (message.designated !== undefined) return quorumPacket.write(writer, toPacket(message));
       return writeBare(writer, QuorumPacketType.COMMIT, message.zxid, null);
     case 'request': {
       writer.writeInt(QuorumPacketType.REQUEST);
@@ -365,6 +378,12 @@ const readVersion = (reader: JuteReader): AnnouncedVersion =>
 function writeVersion(writer: JuteWriter, version: AnnouncedVersion): void {
   if (version !== undefined) writer.writeRaw(Buffer.from(`curator-ts/${version}`));
 }
+
+const writeActivation = (designated: ServerId, txn: Uint8Array): Uint8Array =>
+  written((writer) => {
+    writer.writeLongFromNumber(designated);
+    writer.writeRaw(txn);
+  });
 
 function readPing(zxid: Zxid, data: Uint8Array | null): QuorumMessage {
   if (data === null || data.length === 0) return { kind: 'ping', zxid };

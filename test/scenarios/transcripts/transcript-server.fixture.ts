@@ -4,10 +4,12 @@
  *
  * What must hold: every output is told, in its order; only what was synced, saved, cut or installed outlives a crash.
  */
+
 import { type Epoch, OpCode, type ServerId, toEpoch, toHex, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import type { Notification } from '../../../server/src/election/notification.ts';
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import { InvariantError } from '../../../server/src/invariant.ts';
+import { Membership } from '../../../server/src/membership.ts';
 import { type Input, type Output, QuorumPeer, type Role } from '../../../server/src/quorum-peer.ts';
 import type { EpochKind, LinkId } from '../../../server/src/zab/contract.ts';
 import type { ForwardedRequest, QuorumMessage, TouchedSession } from '../../../server/src/zab/messages.ts';
@@ -140,7 +142,7 @@ export class TranscriptServer {
     this.#applied = [...this.#snapshot, ...this.#log];
     this.#peer = new QuorumPeer({
       self: this.id,
-      ensemble: this.#around.ensemble,
+      membership: new Membership({ self: this.id, ensemble: this.#around.ensemble }),
       lastZxid: this.#last,
       recent: this.#log.slice(-this.#atHand),
       commitLogCount: 500,

@@ -16,7 +16,7 @@ export async function readZooCfg(file: string, { skipsSasl = false } = {}): Prom
   const flags = `${autocreate} ${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
   const folders = new FolderChoice(file, inLatin1);
   const properties = propertiesOfJvmFlags(flags);
-  return parseZooCfg(text, {
+  const parsed = parseZooCfg(text, {
     file,
     properties,
     readJaasFile,
@@ -25,9 +25,11 @@ export async function readZooCfg(file: string, { skipsSasl = false } = {}): Prom
       ? undefined
       : await loadGssProvider([...settingsOfProperties(properties), ...settingsOfFile(text, file)]),
     readMyid: (dataDir) => read(join(dataDir, 'myid')).text,
-    readDynamicConfig: (list) => readDynamicConfig(list, file),
+    readDynamicConfig: (list) => read(list).text,
     chooseFolder: (key, name) => folders.choose(key, name),
   });
+  if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
+  return { ...parsed, config: { ...parsed.config, configFile: resolve(file) } };
 }
 
 function read(file: string): ConfigText {
@@ -38,15 +40,14 @@ function read(file: string): ConfigText {
   }
 }
 
-/** The list of servers that `dynamicConfigFile` names. */
-function readDynamicConfig(list: string, zooCfg: string): string {
+/** Without `reconfigEnabled`, a server would ignore an unfinished change, and count false quorums. */
+function requireNoChange(zooCfg: string): void {
   const next = `${zooCfg}.dynamic.next`;
   if (existsSync(next)) {
     throw new ConfigError(
-      `${next}: a change of the ensemble was under way when Apache ZooKeeper stopped: start it again to finish the change`,
+      `${next}: a change of the ensemble was under way when the server stopped: set reconfigEnabled=true to finish it`,
     );
   }
-  return read(list).text;
 }
 
 /**

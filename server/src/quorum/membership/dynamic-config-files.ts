@@ -1,0 +1,133 @@
+/**
+ * The member lists on the disk, in the files of Apache ZooKeeper (`QuorumPeerConfig`). For a zoo.cfg named F:
+ *
+ *     F.dynamic.<version>   a committed list: its lines, sorted, without the version. Old ones stay
+ *     F.dynamic.next        a proposed list, with its version. Only Apache ZooKeeper reads it: ours reads the log
+ *     F                     names the current list in `dynamicConfigFile`
+ *     F.bak                 F as it was with its static list
+ *
+ * Each file is replaced atomically, and a list is durable before F names it. A server without a zoo.cfg keeps only the
+ * lists, in its data folder. The newest one counts there.
+ */
+import { decodeConfig, logicalLines, readKey, readProperties, type ServerId, toError } from 'zookeeper-protocol-ts';
+import type { Ensemble, Member } from '../../ensemble.ts';
+import type { Disk, Done } from '../../ports.ts';
+import { inOrder, replaceFile, type Step } from '../../storage/steps.ts';
+import { parseEnsemble } from './ensemble-text.ts';
+
+const LIST_KEY = /^((server|group|weight)\..*|version|peerType|dynamicConfigFile)$/;
+
+export class DynamicConfigFiles {
+  readonly #disk: Disk;
+  readonly #zooCfg: string | undefined;
+  readonly #prefix: string;
+
+  /** @param zooCfg the name of F on that disk */
+  constructor(disk: Disk, zooCfg: string | undefined) {
+    this.#disk = disk;
+    this.#zooCfg = zooCfg;
+    this.#prefix = `${zooCfg ?? 'ensemble'}.dynamic.`;
+  }
+
+  /** The list to start with. */
+  current(configured: Ensemble): Ensemble {
+    if (this.#zooCfg !== undefined) return configured;
+    const [newest] = this.#stored();
+    if (newest === undefined || newest.version <= configured.version) return configured;
+    const list = this.#readList(newest.name);
+    if (list === undefined) throw new Error(`${this.#disk.name}/${newest.name} is no valid member list`);
+    return list.withVersion(newest.version);
+  }
+
+  /** A server's line in the newest stored list that has one. */
+  lastLineOf(id: ServerId): Member | undefined {
+    const backup = this.#disk.list().filter((name) => name === `${this.#zooCfg}.bak`);
+    for (const name of [...this.#stored().map((each) => each.name), ...backup]) {
+      const member = this.#readList(name)?.member(id);
+      if (member !== undefined) return member;
+    }
+    return undefined;
+  }
+
+  /** @param outdatedKeys further settings of F that the list replaces */
+  saveCommitted(list: Ensemble, outdatedKeys: readonly string[], done: Done): void {
+    const name = `${this.#prefix}${list.version.toString(16)}`;
+    const lines = list.text.split('\n').filter((line) => !line.startsWith('version='));
+    const rewrite: Step = (next) => run(() => this.#pointTo(name, outdatedKeys), next);
+    inOrder([this.#replace(name, Buffer.from(lines.sort().join('\n'))), rewrite], done);
+  }
+
+  saveProposed(list: Ensemble | undefined, done: Done): void {
+    const name = `${this.#prefix}next`;
+    run(() => {
+      if (list !== undefined) return [this.#replace(name, Buffer.from(list.text.split('\n').sort().join('\n')))];
+      return this.#disk.list().includes(name) ? [(next) => this.#disk.remove(name, next)] : [];
+    }, done);
+  }
+
+  /** Reads F anew, because the operator may have edited it since the start. */
+  #pointTo(name: string, outdatedKeys: readonly string[]): Step[] {
+    if (this.#zooCfg === undefined) return [];
+    const before = this.#read(this.#zooCfg);
+    const isStatic = logicalLines(decodeConfig(before).text).some(({ logical }) => logical.startsWith('server.'));
+    return [
+      ...(isStatic ? [this.#replace(`${this.#zooCfg}.bak`, before)] : []),
+      this.#replace(this.#zooCfg, withDynamicConfigFile(before, `${this.#disk.name}/${name}`, outdatedKeys)),
+    ];
+  }
+
+  /** The committed lists, newest first. */
+  #stored(): { readonly name: string; readonly version: bigint }[] {
+    return this.#disk
+      .list()
+      .filter((name) => name.startsWith(this.#prefix) && /^[0-9a-f]+$/.test(name.slice(this.#prefix.length)))
+      .map((name) => ({ name, version: BigInt(`0x${name.slice(this.#prefix.length)}`) }))
+      .sort((a, b) => Number(b.version - a.version));
+  }
+
+  #readList(name: string): Ensemble | undefined {
+    const properties = readProperties(decodeConfig(this.#read(name)).text);
+    return parseEnsemble(properties.map(({ key, value }) => `${key}=${value}`).join('\n'));
+  }
+
+  #read(name: string): Buffer {
+    const file = this.#disk.open(name);
+    try {
+      return Buffer.from(file.readAt(0, file.size));
+    } finally {
+      file.close();
+    }
+  }
+
+  #replace(name: string, bytes: Uint8Array): Step {
+    return (next) => replaceFile(this.#disk, name, bytes, next);
+  }
+}
+
+/** Runs the steps that `plan` returns. Planning reads the disk, and so may throw. */
+function run(plan: () => readonly Step[], done: Done): void {
+  let steps: readonly Step[];
+  try {
+    steps = plan();
+  } catch (error) {
+    return done(toError(error));
+  }
+  inOrder(steps, done);
+}
+
+/** Puts `dynamicConfigFile` in place of the list in a zoo.cfg. Other lines keep their bytes, but UTF-16 becomes UTF-8. */
+export function withDynamicConfigFile(zooCfg: Buffer, path: string, outdatedKeys: readonly string[]): Buffer {
+  const isWide = zooCfg.subarray(0, 4).includes(0);
+  const text = (isWide ? Buffer.from(decodeConfig(zooCfg).text) : zooCfg).toString('latin1');
+  const byteOrderMark = /^\xef\xbb\xbf/.exec(text)?.[0] ?? '';
+  const lines = logicalLines(text.slice(byteOrderMark.length)).map(({ logical, source }) => {
+    const key = readKey(Buffer.from(logical, 'latin1').toString());
+    return LIST_KEY.test(key) || outdatedKeys.includes(key) ? undefined : source;
+  });
+  const escaped = path.replace(/[^ -[\]-~]/g, (sign) =>
+    sign === '\\' ? '\\\\' : `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  const pointer = `dynamicConfigFile=${escaped}${/\r\n?|\n/.exec(text)?.[0] ?? '\n'}`;
+  lines.splice(Math.max(lines.lastIndexOf(undefined), 0), 0, pointer);
+  return Buffer.from(byteOrderMark + lines.join(''), 'latin1');
+}
