@@ -70,6 +70,16 @@ describe('what is said to a member of an ensemble', () => {
   });
 });
 
+test('a wrong observerMasterPort stops the start, and a wrong leaderServes gets a warning', () => {
+  for (const port of ['x', '70000']) {
+    expect(() => parse(`${MEMBER}observerMasterPort=${port}\n`)).toThrow('zoo.cfg:5: observerMasterPort');
+  }
+  expect(parse(`${MEMBER}leaderServes=false\nobserverMasterPort=-1\n`)).toMatchObject({
+    config: { leaderServes: true, observerMasterPort: 0 },
+    warnings: ['zoo.cfg:5: leaderServes: "false" counts as yes: only no turns it off'],
+  });
+});
+
 test('a member follows what is about the ports for other servers', () => {
   const lines = 'quorumListenOnAllIPs=true\nmultiAddress.enabled=true\n';
   const { config, warnings } = parse(`${MEMBER}${lines}electionPortBindRetry=0\ncnxTimeout=100\n`);

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { JuteWriter, type ServerId, toServerId } from 'zookeeper-protocol-ts';
 import { FakeNetwork, FakeRunLog, type FakeStream } from '../connection/fake-network.fixture.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
@@ -135,6 +135,25 @@ describe('a server that has something to tell on the election port', () => {
       new ElectionConnections({ ...options, multiAddressEnabled }).send(ONE, Buffer.from(''));
       return network.open().written;
     };
+
+    it('dials again when a vote has had no answer for 1000 ms; a server with one address does not', () => {
+      const handlers = { onMessage: () => undefined, onUnreachable: () => undefined };
+      const both = [
+        connections,
+        new ElectionConnections({ ...surroundings(), ...handlers, self: TWO, ensemble: new Ensemble({ members }) }),
+      ];
+      for (const each of both) {
+        each.send(ONE, Buffer.from('vote'));
+        network.open();
+      }
+      const dial = vi.spyOn(network, 'dial');
+      const dials = [0, 999, 1].map((ms) => {
+        now += ms;
+        for (const each of both) each.send(ONE, Buffer.from('vote'));
+        return dial.mock.calls.length;
+      });
+      expect(dials).toEqual([0, 0, 1]);
+    });
 
     it('introduces itself with the first one, IPv6 in brackets', () => {
       expect(greetingOf(false).subarray(0, 30)).toEqual(introduction(2n, '[::1]:3002'));
