@@ -64,3 +64,11 @@ it('the example for tracing in docs/client.md prints a line for each request', a
     printed.mockRestore();
   }
 });
+
+it('the README names the versions of Node that can build the package', async () => {
+  // The bundler needs the newest Node of all build tools.
+  const [, old, recent] =
+    /^\^(\S+)\.0 \|\| >=(\S+)\.0$/.exec(JSON.parse(await read('node_modules/rolldown/package.json')).engines.node) ??
+    [];
+  expect((await read('README.md')).replaceAll('\n', ' ')).toContain(`Node ${old}+ or ${recent}+`);
+});

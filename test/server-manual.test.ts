@@ -90,6 +90,20 @@ it('batched replies leave as soon as they exceed their limit', () => {
   expect(write.mock.calls.map(([bytes]) => Math.floor(bytes.length / (max / 8)))).toEqual([8, 8, 4]);
 });
 
+it('one event takes its path times its watchers, before any of them is disconnected', () => {
+  const [path, outboundBytesMax] = [`/${'p'.repeat(100_000)}`, 500_000];
+  const machine = new MemoryMachine({ outboundBytesMax });
+  const watchers = Array.from({ length: 20 }, () => machine.join());
+  for (const watcher of watchers)
+    watcher.ask(operations.addWatch, { path: '/', mode: AddWatchMode.PERSISTENT_RECURSIVE });
+  const writer = machine.join();
+  for (const { stream } of watchers) stream.setReading(false);
+  writer.ask(operations.create, { path, data: null, acl: OPEN_ACL, flags: 0 });
+  machine.run();
+  for (const { stream } of watchers) expect(stream.queuedBytes / path.length).toBeCloseTo(1);
+  expect(watchers.filter(({ isClosed }) => !isClosed).length * path.length).toBeLessThan(outboundBytesMax);
+});
+
 it('a watch counts as many bytes as stated', () => {
   expect(WATCHED_PATH_BYTES).toBe(stated(/A watch counts as (\d+) bytes/));
 });

@@ -142,6 +142,13 @@ it('one server with a bad certificate is logged once, and the client uses anothe
   expect(lines.filter((line) => line.includes('expired on'))).toHaveLength(1);
 });
 
+it('ZooKeeper emits tlsFailure with the server and the error', async () => {
+  using proxy = await startProxy(expired);
+  await using zookeeper = new ZooKeeper({ connectString: proxy.address, tls });
+  const failure = await new Promise((resolve) => zookeeper.on('tlsFailure', (...args) => resolve(args)));
+  expect(failure).toEqual([proxy.address, expect.any(TlsError)]);
+});
+
 it('a running client reports a bad certificate once per outage, and recovers after its renewal', async () => {
   using proxy = await startProxy();
   const builder = CuratorFramework.builder().connectString(proxy.address).retryPolicy(new RetryNTimes(1, 1));
@@ -178,8 +185,10 @@ it('a client with TLS does not ask for the plain ports of the ensemble', async (
   using proxy = await startProxy();
   await using client = await connect(proxy.address, { tls });
   await client.sync('/');
-  const watches = await dial(server.port, '127.0.0.1').end('wchc').toArray();
-  expect(watches.join('')).not.toContain('/zookeeper/config');
+  const watches = async () => (await dial(server.port, '127.0.0.1').end('wchc').toArray()).join('');
+  expect(await watches()).not.toContain('/zookeeper/config');
+  await using _plain = await connect(server.connectString);
+  await expect.poll(watches).toContain('/zookeeper/config');
 });
 
 it.each([

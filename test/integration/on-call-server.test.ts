@@ -3,8 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, type TestContext, test } from 'vitest';
-import { connect } from 'zookeeper-client-ts';
-import { operations } from 'zookeeper-protocol-ts';
+import { connect, QuotaExceededError, ZooKeeper } from 'zookeeper-client-ts';
 import {
   parseZooCfg,
   type RunLogFields,
@@ -145,8 +144,8 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
   },
   'Watches are refused': async () => {
     const server = await start(['connectionWatchBytesMax=1']);
-    const { connection } = await RawConnection.withSession(server.address.port);
-    await connection.call(operations.exists, { path: '/jobs/17', watch: true });
+    await using zookeeper = new ZooKeeper({ connectString: server.connectString });
+    await expect(zookeeper.exists('/jobs/17', { watcher: () => undefined })).rejects.toThrow(QuotaExceededError);
     await untilLogged({ path: '/jobs/17', session: expect.stringMatching(/^0x/), limit: 'connectionWatchBytesMax' });
   },
 };
@@ -159,6 +158,12 @@ const patternOf = (line: string): RegExp =>
       .replace(/0x\w+|\d+/g, '\\w+')
       .replaceAll('…', '.*')}$`,
   );
+
+test("the probes for Kubernetes use the AdminServer's default port, which is open on all addresses", () => {
+  const { admin } = parseZooCfg('dataDir=/data\nclientPort=2181', { file: 'zoo.cfg' }).config;
+  expect(read('docs/on-call.md').match(/(?<=port: )\d+/g)).toEqual(Array(3).fill(String(admin?.port)));
+  expect(['::', '0.0.0.0']).toContain(admin?.host);
+});
 
 test('each symptom has an incident', () => {
   expect(symptoms.filter(({ lines }) => lines.length > 0).map(({ title }) => title)).toEqual(Object.keys(INCIDENTS));

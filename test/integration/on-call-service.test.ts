@@ -57,6 +57,8 @@ const incidents: Record<string, (scene: Scene) => Promise<void>> = {
   async 'Leadership moves again and again'(scene) {
     const { server, client } = await scene.real();
     await new LeaderLatch(client, '/master', { id: 'host-7' }).start().leadership();
+    const [lowest] = (await client.zookeeper.getChildren('/master')).children;
+    expect(String((await client.getData(`/master/${lowest}`)).data)).toBe('host-7');
     server.dropConnections();
   },
   async 'Nobody leads'(scene) {

@@ -82,6 +82,20 @@ it.each([
   },
 );
 
+it('allowFailedClients keeps a failed client without an identity, unless SASL is required', async () => {
+  const failOn = async ({ port }: TestingServer) => {
+    const { connection } = await RawConnection.withSession(port);
+    for (const token of ['', 'wrong']) await connection.call(operations.sasl, { token: Buffer.from(token) });
+    return connection;
+  };
+  const lenient = { sasl: { ...sasl, allowFailedClients: true } };
+  await using server = await start(lenient);
+  const create = { path: '/a', data: null, acl: CREATOR_ALL_ACL, flags: 0 };
+  expect(await (await failOn(server)).call(operations.create, create)).toMatchObject({ err: ErrorCode.INVALID_ACL });
+  await using strict = await start({ ...lenient, ...REQUIRED, clock: new TestingClock() });
+  await (await failOn(strict)).closed;
+});
+
 it('names a wrong option, and not its value', async () => {
   await using server = await start();
   for (const wrong of [

@@ -186,6 +186,12 @@ describe('the secure port', () => {
     expect(await ended).toBe('');
   });
 
+  it('summarizes repeated refusals', async () => {
+    const { secure, log } = await start();
+    const refuseSome = () => Promise.all([1, 2].map(() => ask(secure))).then(() => log.join('\n'));
+    await expect.poll(refuseSome, { ...PATIENCE, interval: 200 }).toMatch(/plain text .*; \d+ others before it/);
+  });
+
   it('does not count a TCP health check as a failure', async () => {
     const { secure, counts } = await start();
     await once(net.connect(secure, HOST).end().resume(), 'close');
@@ -228,6 +234,12 @@ it('the option tls secures clientPort; ACLs name certificates, and the super use
   await owner.addAuth('x509', Buffer.alloc(0));
   for (const client of [owner, admin]) expect((await client.getData('/mine')).data.length).toBe(data.length);
   await expect(other.getData('/mine')).rejects.toMatchObject({ code: 'NO_AUTH' });
+  await owner.create('/mine/child');
+  await other.setData('/mine/child', 'inherits no ACL');
+  for (const id of ['O=Acme,CN=a', 'CN=a, O=Acme']) {
+    await other.create(`/${id}`, only(id));
+    await expect(other.getData(`/${id}`)).rejects.toMatchObject({ code: 'NO_AUTH' });
+  }
   await expect(owner.create('/bad', only('alice'))).rejects.toMatchObject({ code: 'INVALID_ACL' });
   expect(await ask(server.address.port, 'srvr')).toBe('');
 });
@@ -243,6 +255,20 @@ describe('the stores', () => {
     ['ssl.enabledProtocols=TLSv9', /ssl.enabledProtocols/],
   ])('%s stops the start', async (line, message) => {
     await expect(start([line])).rejects.toMatchObject({ code: 'CONFIG', message: expect.stringMatching(message) });
+  });
+
+  it('are loaded before any port opens', async () => {
+    const listen = vi.spyOn(net.Server.prototype, 'listen');
+    onTestFinished(() => listen.mockRestore());
+    const ports = () => listen.mock.calls.filter(([at]) => typeof at === 'number' || Object(at).port !== undefined);
+    const admin = ['admin.enableServer=true', 'admin.serverPort=0', `admin.serverAddress=${HOST}`];
+    const ofAdmin = [...admin, 'admin.forceHttps=true', 'ssl.quorum.keyStore.location=/no/such.pem'];
+    for (const lines of [[...admin, 'ssl.trustStore.location=/no/such.pem'], ofAdmin]) {
+      await expect(start(lines)).rejects.toThrow('/no/such.pem');
+    }
+    expect(ports()).toEqual([]);
+    await start(admin);
+    expect(ports()).toHaveLength(3);
   });
 
   it('are reloaded by themselves; a broken one changes nothing, and open connections stay', async () => {
@@ -340,6 +366,22 @@ it('a member with sslQuorum and one without it both log what is wrong', async ()
   await plain.logs('the peer speaks TLS, here sslQuorum is off');
   await secure.logs(/server 1 can't be reached .* sslQuorum or portUnification/);
   await secure.logs('plain text on the TLS port from 127.0.0.1: set sslQuorum there');
+});
+
+it("a certificate of the clients' authority opens neither port between servers", async () => {
+  const [quorum = 0, election = 0] = await freePorts(2);
+  const client = new CertificateAuthority({ name: 'Clients' }).issue({ subject: 'CN=app', hosts: [HOST] });
+  const member = [`server.1=${HOST}:${quorum}:${election}`, 'standaloneEnabled=false', 'sslQuorum=true'];
+  const { secure, logs, counts } = await start([...member, ...writeStores(folder, 'ssl.quorum', ofServer)], {
+    own: { ...ofServer, ca: client.ca },
+  });
+  expect(await Promise.all([secure, quorum, election].map((port) => askOverTls(port, client)))).toEqual([
+    'imok',
+    '',
+    '',
+  ]);
+  await logs('"CN=app" of 127.0.0.1 is not trusted');
+  await counts('auth_failed_count', 2);
 });
 
 it('zkserver runs with only a secure port: it reports its status, survives SIGHUP, and stops cleanly', async () => {

@@ -8,8 +8,16 @@ import * as conventions from '@opentelemetry/semantic-conventions';
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect, ErrorCode } from 'zookeeper-client-ts';
-import { DistributedQueue, InterProcessMutex, LeaderLatch, string } from 'zookeeper-recipes-ts';
-import { collectMetrics as collectIntoMeter, collectSpans } from 'zookeeper-recipes-ts/opentelemetry';
+import {
+  DistributedQueue,
+  InterProcessMutex,
+  InterProcessSemaphoreV2,
+  json,
+  LeaderLatch,
+  string,
+  withTrace,
+} from 'zookeeper-recipes-ts';
+import { collectMetrics as collectIntoMeter, collectSpans, tracedSerializer } from 'zookeeper-recipes-ts/opentelemetry';
 import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { FakeServer } from '../../client/src/operations/fake-server.fixture.ts';
@@ -112,6 +120,47 @@ it.each([
   );
   const found = await series('zookeeper_ownership_duration_seconds_count');
   expect([found.length, found.at(-1)]).toEqual([count, last]);
+});
+
+it('locks, elections and queues have 100 labels each', async () => {
+  const { series } = withMetrics();
+  const { client } = await started();
+  const useAll = async (id: number) => {
+    await new InterProcessMutex(client, `/lock${id}`).using(() => id);
+    await using latch = new LeaderLatch(client, `/election${id}`).start();
+    await latch.leadership();
+    const item = { recipe: 'DistributedQueue', path: `/queue${id}`, item: 'queue-0' };
+    for (const end of ['start', 'end']) channel(`zookeeper:queue-item:${end}`).publish(item);
+  };
+  await Promise.all(Array.from({ length: 102 }, (_, id) => useAll(id)));
+  const owned = 'zookeeper_ownership_duration_seconds_count';
+  for (const name of [
+    `${owned}{kind="lock"`,
+    `${owned}{kind="leadership"`,
+    'zookeeper_queue_item_duration_seconds_count',
+  ]) {
+    const found = await series(name);
+    expect([found.length, found.at(-1)]).toEqual([101, expect.stringMatching(/path="other".* 2$/)]);
+  }
+});
+
+it('all clients count, without their namespaces; a lease is a lock, and is logged at debug', async () => {
+  const { series } = withMetrics();
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  for (const namespace of ['a', 'b']) {
+    const { client } = await started({ namespace, logger });
+    await (await new InterProcessSemaphoreV2(client, '/pool', 2).acquire()).release();
+  }
+  expect(await series('zookeeper_ownership_duration_seconds_count')).toContain('{kind="lock",path="/pool"} 2');
+  expect(logger.debug.mock.calls.join()).toMatch(/won lock .*released lock /);
+  expect([...logger.info.mock.calls, ...logger.warn.mock.calls].join()).not.toContain('/pool');
+});
+
+it('tracedSerializer reads plain items, but the plain serializer does not read traced ones', () => {
+  const [plain, traced] = [json(), tracedSerializer(json())];
+  const item = withTrace(plain, () => ({ traceparent: '00' })).serialize(17);
+  expect([traced.deserialize(plain.serialize(17)), traced.deserialize(item)]).toEqual([17, 17]);
+  expect(() => plain.deserialize(item)).toThrow();
 });
 
 it('a queue shows its depth, and an item that fails', async () => {

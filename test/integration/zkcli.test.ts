@@ -114,6 +114,20 @@ describe('one command', () => {
     }
   });
 
+  it('ends with 2 at an unknown security setting', async ({ onTestFinished }) => {
+    const folder = await mkdtemp(join(tmpdir(), 'zkcli-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    await writeFile(join(folder, 'client.properties'), 'zookeeper.ssl.unknown=1');
+    const { ended, said, child } = start(
+      '-server',
+      server.connectString,
+      '-client-configuration',
+      join(folder, 'client.properties'),
+    );
+    child.stdin.end();
+    expect([await ended, said.err]).toEqual([2, expect.stringContaining('zookeeper.ssl.unknown is not supported')]);
+  });
+
   it('says why when there is no server, at once or when it has waited long enough', async () => {
     for (const words of [[], ['-waitforconnection', '-timeout', '200']]) {
       const { ended, said, child } = start('-server', '127.0.0.1:1', ...words, 'get', '/x');

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { OPEN_ACL, operations } from 'zookeeper-protocol-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { freePort } from './free-ports.fixture.ts';
 import { RawConnection } from './raw-connection.ts';
@@ -246,4 +247,28 @@ it('writes its run log as JSON with ZOO_LOG_FORMAT=json', async () => {
     client: expect.stringContaining('127.0.0.1'),
     msg: expect.stringContaining('established'),
   });
+});
+
+it("with Windows' signals, stop kills the server, which loses no acknowledged write", async () => {
+  // As Node on Windows: SIGTERM kills, and SIGCONT is unknown.
+  const likeWindows = `Object.defineProperty(process, 'platform', { value: 'win32' });
+    const { kill } = process;
+    process.kill = (pid, signal) => kill(pid, { SIGTERM: 'SIGKILL', SIGCONT: 'unknown' }[signal] ?? signal);`;
+  writeFileSync(join(folder, 'windows.cjs'), likeWindows);
+  const env = { NODE_OPTIONS: `--require ${join(folder, 'windows.cjs')}` };
+  const { file, port, pidFile } = await configure('data');
+  expect(await zkserver(['start', file], env)).toMatchObject({ code: 0 });
+  pidIn(pidFile);
+  const { connection } = await RawConnection.withSession(port);
+  await connection.call(operations.create, { path: '/kept', data: null, acl: OPEN_ACL, flags: 0 });
+  expect(await zkserver(['stop', file], env)).toMatchObject({ code: 0, output: expect.stringContaining('STOPPED') });
+  await connection.closed;
+  expect(existsSync(pidFile)).toBe(false);
+  await using again = await ZooKeeperServer.start({
+    dataDir: join(folder, 'data'),
+    clientPort: 0,
+    clientPortAddress: '127.0.0.1',
+  });
+  const reader = await RawConnection.withSession(again.address.port);
+  expect(await reader.connection.call(operations.exists, { path: '/kept', watch: false })).toMatchObject({ err: 0 });
 });

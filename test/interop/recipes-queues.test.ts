@@ -1,5 +1,5 @@
 /** Queues with Java Curator on the same paths of a real Apache ZooKeeper: what one puts the other consumes, in the same order, and once. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type CuratorFramework, connect, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import {
   DistributedDelayQueue,
@@ -58,6 +58,20 @@ describe.skipIf(missing !== undefined)('with Java Curator on the same path', () 
   });
   afterEach(async () => {
     await Promise.all(peers.splice(0).map((peer) => peer[Symbol.asyncDispose]()));
+  });
+
+  it("our consumer reads a list of more than 1 MiB; Java's needs a higher jute.maxbuffer", async () => {
+    const queue = new SimpleDistributedQueue(client, '/long');
+    for (const item of ['a', 'b']) await queue.offer(Buffer.from(item));
+    // A few long names stand for many items. They sort last.
+    for (const digit of '89') await client.create(`/long/qn-${digit.repeat(530_000)}`);
+    const limited = startPeer('simplequeue', 'take', '/long', '1');
+    while (!(await limited.line('STATE')).details.includes('SUSPENDED'));
+    await limited[Symbol.asyncDispose]();
+    expect(String(await queue.take())).toBe('a');
+    vi.stubEnv('JDK_JAVA_OPTIONS', '-Djute.maxbuffer=2000000');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(await items(startPeer('simplequeue', 'take', '/long', '1'), 1)).toEqual(['b']);
   });
 
   it('DistributedQueue: what we put Java consumes in its order, and the other way round', async () => {

@@ -8,10 +8,12 @@ import {
   GroupMember,
   makeServiceInstance,
   PathChildrenCache,
+  PersistentNode,
   ServiceDiscovery,
   string,
   TreeCache,
 } from 'zookeeper-recipes-ts';
+import { FakeServer } from '../../client/src/operations/fake-server.fixture.ts';
 import type { MessageFault } from '../simulator/message-faults.ts';
 import { startServer } from '../simulator/start-server.ts';
 import { connected } from './clients.fixture.ts';
@@ -38,6 +40,29 @@ describe('recipes', () => {
     expect(await run.perform(() => mine.next())).toMatchObject({ preValue: 1n });
     await expect(run.perform(() => mine.next())).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
   });
+
+  it.each([
+    { mode: 'PERSISTENT', isLost: true, stays: true },
+    { mode: 'PERSISTENT', isLost: false, stays: false },
+    { mode: 'EPHEMERAL', isLost: true, stays: false },
+  ] as const)(
+    'a $mode node is closed during its create; reply lost: $isLost, znode stays: $stays',
+    async ({ mode, isLost, stays }) => {
+      const server = new FakeServer();
+      const client = await connect(server.connectString, { ports: server.ports });
+      const node = new PersistentNode(client, '/node', { mode });
+      let closed: Promise<void> | undefined;
+      server.fate = ({ operation }) => {
+        if (!operation.startsWith('create') || closed !== undefined) return undefined;
+        closed = node.close();
+        return isLost ? 'lose reply' : undefined;
+      };
+      node.start();
+      await server.clock.advance(10_000);
+      await expect(closed).resolves.toBeUndefined();
+      expect((await client.checkExists('/node')) !== undefined).toBe(stays);
+    },
+  );
 
   it('caches never read what they leave out', async () => {
     const run = await connected();

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { bytes, type QueueDepthMessage, type QueueItemMessage, string, withTrace } from 'zookeeper-recipes-ts';
 import { connected } from './clients.fixture.ts';
-import { consumerOf, messagesOf, newQueue, next } from './queue.fixture.ts';
+import { consumerOf, messagesOf, newQueue, next, numbers } from './queue.fixture.ts';
 
 const trace = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01' };
 const traced = withTrace(string, () => trace);
@@ -60,6 +60,21 @@ it('publishes depth and age every 5 s while its consumer hangs, until it is clos
   await run.runFor(10_000);
   expect(depths.map(({ depth }) => depth)).toEqual([0, 2, 2, undefined]);
   expect(depths[1]?.oldestAt).toBeInstanceOf(Date);
+});
+
+it('measures a long queue less often', async () => {
+  const run = await connected();
+  const depths = messagesOf<QueueDepthMessage>('zookeeper:queue-depth');
+  const { queue } = newQueue(run.client);
+  await run.perform(() => run.client.create('/queue'));
+  await run.perform(() =>
+    Promise.all(numbers(8000).map(() => run.client.create('/queue/queue-', { mode: 'PERSISTENT_SEQUENTIAL' }))),
+  );
+  await run.perform(() => queue.put('job'));
+  await run.runFor(7000);
+  expect(depths).toHaveLength(1);
+  await run.runFor(2000);
+  expect(depths).toHaveLength(2);
 });
 
 it('does not measure its depth without a subscriber', async () => {

@@ -25,6 +25,8 @@ const SECURE = 'zookeeper.client.secure=true';
 const sections = `Client { a.DigestLoginModule required username="bob" password="hunter2"; };
   Kerberos { a.Krb5LoginModule required; };`;
 const JAAS = `java.security.auth.login.config=${write('jaas.conf', sections)}`;
+const PROVIDER = `zookeeper.sasl.gssProvider=${write('gss.mjs', 'export default { initiate() {} };')}`;
+const KERBEROS = [JAAS, PROVIDER, 'zookeeper.sasl.clientconfig=Kerberos'];
 
 it('the file adds to the JVM flags, and wins over them', async () => {
   const { key, cert, ca } = new CertificateAuthority().issue({ subject: 'CN=a' });
@@ -54,8 +56,7 @@ it('hostnameVerification=false leaves the check of the chain on', async () => {
 });
 
 it('Kerberos gets its provider from a module, and the principal from the properties', async () => {
-  const provider = `zookeeper.sasl.gssProvider=${write('gss.mjs', 'export default { initiate() {} };')}`;
-  const { sasl } = await read([JAAS, provider, 'zookeeper.sasl.clientconfig=Kerberos', 'zookeeper.server.realm=R']);
+  const { sasl } = await read([...KERBEROS, 'zookeeper.server.realm=R']);
   expect(sasl).toMatchObject({ mechanism: 'GSSAPI', serverPrincipal: 'zookeeper/_HOST@R' });
 });
 
@@ -77,6 +78,10 @@ it.each([
   ['did you mean zookeeper.client.secure?', ['client.secure=true']],
   ['did you mean zookeeper.ssl.keyStore.password?', [SECURE, 'zookeeper.ssl.keystore.password=hunter2']],
   [':2: zookeeper.ssl.ocsp is not supported', [SECURE, 'zookeeper.ssl.ocsp=true']],
+  ['ssl.crl is not supported', [SECURE, 'zookeeper.ssl.crl=true']],
+  ['ssl.allowReverseDnsLookup is not supported', [SECURE, 'zookeeper.ssl.allowReverseDnsLookup=true']],
+  ['canonicalize.hostname is not supported', [...KERBEROS, 'zookeeper.sasl.client.canonicalize.hostname=true']],
+  ['zookeeper.sasl.unknown is not supported', ['zookeeper.sasl.unknown=1']],
   ['context.supplier.class is not supported', [SECURE, 'zookeeper.ssl.context.supplier.class=A']],
   ['zookeeper.ssl.protocol must include', [SECURE, 'zookeeper.ssl.protocol=TLSv1']],
   ['gssProvider must name a module', [JAAS, 'zookeeper.sasl.clientconfig=Kerberos']],

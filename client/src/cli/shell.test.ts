@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode } from 'zookeeper-protocol-ts';
 import { VERSION } from './commands/version.ts';
 import { ShellUnderTest } from './shell.fixture.ts';
@@ -322,4 +322,30 @@ describe('a command that works on a whole tree', () => {
     test.server.fate = ({ path }) => (path === '/a/b' ? ErrorCode.NO_AUTH : undefined);
     expect(await test.type('ls -R /a')).toEqual({ out: [], err: ['Insufficient permission : /a/b'] });
   });
+});
+
+it('limits a reply to 256 MiB', async () => {
+  const mib = 1024 * 1024;
+  const zkcli = await new ShellUnderTest().connected();
+  const { server } = zkcli;
+  const { transport } = server.ports;
+  const connect = transport.connect.bind(transport);
+  let isInflating = false;
+  // Pads the next reply, so that no test has to hold such a znode.
+  vi.spyOn(transport, 'connect').mockImplementation((address, handler) =>
+    connect(address, {
+      ...handler,
+      onBytes: (bytes) => {
+        if (!isInflating) return handler.onBytes(bytes);
+        isInflating = false;
+        const start = Buffer.concat([bytes], mib + 5);
+        start.writeInt32BE(256 * mib + 1);
+        for (const chunk of [start, ...Array(255).fill(Buffer.alloc(mib))]) handler.onBytes(chunk);
+      },
+    }),
+  );
+  server.dropConnections();
+  await server.clock.advance(3000);
+  isInflating = true;
+  expect((await zkcli.type('ls /')).err.join()).toContain(`at most ${256 * mib} are accepted`);
 });

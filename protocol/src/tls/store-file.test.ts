@@ -22,6 +22,7 @@ function store(name: string, contents: Buffer | string = bytesOf(name)): StoreFi
 
 const authority = new CertificateAuthority().intermediate('Issuing CA');
 const { key, cert, ca } = authority.issue({ subject: 'CN=a' });
+const second = authority.issue({ subject: 'CN=b' });
 const encrypted = createPrivateKey(key).export({
   type: 'pkcs8',
   format: 'pem',
@@ -64,6 +65,7 @@ describe('stores that keytool wrote', { timeout: 120_000 }, () => {
 
 it.each([
   ['the key last', cert + key],
+  ['a second key, which is not used', second.cert + key + second.key + cert],
   ['the issuer first', authority.cert + key + cert],
   ['an encrypted key', encrypted + cert],
   ['a traditional key', createPrivateKey(key).export({ type: 'sec1', format: 'pem' }) + cert],

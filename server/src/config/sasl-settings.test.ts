@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { toClientMechanism } from 'zookeeper-protocol-ts';
+import { systemHash } from '../node/system-hash.ts';
 import { completeConfig } from './config.ts';
+import { saslEnvironment } from './sasl-config.ts';
 import { parseZooCfg, type ZooCfgOptions } from './zoo-cfg.ts';
 
 const DIGEST = `Server { M required user_bob="b"; }; Other { M required user_eve="e" username=eve password=e; };
@@ -27,6 +30,10 @@ test.each([
     { sasl: { superUsers: ['a', 'b'], allowFailedClients: true } },
   ],
   ['sasl.serverconfig=Other SASLAuthenticationProvider.superPassword=s', { sasl: { users: { eve: 'e', super: 's' } } }],
+  [
+    'quorum.auth.enableSasl=true quorum.auth.server.saslLoginContext=Other',
+    { quorumSasl: { accounts: { users: { eve: 'e' } } } },
+  ],
   ['letAnySaslUserDoX=all', { anySaslUserId: 'all' }],
   [
     'quorum.auth.enableSasl=true',
@@ -73,6 +80,24 @@ test('shortens principals only where it knows the local realm', () => {
   });
   expect(() => parse(line, kerberos('zk/a'), { gssProvider })).toThrow('needs the local realm');
   expect(() => parse('security.auth_to_local=RULE:[1:$1]', kerberos('zk'), { gssProvider })).toThrow('only DEFAULT');
+});
+
+test.each([
+  ['', 'zkquorum/localhost'],
+  ['quorum.auth.kerberos.servicePrincipal=zk/_HOST', 'zk/zk2'],
+])('with "%s", a member asks for a ticket for %s', async (line, principal) => {
+  const initiate = vi.fn((_principal: string) => ({
+    step: () => ({ complete: false }),
+    wrap: vi.fn(),
+    unwrap: vi.fn(),
+  }));
+  const jaas = ['QuorumServer', 'QuorumLearner'].map((name) => kerberos('zk/a@R').replace('Server', name)).join('');
+  const lines = `quorum.auth.enableSasl=true quorum.auth.learnerRequireSasl=true ${line}`;
+  const { config } = parse(lines, jaas, { gssProvider: { ...gssProvider, initiate } });
+  const credentials = config.quorumSasl?.credentials ?? expect.unreachable();
+  const environment = saslEnvironment('quorum', { hash: systemHash, random: { next: vi.fn(), bytes: vi.fn() } });
+  await toClientMechanism(credentials, environment).initiate({ host: 'zk2' }).step(new Uint8Array());
+  expect(initiate.mock.lastCall?.[0]).toBe(principal);
 });
 
 const accounts = { mechanism: 'DIGEST-MD5', users: {} };

@@ -107,3 +107,12 @@ it.each<[object, string]>([
 ])('refuses the options %j', (options, problem) => {
   expect(() => completeConfig({ dataDir: '/d', clientPort: 0, ...options })).toThrow(problem);
 });
+
+const METRICS = `${PROMETHEUS} metricsProvider.httpsPort=1 ${stores('metricsProvider.ssl')} metricsProvider.ssl.need.client.auth=false`;
+it.each<[string, object]>([
+  [`ssl.protocol=TLSv1.3 ssl.enabledProtocols=TLSv1.2 ${SECURE}`, { tls: { enabledProtocols: ['TLSv1.2'] } }],
+  [`sslQuorumReloadCertFiles=false ${MEMBER} sslQuorum=true ${stores('ssl.quorum')}`, { quorumTls: { reload: false } }],
+  [`X509AuthenticationProvider.superUser=CN=a\\\\,b ${SECURE}`, { x509SuperUser: 'CN=a\\,b' }],
+  [METRICS, { prometheus: { tls: { clientAuth: 'want' } } }],
+  [`metricsProvider.ssl.want.client.auth=false ${METRICS}`, { prometheus: { tls: { clientAuth: 'none' } } }],
+])('follows %s', (lines, config) => expect(parse(lines).config).toMatchObject(config));
