@@ -3,6 +3,7 @@ export type { AuthenticationConfig, ClientSaslConfig, QuorumSaslConfig } from '.
 export type { ServerTlsOptions, TlsConfig, TlsStore } from './config/tls-options.ts';
 export { InvariantError } from './invariant.ts';
 export { AdminServerError } from './node/admin-http.ts';
+export type { HttpHandler, HttpVisitor, RelayedConnection, RelayHandler } from './node/http/http-handler.ts';
 export { parseZooCfg } from './node/parse-zoo-cfg.ts';
 export { type ServerAddress, ZooKeeperServer, type ZooKeeperServerOptions } from './node/zookeeper-server.ts';
 export type {

@@ -30,6 +30,11 @@ export interface TcpNetworkOptions {
   readonly tls?: TlsContexts | undefined;
 }
 
+interface Listener {
+  readonly bound: Address;
+  readonly handler: ListenHandler;
+}
+
 /**
  * The {@link Network} over TCP. If a name has several addresses, it listens on the first usable one, IPv4 before IPv6
  * as in Java. When dialling, it tries them in order.
@@ -39,12 +44,19 @@ export class TcpNetwork implements Network {
   readonly #keepAlive: boolean;
   readonly #dialMsMax: Millis;
   readonly #tls: TlsContexts | undefined;
+  readonly #listeners = new Map<net.Server, Listener>();
 
   constructor({ backlog, keepAlive = false, dialMsMax = 5000, tls }: TcpNetworkOptions = {}) {
     this.#backlog = backlog === -1 ? undefined : backlog;
     this.#keepAlive = keepAlive;
     this.#dialMsMax = dialMsMax;
     this.#tls = tls;
+  }
+
+  /** Undefined unless exactly one listener has this port. */
+  listenerOn(port: number | undefined): Listener | undefined {
+    const found = [...this.#listeners.values()].filter(({ bound }) => bound.port === port);
+    return found.length === 1 ? found[0] : undefined;
   }
 
   listen(address: Address, handler: ListenHandler): Closeable {
@@ -61,7 +73,9 @@ export class TcpNetwork implements Network {
       holdProcess(server);
       if (state !== 'starting') return;
       state = 'listening';
-      handler.onListening(boundAddress(server, address));
+      const bound = boundAddress(server, address);
+      this.#listeners.set(server, { bound, handler });
+      handler.onListening(bound);
     });
     const context = handler.tls && this.#tls?.get(handler.tls.context);
     server.on('connection', (socket) => {
@@ -94,6 +108,7 @@ export class TcpNetwork implements Network {
       close: () => {
         if (state === 'ended') return;
         state = 'ended';
+        this.#listeners.delete(server);
         server.close();
       },
     };
@@ -191,7 +206,8 @@ export const remoteOf = ({ remoteAddress: host, remotePort: port }: net.Socket):
   host === undefined || port === undefined ? undefined : { host: withoutMapping(host), port };
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */
-const withoutMapping = (host: string): string => (/^::ffff:\d+\./.test(host) ? host.slice('::ffff:'.length) : host);
+export const withoutMapping = (host: string): string =>
+  /^::ffff:\d+\./.test(host) ? host.slice('::ffff:'.length) : host;
 
 /** How long a closed stream may stall, and how long it waits for the client after all bytes are sent. */
 const LINGER_MS = 2000;

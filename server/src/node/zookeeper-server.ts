@@ -18,6 +18,9 @@ import {
 import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
+import type { HttpHandler } from './http/http-handler.ts';
+import { isLoopback } from './http/relay.ts';
+import { HttpHandlers } from './http-handlers.ts';
 import { withoutFailures } from './run-log.ts';
 import { RunningCore } from './running-core.ts';
 import { systemHash } from './system-hash.ts';
@@ -32,14 +35,14 @@ export type ZooKeeperServerOptions = Omit<ServerConfigOptions, 'clientPort'> &
   Partial<Pick<ServerConfig, 'clientPort'>> & {
     /** Receives the server's log lines. Default: they are discarded. */
     readonly runLog?: RunLog;
+    /** More pages on the AdminServer's port. They have no effect without `admin`. Default: none. */
+    readonly httpHandlers?: readonly HttpHandler[] | undefined;
   };
 
 /** Where a server listens. */
 export type ServerAddress = Address;
 
 const textOf = ({ host, port }: Address): string => `${host}:${port}`;
-
-const isLoopback = ({ host }: Address): boolean => /^((::ffff:)?127\.|::1$)/.test(host);
 
 const openAdminWarning = ({ port }: Address): string =>
   `the AdminServer's port ${port} is open to other machines, without a login: it shows settings, sessions and paths. ` +
@@ -62,6 +65,7 @@ export class ZooKeeperServer implements AsyncDisposable {
   /** Resolves when the server has stopped by itself, with the reason: its disk failed, or an invariant is broken. */
   readonly failed: Promise<Error>;
   #admin: HttpEndpoint | undefined;
+  #handlers: HttpHandlers | undefined;
   #prometheus: HttpEndpoint | undefined;
   #securePrometheus: HttpEndpoint | undefined;
   #backups: BackupHttp | undefined;
@@ -95,10 +99,10 @@ export class ZooKeeperServer implements AsyncDisposable {
    */
   static async start(given: ZooKeeperServerOptions): Promise<ZooKeeperServer> {
     warnOfUnknownOptions('ZooKeeperServer.start(options)', given, {
-      names: SERVER_OPTIONS,
+      names: new Set([...SERVER_OPTIONS, 'httpHandlers']),
       start: ZooKeeperServer.start,
     });
-    const { runLog: givenLog = SILENT, ...options } = given;
+    const { runLog: givenLog = SILENT, httpHandlers = [], ...options } = given;
     const runLog = withoutFailures(givenLog);
     const config = completeConfig({ ...options, clientPort: options.clientPort ?? 2181 });
     let reportFailure: (error: Error) => void = () => undefined;
@@ -107,14 +111,15 @@ export class ZooKeeperServer implements AsyncDisposable {
     });
     const tls = await TlsContexts.load(config, runLog);
     const folders = await DataFolders.open(config, runLog);
+    const network = new TcpNetwork({
+      backlog: config.listenBacklog,
+      keepAlive: config.clientTcpKeepAlive,
+      dialMsMax: config.cnxTimeoutMs,
+      tls,
+    });
     const core = new RunningCore({
       config,
-      network: new TcpNetwork({
-        backlog: config.listenBacklog,
-        keepAlive: config.clientTcpKeepAlive,
-        dialMsMax: config.cnxTimeoutMs,
-        tls,
-      }),
+      network,
       folders,
       gzip: nodeGzip,
       random: new SystemRandom(),
@@ -141,6 +146,10 @@ export class ZooKeeperServer implements AsyncDisposable {
     if (config.auditEnabled) started.#audit = new AuditLog({ runLog, machine: core.server.view().machine });
     started.#audit?.write({ operation: 'serverStart', result: 'success' });
     try {
+      if (httpHandlers.length > 0) {
+        const server = { connectString: started.connectString, network, runLog, view: () => core.server.view() };
+        started.#handlers = new HttpHandlers(httpHandlers, server);
+      }
       await started.#startEndpoints(config, runLog);
     } catch (error) {
       await started.close();
@@ -165,9 +174,12 @@ export class ZooKeeperServer implements AsyncDisposable {
           subjects: this.#subjects,
         });
         this.#backups = backups;
-        const intercept: Intercept = (request, response) => backups.take(request, response);
+        const intercept: Intercept = (request, response) =>
+          backups.take(request, response) || this.#handlers?.take(request, response) === true;
         this.#admin = await startAdminServer(admin, view, https, intercept);
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
+        for (const path of this.#handlers?.paths ?? [])
+          runLog.info(`port ${this.#admin.address.port} also serves ${path}/`);
         if (!hasLogin && !isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
         // The member matters more than its AdminServer. Another member on this machine may be using the port.
@@ -244,6 +256,7 @@ export class ZooKeeperServer implements AsyncDisposable {
   async #close(): Promise<void> {
     try {
       if (this.#backups !== undefined) await this.#backups.close();
+      if (this.#handlers !== undefined) await this.#handlers.close();
       await this.#core.close();
       this.#audit?.write({ operation: 'serverStop', result: 'invoked' });
     } finally {

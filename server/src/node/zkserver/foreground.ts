@@ -5,6 +5,7 @@ import { PeerPortError } from '../../quorum/quorum-driver.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { AdminServerError } from '../admin-http.ts';
 import { versionFolder } from '../data-folders.ts';
+import type { HttpHandler } from '../http/http-handler.ts';
 import { TextRunLog } from '../run-log.ts';
 import { standardError } from '../run-log-output.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
@@ -16,7 +17,10 @@ import { readZooCfg } from './zoo-cfg-file.ts';
 const WITHOUT_FILE: ServerConfigOptions = { dataDir: 'zookeeper-data', clientPort: 2181 };
 
 /** Serves until the process is asked to end, or the server fails. @returns the exit code */
-export async function startForeground(file: string | undefined): Promise<number> {
+export async function startForeground(
+  file: string | undefined,
+  httpHandlers?: readonly HttpHandler[],
+): Promise<number> {
   const zooCfg = file === undefined ? undefined : await readZooCfg(file);
   const config = zooCfg?.config;
   const myid = config?.ensemble === undefined ? undefined : config.serverId;
@@ -27,7 +31,10 @@ export async function startForeground(file: string | undefined): Promise<number>
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;
   try {
-    server = await Promise.race([ZooKeeperServer.start({ ...(config ?? WITHOUT_FILE), runLog }), interruption]);
+    server = await Promise.race([
+      ZooKeeperServer.start({ ...(config ?? WITHOUT_FILE), runLog, httpHandlers }),
+      interruption,
+    ]);
   } catch (error) {
     const reason = placed(error, zooCfg);
     console.error(reason);

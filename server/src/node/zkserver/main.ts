@@ -1,6 +1,7 @@
 import { toError } from 'zookeeper-protocol-ts';
 import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
+import type { HttpHandler } from '../http/http-handler.ts';
 import { cleanup } from './cleanup.ts';
 import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
@@ -31,7 +32,7 @@ const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version'
 const HELP: ReadonlySet<string> = new Set(['help', '--help', '-help', '-h', '-?']);
 
 /** Runs a command. @returns the exit code */
-export async function main(words: readonly string[]): Promise<number> {
+export async function main(words: readonly string[], httpHandlers?: readonly HttpHandler[]): Promise<number> {
   // A server is started or stopped whether its messages can be written or not.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const [command = '', file, ...rest] = words;
@@ -49,7 +50,7 @@ export async function main(words: readonly string[]): Promise<number> {
       console.log(USAGE);
       return ExitCode.OK;
     }
-    if (rest.length === 0 && command === 'start-foreground') return await startForeground(file);
+    if (rest.length === 0 && command === 'start-foreground') return await startForeground(file, httpHandlers);
     const run = ON_A_FILE.get(command);
     if (run !== undefined && file !== undefined && rest.length === 0) {
       console.error(`Using config: ${file}`);
