@@ -547,18 +547,22 @@ export class FrameworkConnection {
     timeoutMs,
     signal,
     isOwnLimit = false,
+    needsQuorum = false,
   }: {
     timeoutMs?: number | undefined;
     signal?: AbortSignal | undefined;
     /** Whether the client set this time limit, and not the program. See `Clock.limit`. */
     isOwnLimit?: boolean;
+    /** Whether to keep waiting while the server is read-only. */
+    needsQuorum?: boolean;
   }): Promise<boolean> {
     signal?.throwIfAborted();
-    if (this.connected) return true;
+    const isReady = () => this.connected && !(needsQuorum && this.#chart.state === 'READ_ONLY');
+    if (isReady()) return true;
     const start = (ms: number, run: () => void): Timer =>
       isOwnLimit ? this.clock.after(ms, run) : startLimit(this.clock, ms, run);
     return this.#interruptible(signal, (resolve) => {
-      const onConnected = () => resolve(true);
+      const onConnected = () => isReady() && resolve(true);
       this.#connectionWaiters.add(onConnected);
       const timer = timeoutMs === undefined ? undefined : start(timeoutMs, () => resolve(false));
       return () => {
@@ -592,7 +596,8 @@ export class FrameworkConnection {
 
   /** The error for a call that gets no connection. */
   connectionLoss(waitedMs: number): ConnectionLossError {
-    return new ConnectionLossError(`no connection to ${this.#connectString} within ${waitedMs} ms`, {
+    const what = this.#chart.state === 'READ_ONLY' ? 'no server with a quorum at' : 'no connection to';
+    return new ConnectionLossError(`${what} ${this.#connectString} within ${waitedMs} ms`, {
       failures: new Map(this.#handle?.connectFailures),
       cause: this.#authFailure,
     });
@@ -634,11 +639,12 @@ export class FrameworkConnection {
   async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
     const startedAt = this.clock.now();
     let attemptNumber = 0;
+    let needsQuorum = false;
     for (let retryCount = 0; ; retryCount++) {
       try {
         if (
-          !this.connected &&
-          !(await this.awaitConnection({ timeoutMs: this.connectionTimeoutMs, signal, isOwnLimit: true }))
+          (needsQuorum || !this.connected) &&
+          !(await this.awaitConnection({ timeoutMs: this.connectionTimeoutMs, signal, isOwnLimit: true, needsQuorum }))
         ) {
           throw this.connectionLoss(this.connectionTimeoutMs);
         }
@@ -647,7 +653,13 @@ export class FrameworkConnection {
           attempt(this.zookeeper, attemptNumber).then(resolve, reject);
           return () => undefined;
         });
-      } catch (error) {
+      } catch (cause) {
+        // An earlier attempt may have been applied, so a read-only server's refusal is not the outcome of the call.
+        const isUncertain = attemptNumber > 1 && hasCode(cause, 'NOT_READ_ONLY');
+        needsQuorum ||= isUncertain;
+        const error = isUncertain
+          ? new ConnectionLossError('connection lost, and the next server is read-only', { cause })
+          : cause;
         const elapsedMs = this.clock.now() - startedAt;
         const isGivenUp = signal?.aborted === true && error === signal.reason;
         const delayMs = isGivenUp ? undefined : this.#nextDelayMs({ retryCount, elapsedMs, error });
@@ -739,16 +751,17 @@ export class FrameworkConnection {
       await this.#retry(attempt, undefined);
     } catch (error) {
       if (isRetryable(error)) return false;
+      if (hasCode(error, 'NOT_READ_ONLY')) return false;
       if (this.#lifecycle !== 'STOPPED') this.reportError(error);
     }
     return true;
   }
 
-  /** Waits for the pause and then for a connection, regardless of the retry policy (CURATOR-209). */
+  /** Waits for the pause and then for a server with a quorum, regardless of the retry policy (CURATOR-209). */
   async #pauseBackground(): Promise<void> {
     try {
       await this.#sleep(BACKGROUND_PAUSE_MS);
-      await this.awaitConnection({});
+      await this.awaitConnection({ needsQuorum: true });
     } catch (error) {
       // Only closing the client interrupts this wait, and that is not an error.
       if (!hasCode(error, 'CLIENT_CLOSED')) throw error;

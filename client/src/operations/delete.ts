@@ -50,7 +50,8 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
     await scope.retry((zk) => deleteOnce(scope, zk, target, options, options.signal), options.signal);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
-    if (options.guaranteed && !isRefused(error)) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
+    const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY');
+    if (options.guaranteed && !isFinal) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
     throw error;
   }
 }

@@ -143,6 +143,16 @@ describe('handshake', () => {
     expect(session.leftover).toBe(former);
   });
 
+  test('a read-only server serves, although it hangs up on the former session', () => {
+    const former = { id: SESSION_ID, password: PASSWORD };
+    const { machine, session } = startSession({ former, canBeReadOnly: true });
+    machine.link.open();
+    machine.link.fail();
+    machine.link.accept({ readOnly: true });
+    expect(session.state).toBe('CONNECTED_READ_ONLY');
+    expect(session.leftover).toBe(former);
+  });
+
   test('a response cut into single bytes is one response', () => {
     const { machine, session } = startSession();
     machine.link.open();

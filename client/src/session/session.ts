@@ -362,13 +362,19 @@ export class Session {
       });
     }
     if (progress === 'closed') this.#former = undefined;
-    phase.link.connection.close();
-    this.#phase = this.#connect(phase.link.address, { closesFormer: false });
+    this.#connectWithoutFormer(phase.link);
+  }
+
+  #connectWithoutFormer(link: Link): void {
+    link.connection.close();
+    this.#phase = this.#connect(link.address, { closesFormer: false });
     this.#arm();
   }
 
   #onClose(link: Link, error: Error | undefined): void {
     if (!this.#isCurrent(link)) return;
+    // Apache's read-only server hangs up on a session of the ensemble, and still grants a new one.
+    if (this.#phase.kind === 'closingFormer' && this.#canBeReadOnly) return this.#connectWithoutFormer(link);
     const reason = CLOSED_BY_SERVER[this.#phase.kind] ?? 'closed by the server';
     // The TLS transport always supplies an error of its own here.
     const mayWantTls = this.#phase.kind === 'handshake' && this.#sessionId === NO_SESSION;
