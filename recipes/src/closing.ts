@@ -1,11 +1,12 @@
 /** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { canWrite } from './outage.ts';
 
-/** Resolves when `work` is done or the client is disconnected; the work then continues. `work` must not reject. */
+/** Resolves when `work` is done or the client can't write; the work then continues. `work` must not reject. */
 export function doneUnlessOffline(client: CuratorFramework, work: Promise<void> = Promise.resolve()): Promise<void> {
   return new Promise((resolve) => {
     const look = () => {
-      if (!client.connected) resolve();
+      if (!canWrite(client)) resolve();
     };
     const unsubscribe = client.on('state', look);
     look();

@@ -18,6 +18,7 @@ import {
   type Watcher,
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import { isOutage } from '../outage.ts';
 import { WakeUp } from '../wake-up.ts';
 
 /** The context of one check of the barrier. */
@@ -89,10 +90,12 @@ export function waitAtBarrier(
 
     async function lookOnce(): Promise<Seen | 'failed'> {
       try {
-        return await look({ signal, watcherFor });
+        const seen = await look({ signal, watcherFor });
+        // A retry may have reached a read-only server, whose tree can be of any age.
+        return client.state === 'READ_ONLY' ? 'wait' : seen;
       } catch (error) {
         signal.throwIfAborted();
-        if (isRetryable(error)) return 'failed';
+        if (isOutage(error)) return 'failed';
         throw error;
       }
     }

@@ -28,7 +28,6 @@ import {
   EventType,
   hasCode,
   isEphemeral,
-  isRetryable,
   isSequential,
   joinPath,
   NO_SESSION,
@@ -42,6 +41,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { doneUnlessOffline } from '../closing.ts';
+import { isOutage } from '../outage.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
 import { Waiters } from '../waiters.ts';
@@ -225,7 +225,7 @@ export class Registration<T> {
       return 'done';
     } catch (error) {
       this.#isDue = true;
-      if (isRetryable(error)) {
+      if (isOutage(error)) {
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
         return 'done';
       }

@@ -6,12 +6,12 @@ import {
   CreateMode,
   type CuratorFramework,
   EventType,
-  isRetryable,
   joinPath,
   nameOf,
   onAbort,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
+import { isOutage } from '../outage.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
 import { Contender } from '../ownership/contenders.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -138,7 +138,7 @@ export class LeaseTaker {
         }
       } catch (error) {
         signal.throwIfAborted();
-        if (!mayWait || !isRetryable(error)) throw error;
+        if (!mayWait || !isOutage(error)) throw error;
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       }
     }

@@ -222,6 +222,8 @@ export class Contender {
         ? await this.#join(view, signal)
         : await this.#lookFrom(this.#waiter, { view, signal, isSeen: false });
     } catch (error) {
+      // The create has waited for a connection, and got a read-only one.
+      if (hasCode(error, 'NOT_READ_ONLY')) return { kind: 'nothing', timeoutMs: PAUSE_MS };
       // The retry policy has given up, but our znode may survive: check again later.
       if (this.#znode === undefined || !isRetryable(error)) throw error;
       return { kind: 'nothing', timeoutMs: PAUSE_MS };

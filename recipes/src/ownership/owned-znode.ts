@@ -14,12 +14,12 @@ import {
   type CuratorFramework,
   EventType,
   hasCode,
-  isRetryable,
   type SessionId,
   type WatchedEvent,
   type ZnodeData,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { canWrite, isOutage } from '../outage.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 
 export interface OwnedZnodeOptions {
@@ -223,14 +223,14 @@ export async function deleteNowOrLater(client: CuratorFramework, path: string): 
   // Do not make the caller wait through an outage: the client finishes the deletion in the background.
   const offline = new AbortController();
   const onState = () => {
-    if (!client.connected) offline.abort(new ConnectionLossError(`not connected: ${path} is deleted later`));
+    if (!canWrite(client)) offline.abort(new ConnectionLossError(`not connected: ${path} is deleted later`));
   };
   const unsubscribe = client.on('state', onState);
   onState();
   try {
     await client.delete(path, { guaranteed: true, quietly: true, signal: offline.signal });
   } catch (error) {
-    if (!isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED')) throw error;
+    if (!isOutage(error) && !hasCode(error, 'CLIENT_CLOSED')) throw error;
   } finally {
     unsubscribe();
   }

@@ -23,6 +23,7 @@ import {
 import { checkTimeout } from '../acquire-timeout.ts';
 import { doneUnlessOffline } from '../closing.ts';
 import { startQueueItem } from '../diagnostics.ts';
+import { canWrite } from '../outage.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
@@ -346,7 +347,7 @@ export class ItemQueue<T> implements AsyncDisposable {
   /** The item exists only in memory. So this outlasts an outage, and the queue's `close`. */
   async #putBack(label: string, data: Uint8Array): Promise<void> {
     try {
-      if (!this.#client.connected) await this.#client.blockUntilConnected();
+      if (!canWrite(this.#client)) await this.#client.waitForState('CONNECTED');
       await this.#returns.put(`${ITEM_PREFIX}${label}`, data);
     } finally {
       if (this.#closed !== undefined) await this.#returns.release();

@@ -14,7 +14,6 @@ import {
   type CuratorFramework,
   checkSignalOption,
   hasCode,
-  isRetryable,
   joinPath,
   onAbort,
   shareClasses,
@@ -22,6 +21,7 @@ import {
 } from 'zookeeper-client-ts';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { doneUnlessOffline } from '../closing.ts';
+import { isOutage } from '../outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { WakeUp } from '../wake-up.ts';
@@ -262,7 +262,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     } catch (error) {
       if (hasCode(error, 'BAD_VERSION')) return;
       // An item that the servers refuse is skipped until the next list.
-      isGone = !isRetryable(error);
+      isGone = !isOutage(error);
       const [taker] = this.#takers;
       if (hasCode(error, 'NO_NODE')) view.onCollision(startedAt);
       else (taker?.reject ?? this.#report)(error);

@@ -40,6 +40,7 @@ import {
 import { doneUnlessOffline } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
+import { isOutage } from '../outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
@@ -286,7 +287,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       if (hasCode(error, 'CLIENT_CLOSED')) throw error;
       const { signal } = this.#closing;
       if (signal.aborted && error === signal.reason) return false;
-      if (isRetryable(error)) {
+      if (isOutage(error)) {
         await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
       } else {
         this.#waiters.reject(error);

@@ -15,11 +15,11 @@ import {
   checkOptions,
   hasCode,
   InvalidArgumentError,
-  isRetryable,
   joinPath,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts';
+import { isOutage } from '../outage.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
 import { WakeUp } from '../wake-up.ts';
@@ -160,7 +160,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     } catch (error) {
       const isOver = signal.aborted || hasCode(error, 'CLIENT_CLOSED');
       // A missing parent is being recreated. After a connection error, the next interval tries again.
-      if (isOver || hasCode(error, 'NO_NODE') || isRetryable(error)) return;
+      if (isOver || hasCode(error, 'NO_NODE') || isOutage(error)) return;
       this.#node.report(error);
     }
   }

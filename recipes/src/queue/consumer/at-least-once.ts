@@ -310,6 +310,11 @@ class ItemLock<T> {
         else await this.#ending.transaction(ops);
         return;
       } catch (error) {
+        if (hasCode(error, 'NOT_READ_ONLY')) {
+          // The lock may outlast the outage, and would block the item. The end of the session ends this wait.
+          await client.waitForState('CONNECTED');
+          continue;
+        }
         // Either our write succeeded and its reply was lost, or another client wrote new data, which is still untried.
         if (hasCode(error, 'BAD_VERSION')) return await this.#deleteOurs();
         if (!hasCode(error, 'NO_NODE')) throw error;

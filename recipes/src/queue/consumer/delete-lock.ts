@@ -1,4 +1,5 @@
-import { type CuratorFramework, isRetryable } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { isOutage } from '../../outage.ts';
 
 /** The pause between attempts while disconnected, in ms. */
 const PAUSE_MS = 1_000;
@@ -16,11 +17,13 @@ export async function deleteLock(
     const connection = new AbortController();
     const stopListening = client.zookeeper.on('session', () => connection.abort());
     try {
-      if (await isOurs()) await client.delete(path, { quietly: true, signal: connection.signal });
-      return;
+      if (await isOurs()) return await client.delete(path, { quietly: true, signal: connection.signal });
+      // A read-only server may never have seen our lock.
+      if (client.state !== 'READ_ONLY') return;
+      await client.waitForState('CONNECTED');
     } catch (error) {
       if (error === connection.signal.reason) continue;
-      if (!isRetryable(error)) throw error;
+      if (!isOutage(error)) throw error;
       await new Promise<void>((resolve) => client.clock.after(PAUSE_MS, resolve));
     } finally {
       stopListening();
