@@ -34,13 +34,18 @@ const LOCAL: Origin = { identities: [], isSuperuser: true };
  * A leader whose last zxid is 1/0, and a session on it.
  * @param options `proposalsMax`: its reign ends with that one
  */
-function leading({ frameBytesMax = 1000, txnBytesMax = 2000, proposalsMax = Number.POSITIVE_INFINITY } = {}) {
+function leading({
+  frameBytesMax = 1000,
+  txnBytesMax = 2000,
+  proposalsMax = Number.POSITIVE_INFINITY,
+  localSessionsEnabled = false,
+} = {}) {
   const stage = new SessionsStage();
   const { sessionId } = stage.join();
   const inputs: Input[] = [];
   let last = 0x1_0000_0000n;
   const proposals = new Proposals<Request>({
-    config: completeConfig({ dataDir: '/data', clientPort: 2181, frameBytesMax }),
+    config: completeConfig({ dataDir: '/data', clientPort: 2181, frameBytesMax, localSessionsEnabled }),
     ...{ clock: stage.clock, runLog: stage.runLog, database: stage.database, sessions: stage.sessions },
     ...{ refusals: new RateLimitedLog(stage.runLog), txnBytesMax },
     agreement: {
@@ -296,4 +301,26 @@ it('a sync is answered to whom it was asked by, in whatever order, once', () => 
   expect(proposals.onSyncCompleted(b)).toBe(second);
   expect(proposals.onSyncCompleted(a)).toBe(first);
   expect(() => proposals.onSyncCompleted(a)).toThrow(InvariantError);
+});
+
+it("with local sessions, a leader trusts a learner's unknown session, except for ephemerals and ended sessions", () => {
+  const { stage, sessionId: own, proposals, take } = leading({ localSessionsEnabled: true });
+  const [local, ended] = [toSessionId(2n << 56n), toSessionId(3n << 56n)];
+  stage.sessions.onClosed(ended);
+  for (const [sessionId, flags] of [
+    [local, 1],
+    [ended, 0],
+    [toSessionId(own + 1n), 0],
+    [local, 0],
+  ] as const) {
+    proposals.submit(
+      requestOf(operations.create, { path: '/a', data: null, acl: OPEN_ACL, flags }, { sessionId, origin: from(B) }),
+    );
+  }
+  expect(take().map(({ bytes }) => txn.read(new JuteReader(bytes)).body)).toMatchObject([
+    { err: ErrorCode.EPHEMERAL_ON_LOCAL_SESSION },
+    { err: ErrorCode.SESSION_EXPIRED },
+    { err: ErrorCode.SESSION_EXPIRED },
+    { path: '/a' },
+  ]);
 });
