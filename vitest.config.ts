@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
+import { MixedSequencer } from './test/mixed-sequencer.ts';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -32,8 +33,9 @@ const SEEDED = { setupFiles: ['test/property/seed.setup.ts'] };
 
 export default defineConfig({
   test: {
-    // Most of what the slow ones do is waiting: two cores have room for three of them.
-    maxWorkers: 3,
+    // The slow files mostly wait, so two cores have room for four of them.
+    maxWorkers: 4,
+    sequence: { sequencer: MixedSequencer },
     // What `--changed` can't see: tests read these files, and don't import them.
     forceRerunTriggers: [...configDefaults.forceRerunTriggers, '**/protocol/fixtures/**'],
     projects: [
@@ -48,7 +50,10 @@ export default defineConfig({
       ),
       project('property', ['test/property/**/*.test.ts'], { ...PATIENT, ...SEEDED }),
       // `test/*.test.ts` compare the text of sources and documents: any edit can fail them, so they are no quick feedback.
-      project('simulation', ['test/scenarios/**/*.test.ts', 'test/*.test.ts'], PATIENT),
+      project('simulation', ['test/scenarios/**/*.test.ts', 'test/*.test.ts'], {
+        ...PATIENT,
+        setupFiles: ['test/low-priority.setup.ts'],
+      }),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),
       project('interop', ['test/interop/**/*.test.ts'], PATIENT),
     ],
