@@ -112,6 +112,6 @@ async function run(seed: number): Promise<Marks> {
 }
 
 it('recipes keep their promises with read-only mode and local sessions', { timeout: SEEDS_TIMEOUT_MS }, async () => {
-  const covers = ['READ_ONLY', 'LOST', 'released while read-only', 'write OK', 'write NOT_READ_ONLY', 'upgraded'];
+  const covers = ['READ_ONLY', 'LOST', 'write OK', 'write NOT_READ_ONLY', 'upgraded'];
   await runSeeds({ name: 'recipes keep their promises', file: 'test/scenarios/modes.test.ts', covers, run, seeds: 10 });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ConnectionLossError, CreateMode, NotReadOnlyError, SessionExpiredError } from 'zookeeper-client-ts';
-import { DistributedBarrier, DistributedQueue, LeaderLatch, string } from 'zookeeper-recipes-ts';
+import { DistributedBarrier, DistributedQueue, InterProcessMutex, LeaderLatch, string } from 'zookeeper-recipes-ts';
 import { whyNotReady } from '../../server/src/admin/readiness.ts';
 import { constantPasswordOf } from '../../server/src/session/session-password.ts';
 import { codesOf, LOCAL, SESSION_MS, Stage, sessionOf, WITH_READ_ONLY } from './modes.fixture.ts';
@@ -193,6 +193,19 @@ describe('recipes on a read-only server', () => {
     stage.restart('s2');
     await stage.until(() => latch.hasLeadership);
     expect(client.state).toBe('RECONNECTED');
+  });
+
+  it('a released lock is free when the quorum is back, in the same session', async () => {
+    const stage = await start();
+    const client = await stage.connect('s1');
+    const acquire = () => new InterProcessMutex(client, '/lock').acquire();
+    const held = await stage.run(acquire);
+    await loseQuorum(stage);
+    await stage.until(() => client.state === 'READ_ONLY');
+    expect(held.signal.reason).toMatchObject({ reason: 'READ_ONLY' });
+    await stage.run(() => held.release());
+    stage.restart('s2');
+    expect((await stage.run(acquire)).sessionId).toBe(held.sessionId);
   });
 
   it('a barrier that this server has never seen holds', async () => {
