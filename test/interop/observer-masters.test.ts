@@ -3,7 +3,7 @@ import { appendFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { expectOneTree, Writers } from '../integration/ensemble-checks.fixture.ts';
+import { connectThrough, expectOneTree, Writers } from '../integration/ensemble-checks.fixture.ts';
 import { EnsembleOfProcesses, ours, type Runner, settingsWith } from '../integration/ensemble-processes.fixture.ts';
 import { freePort } from '../integration/free-ports.fixture.ts';
 import { askOverTls, exchange, HOST, ofServer, writeStores } from '../integration/tls.fixture.ts';
@@ -62,7 +62,7 @@ describe.skipIf(missing !== undefined)('observers write, sync and read', () => {
     await writeThroughObservers(ensemble);
   });
 
-  it.skipIf(lacksJavaTls)('behind our follower of our leader, which admits them only with TLS and SASL', async () => {
+  it.skipIf(lacksJavaTls)('behind our follower of our leader, with TLS, SASL and a reconfiguration', async () => {
     const flags: string[] = [];
     const [own, apache] = mixedRunners(flags);
     await using ensemble = await prepare([own, own, own, (zooCfg) => [...apache(zooCfg), WITH_NETTY]]);
@@ -70,11 +70,15 @@ describe.skipIf(missing !== undefined)('observers write, sync and read', () => {
     await writeFile(join(follower.folder, 'jaas.conf'), JAAS);
     flags.push(`-Djava.security.auth.login.config=${join(follower.folder, 'jaas.conf')}`);
     await addLines(ensemble, [
-      'sslQuorum=true',
+      ...['sslQuorum=true', 'reconfigEnabled=true', 'skipACL=yes'],
       ...writeStores(follower.folder, 'ssl.quorum', ofServer),
       ...QUORUM_STEPS,
     ]);
     await writeThroughObservers(ensemble);
+
+    await using client = await connectThrough(ensemble.member(3).connectString);
+    const { stat } = await client.zookeeper.reconfig({ leaving: ['9'] });
+    await expect.poll(() => ensemble.member(4).ask('conf')).toContain(`version=${stat.mzxid.toString(16)}`);
 
     expect(await exchange(connect(ensemble.port, HOST), 'ruok')).toBe('');
     expect(await askOverTls(ensemble.port, ofServer, 'no SASL packet')).toBe('');

@@ -192,10 +192,34 @@ describe('observerMasterPort', () => {
     expect(stage.world.nowMs).toBeLessThan(3 * TICK_MS);
   });
 
+  it('follows a reconfiguration in which an observer and its follower swap roles', async () => {
+    const stage = await new Stage().start([MASTERS, 'reconfigEnabled=true', 'skipACL=yes']);
+    const call = await stage.connect('s5');
+    const joining = ['server.1=s1:2888:3888:observer;2181', 'server.4=s4:2888:3888:participant;2181'];
+    await call((client) => client.reconfig({ joining }));
+    await stage.world.runFor(4 * TICK_MS);
+    expect(stage.routesOf('INFORMANDACTIVATE')).toEqual(['s1>s4', 's2>s5']);
+    stage.ensemble.kill('s2');
+    await stage.world.runFor(8 * TICK_MS);
+    expect(stage.monitored('observer_master_id', 's1', 's5')).toEqual([4, 4]);
+    await call((client) => client.create('/after'));
+  });
+
+  it('carries the writes and the upgrade of a local session', async () => {
+    const stage = await new Stage().start([MASTERS, 'localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true']);
+    const call = await stage.connect('s4');
+    const { database } = stage.ensemble.server('s3');
+    await call((client) => client.create('/local'));
+    expect(database.sessions.size).toBe(0);
+    await call((client) => client.create('/mine', { mode: CreateMode.EPHEMERAL }));
+    await stage.world.runFor(60 * TICK_MS);
+    expect(database.tree.ephemeralCount).toBe(1);
+  });
+
   const name = 'keeps all promises under faults';
-  it(name, { timeout: seedsTimeoutMs(25) }, () =>
+  it(name, { timeout: seedsTimeoutMs() }, () =>
     runSeeds({
-      ...{ name, file: 'test/scenarios/read-capacity.test.ts', seeds: 25 },
+      ...{ name, file: 'test/scenarios/read-capacity.test.ts' },
       covers: ['observer', 'sync'],
       run: (seed) =>
         liveEnsemble(seed, {

@@ -3,6 +3,7 @@ import type { Input, Output, QuorumPeer } from '../quorum-peer.ts';
 import type { LinkId, Output as ZabOutput } from '../zab/contract.ts';
 import type { SyncProgress } from '../zab/learner-sync.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
+import type { Proposal } from '../zab/proposal.ts';
 import { ObserverMaster, type ObserverMasterOptions } from './observer-master.ts';
 
 export interface ObserverRoutingOptions extends Pick<ObserverMasterOptions, 'timing' | 'configuration'> {
@@ -58,16 +59,16 @@ export class ObserverRouting {
   #stepPeer(input: Input, now: Millis, clockMs: Millis): AnyOutput[] {
     const outputs: AnyOutput[] = [];
     for (const output of this.#options.peer.step(input, now, clockMs))
-      outputs.push(...this.#before(output, now), output);
+      outputs.push(...this.#before(output, input, now), output);
     // This comes last, because a snapshot must include the transactions that this step has delivered.
     return outputs.concat(this.#master?.startSyncs() ?? []);
   }
 
   /** The master's reaction to an output of the peer. */
-  #before(output: Output, now: Millis): AnyOutput[] {
+  #before(output: Output, cause: Input, now: Millis): AnyOutput[] {
     switch (output.kind) {
       case 'deliver':
-        return this.#master?.inform({ kind: 'inform', proposal: output.proposal }) ?? [];
+        return this.#master?.inform(toInform(output.proposal, cause)) ?? [];
       case 'pong':
         return this.#master?.onPing({ kind: 'ping', zxid: output.zxid }, now) ?? [];
       case 'roleChanged': {
@@ -79,6 +80,12 @@ export class ObserverRouting {
         return [];
     }
   }
+}
+
+/** COMMITANDACTIVATE becomes INFORMANDACTIVATE. Apache's observers activate a member list only then. */
+function toInform(proposal: Proposal, cause: Input): QuorumMessage {
+  const commit = cause.kind === 'message' && cause.message.kind === 'commit' ? cause.message : undefined;
+  return { kind: 'inform', proposal, designated: commit?.zxid === proposal.zxid ? commit.designated : undefined };
 }
 
 type AnyOutput = Output | ZabOutput;

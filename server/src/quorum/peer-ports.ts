@@ -41,6 +41,8 @@ const TRIES_MAX_DEFAULT = 3;
 export class PeerPorts {
   readonly #options: PeerPortsOptions;
   readonly #doors: Door[];
+  /** The port that is open for observers now; 0 for none. */
+  #observerPort = 0;
   /** Undefined once it was called. */
   #opened: ((error: Error | null) => void) | undefined;
 
@@ -72,31 +74,28 @@ export class PeerPorts {
 
   /** Follows a reconfiguration. Unchanged ports and established connections stay. A new port is tried until it opens. */
   moveTo(self: Member | undefined): void {
-    const before = this.#doors.splice(0);
-    const wanted = [
-      ...this.#doorsOf(self, Number.POSITIVE_INFINITY),
-      ...before.filter(({ port }) => port === 'observer master'),
-    ];
-    this.#doors.push(...wanted.map((door) => before.find(({ text }) => text === door.text) ?? door));
-    for (const door of before) if (!this.#doors.includes(door)) door.listener?.close();
-    for (const door of this.#doors) if (!before.includes(door)) this.#try(door);
+    this.#replaceDoors(this.#doorsOf(self, Number.POSITIVE_INFINITY));
   }
 
   /** Opens or closes `observerMasterPort`, on the hosts of the quorum port. Only followers listen there. */
   acceptObservers(isAccepting: boolean): void {
-    const { observerMasterPort = 0 } = this.#options.settings;
-    for (const door of this.#doors.filter(({ port }) => port === 'observer master')) {
-      this.#doors.splice(this.#doors.indexOf(door), 1);
-      door.listener?.close();
-    }
-    if (!isAccepting || observerMasterPort === 0) return;
-    for (const host of new Set(
-      this.#doors.filter(({ port }) => port === 'quorum').map(({ address }) => address.host),
-    )) {
-      const door = new Door('observer master', { host, port: observerMasterPort }, Number.POSITIVE_INFINITY);
-      this.#doors.push(door);
-      this.#try(door);
-    }
+    this.#observerPort = isAccepting ? (this.#options.settings.observerMasterPort ?? 0) : 0;
+    this.#replaceDoors(this.#doors.filter(({ port }) => port !== 'observer master'));
+  }
+
+  /** Opens the new doors and closes the unwanted ones. It adds the doors for observers itself. */
+  #replaceDoors(ofMember: readonly Door[]): void {
+    const before = this.#doors.splice(0);
+    const port = this.#observerPort;
+    const hosts =
+      port === 0 ? [] : ofMember.filter((door) => door.port === 'quorum').map(({ address }) => address.host);
+    const wanted = [
+      ...ofMember,
+      ...[...new Set(hosts)].map((host) => new Door('observer master', { host, port }, Number.POSITIVE_INFINITY)),
+    ];
+    this.#doors.push(...wanted.map((door) => before.find(({ text }) => text === door.text) ?? door));
+    for (const door of before) if (!this.#doors.includes(door)) door.listener?.close();
+    for (const door of this.#doors) if (!before.includes(door)) this.#try(door);
   }
 
   nextDeadline(): Millis {
