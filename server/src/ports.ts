@@ -213,3 +213,12 @@ export interface Machine {
   /** A wall-clock time as Apache ZooKeeper writes it: `Mon Nov 23 03:35:05 UTC 2026`. */
   formatTime(wallTime: Millis): string;
 }
+
+/**
+ * Adds a delay so that subtracting it gives at least the deadline again. A plain sum may round down. An alarm at that
+ * time would find nothing due, and be set to the same time again.
+ */
+export function postponed(deadline: Millis, delayMs: Millis): Millis {
+  const at = deadline + delayMs;
+  return at - delayMs < deadline ? at + 0.001 : at;
+}

@@ -36,6 +36,7 @@ import {
   type Machine,
   type Millis,
   type Network,
+  postponed,
   type Random,
   type RunLog,
   type Stream,
@@ -650,7 +651,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     if (this.#status.kind !== 'running') return;
     const { agreement, serving } = this.#status;
     const ofServing = serving && Math.min(serving.sessions.nextDeadline(), serving.maintenance.nextDeadline());
-    const ofAgreement = agreement.nextDeadline() + this.#awayMs;
+    const ofAgreement = postponed(agreement.nextDeadline(), this.#awayMs);
     const at = Math.min(ofAgreement, ofServing ?? this.#readOnlyTimer.dueAt, this.#connections.nextDeadline());
     if (at >= this.#alarmAt) return;
     this.#alarmAt = at;
