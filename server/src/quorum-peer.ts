@@ -164,6 +164,11 @@ export class QuorumPeer {
     }
   }
 
+  /** Whether this server may have lost its data, and has not copied a leader's yet. */
+  get abstains(): boolean {
+    return this.#abstainsWhileEmpty && this.#history.lastLogged === 0n && this.#epochs.current === 0;
+  }
+
   get epochs(): Epochs {
     return this.#epochs;
   }
@@ -506,8 +511,7 @@ export class QuorumPeer {
     const { successor } = this.#status;
     this.#status = { kind: 'looking' };
     this.#isHandover = successor !== undefined;
-    const { lastLogged } = this.#history;
-    const zxid = this.#abstainsWhileEmpty && lastLogged === 0n && this.#epochs.current === 0 ? NO_HISTORY : lastLogged;
+    const zxid = this.abstains ? NO_HISTORY : this.#history.lastLogged;
     const history = { zxid, peerEpoch: this.#epochs.current };
     const outputs =
       successor === undefined

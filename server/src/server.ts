@@ -351,7 +351,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   /** Read-only mode ends with the election, because the leader is about to change the database. */
   #updateReadOnly({ peer }: QuorumDriver): void {
-    const isDue = this.#readOnlyTimer.step(peer.zabState === 'election' && this.#history.isOpen, this.#clock.now());
+    const hasData = this.#history.isOpen && !peer.abstains;
+    const isDue = this.#readOnlyTimer.step(peer.zabState === 'election' && hasData, this.#clock.now());
     if (isDue && this.#serving === undefined) this.#serveAs('read-only', 'it has no quorum');
     else if (!isDue && this.#serving?.role === 'read-only')
       this.#serveAs(undefined, 'read-only mode ends with the election');

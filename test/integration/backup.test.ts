@@ -1,7 +1,7 @@
 /** The AdminServer's commands `snapshot` and `restore`, over real sockets and files. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
@@ -248,6 +248,18 @@ describe('access', () => {
 });
 
 describe('an ensemble', () => {
+  it("audits a write on its client's server, and a deleted ephemeral on each", async () => {
+    const members = (await ConfiguredServer.three('audit.enable=true')).slice(0, 2);
+    for (const member of members) await member.start();
+    const client = await members[0].connect();
+    await client.create('/e', { mode: CreateMode.EPHEMERAL });
+    await client.close();
+    const deletion = 'ephemeralZNodeDeletionOnSessionCloseOrExpire';
+    await expect
+      .poll(() => members.map(({ lines }) => lines.join().match(/\w+(?=\tznode=)/g)))
+      .toEqual([['create', deletion], [deletion]]);
+  });
+
   it('takes the backup from the one member that kept running, also if that member was behind', async () => {
     const members = await ConfiguredServer.three(...UNLIMITED);
     const [first, ...others] = members;
@@ -269,6 +281,48 @@ describe('an ensemble', () => {
     await Promise.all(members.map((member) => member.stop()));
     for (const member of others) await member.start();
     expect(await others[1].names()).toEqual(['kept', 'new']);
+  });
+
+  it('keeps its data if it had an election without the restored member', async () => {
+    const [first, second, third] = await ConfiguredServer.three(...UNLIMITED);
+    for (const member of [first, second]) await member.start();
+    await (await first.connect()).create('/a');
+    const backup = await backUp(first);
+    await Promise.all([first.stop(), second.stop()]);
+    await second.start();
+    await (await (await third.start()).connect()).create('/b');
+    await Promise.all([second.stop(), third.stop()]);
+    expect(await restore(await first.start(), backup)).toBe('200 null');
+    await second.start();
+    expect(await first.names()).toEqual(['a', 'b']);
+  });
+
+  it('keeps the members that it has got since the backup, and can change them again', async () => {
+    const [first, second] = await ConfiguredServer.three(
+      ...UNLIMITED,
+      'reconfigEnabled=true',
+      'standaloneEnabled=false',
+      'skipACL=yes',
+      'audit.enable=true',
+    );
+    chmodSync(second.zooCfg, 0o600);
+    for (const member of [first, second]) await member.start();
+    const before = await second.connect();
+    const backup = await backUp(second);
+    const { data, stat: changed } = await before.reconfig({ leaving: ['3'] });
+    expect(second.lines.join()).toContain('operation=reconfig\tznode=/zookeeper/config\tresult=success');
+    // The stored list is now newer than the one that the process started with.
+    await expect.poll(() => readFileSync(second.zooCfg, 'utf8')).toContain(changed.mzxid.toString(16));
+    await first.stop();
+
+    await expect.poll(() => restore(second, backup)).toBe('200 null');
+
+    await first.start();
+    const after = await second.connect();
+    expect(`${(await after.getConfig()).data}`).toBe(`${data}`);
+    const { stat } = await after.reconfig({ leaving: ['1'] });
+    await expect.poll(() => readFileSync(second.zooCfg, 'utf8')).toContain(stat.mzxid.toString(16));
+    expect(statSync(second.zooCfg).mode & 0o777).toBe(0o600);
   });
 
   it('that is new takes the backup of another one, and keeps its own members', async () => {

@@ -7,6 +7,7 @@ import { viewWith } from '../../server/src/admin/server-view.fixture.ts';
 import { parseZooCfg } from '../../server/src/config/zoo-cfg.ts';
 import { Database } from '../../server/src/database.ts';
 import { nodeGzip as gzip } from '../../server/src/node/gzip.ts';
+import { listsIn } from '../../server/src/quorum/membership/ensemble-text.ts';
 import { StoredHistory } from '../../server/src/quorum/stored-history.ts';
 import { readEpochs } from '../../server/src/storage/epoch-files.ts';
 import { apply, createTxn, snapshotOf, steppedDisk } from '../../server/src/storage/snapshot.fixture.ts';
@@ -49,10 +50,14 @@ it.each(['', MEMBERS])(
       let stepsLeft = Number.POSITIVE_INFINITY;
       history.close(() => {
         stepsLeft = Math.floor(seed / 3);
-        installBackup(backupAfter(5n << 32n), { ...options, former: history.database }, (error) => {
-          expect(error).toBeNull();
-        isDone = true;
-        });
+        installBackup(
+          backupAfter(5n << 32n),
+          { ...options, former: viewWith({ database: history.database }) },
+          (error) => {
+            expect(error).toBeNull();
+            isDone = true;
+          },
+        );
       });
       await world.runUntil(() => isDone || stepsLeft-- <= 0);
       world.powerLoss(process);
@@ -79,4 +84,21 @@ it('an observer can not restore, and the only voter can while it leads', () => {
   const check = (id: number) => () => requireRestorable(viewWith({ ensemble: { ...common, self: toServerId(id) } }));
   expect(check(1)).not.toThrow();
   expect(check(2)).toThrow('restore a voting member');
+});
+
+it('a list of members that was only in the log survives', async () => {
+  const world = new World({ seed: 1 });
+  const { process, options } = await recover(world, MEMBERS);
+  const ensemble = options.config.ensemble ?? expect.unreachable();
+  const proposed = configOf(`${MEMBERS}\nserver.3=c:1:2`).ensemble?.withVersion(0x1_0000_0002n);
+  const state = { self: toServerId(1), leader: undefined, zabState: 'election', reign: undefined };
+  const done = vi.fn();
+  installBackup(
+    backupAfter(5n << 32n),
+    { ...options, former: viewWith({ ensemble: { ...state, ensemble, proposed } }) },
+    done,
+  );
+  await world.runUntil(() => done.mock.calls.length > 0);
+  world.powerLoss(process);
+  expect(listsIn((await recover(world, MEMBERS)).history.database).map(({ text }) => text)).toEqual([proposed?.text]);
 });

@@ -64,7 +64,7 @@ export interface RestoreOptions extends Folders {
   readonly noteDisk?: Disk | undefined;
   readonly config: ServerConfig;
   /** What the server had when it stopped. */
-  readonly former: Database;
+  readonly former: Pick<ServerView, 'database' | 'ensemble'>;
   readonly gzip?: Gzip;
   readonly random: Pick<Random, 'next'>;
   readonly runLog: RunLog;
@@ -78,10 +78,12 @@ export interface RestoreOptions extends Folders {
 export function installBackup({ tree, lastZxid }: Backup, options: RestoreOptions, done: Done): void {
   const { config, former, logDisk, snapshotDisk, noteDisk, gzip, runLog } = options;
   const stored = snapshotsIn(snapshotDisk.list()).map(({ zxid }) => zxid);
-  const zxid = zxidAbove([lastZxid, former.lastZxid, ...stored].reduce(later), options);
+  const zxid = zxidAbove([lastZxid, former.database.lastZxid, ...stored].reduce(later), options);
   const database = new Database({ tree, lastZxid: zxid });
   database.deleteOrphans();
-  copyMembers(former.tree, tree);
+  // The backup may come from another ensemble. The latest list of this one may be only in the log, which is discarded.
+  const members = former.ensemble?.proposed ?? former.ensemble?.ensemble;
+  tree.setConfig(Buffer.from(members?.text ?? ''), 0, toZxid(members?.version ?? 0n));
   const writer = new SnapshotWriter({
     ...{ database, disk: snapshotDisk, compressor: compressorOf(config.snapshotCompression, gzip) },
     ...{ withDigest: config.digestEnabled, withLastZxid: config.serializeLastZxid },
@@ -112,14 +114,8 @@ const RESTORED_COUNTER_MIN = 0xf000_0000;
  */
 function zxidAbove(known: Zxid, { config, snapshotDisk, former, random }: RestoreOptions): Zxid {
   if (config.ensemble === undefined) return makeZxid(toEpoch(epochOf(known) + 1), 1);
-  const epoch = toEpoch(Math.max(epochOf(known), readEpochs(snapshotDisk, former.lastZxid).accepted));
+  const epoch = toEpoch(Math.max(epochOf(known), readEpochs(snapshotDisk, former.database.lastZxid).accepted));
   return toZxid(later(known, makeZxid(epoch, RESTORED_COUNTER_MIN)) + BigInt(1 + Math.floor(random.next() * 2 ** 20)));
-}
-
-/** The backup may come from another ensemble. Clients must not follow its list of members. */
-function copyMembers(from: DataTree, to: DataTree): void {
-  const node = from.find('/zookeeper/config');
-  if (node !== undefined) to.setConfig(from.data(node) ?? new Uint8Array(), from.stat(node).mtime);
 }
 
 const later = (a: Zxid, b: Zxid): Zxid => (a > b ? a : b);

@@ -53,6 +53,8 @@ export interface ServerView {
 export interface EnsembleView {
   readonly ensemble: Ensemble;
   readonly self: ServerId;
+  /** A logged list of members that is not known to be committed. */
+  readonly proposed?: Ensemble | undefined;
   /** This server's addresses, also if the list doesn't name it. */
   readonly own?: Member | undefined;
   /** The current or newly elected leader. */

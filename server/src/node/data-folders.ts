@@ -91,7 +91,7 @@ export class DataFolders implements OpenFolders {
   async renewDisks(): Promise<void> {
     await Promise.all(this.#opened.map((disk) => disk.close()));
     this.requireOpen();
-    const renewed = new Map<unknown, FileDisk>(this.#opened.map((disk) => [disk, new FileDisk(disk.name)]));
+    const renewed = new Map<unknown, FileDisk>(this.#opened.map((disk) => [disk, disk.reopened()]));
     const entries = Object.entries(this.#disks).map(([key, disk]) => [key, renewed.get(disk)]);
     this.#opened = [...renewed.values()];
     this.#disks = Object.fromEntries(entries);

@@ -70,6 +70,11 @@ export class FileDisk implements Disk {
     });
   }
 
+  /** Another disk for the same folder, which stays open when this one is closed. */
+  reopened(): FileDisk {
+    return new FileDisk(this.name, this.#fileMode);
+  }
+
   /** From now on every change is refused. Resolves when those under way are done. */
   close(): Promise<void> {
     return new Promise((resolve) => this.#operations.close(resolve));

@@ -67,7 +67,7 @@ export class RunningCore {
       await this.close();
       await folders.renewDisks();
       const disks = { snapshotDisk: folders.disks.logDisk, ...folders.disks };
-      await promisify(installBackup)(backup, { ...this.#options, ...disks, former: view.database });
+      await promisify(installBackup)(backup, { ...this.#options, ...disks, former: view });
     } finally {
       // Keep the ports that the system has chosen.
       const clientPort = config.clientPort || view.clientPort;

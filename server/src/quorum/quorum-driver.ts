@@ -179,7 +179,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** A read-only view of the state machine. */
   get peer(): Pick<
     QuorumPeer,
-    'membership' | 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState'
+    'membership' | 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState' | 'abstains'
   > {
     return this.#peer;
   }
@@ -196,7 +196,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** The ensemble as this server sees it, for an administrator. */
   view(): EnsembleView | undefined {
     const { self } = this.#options;
-    const { committed: ensemble, own } = this.#peer.membership;
+    const { committed: ensemble, proposed, own } = this.#peer.membership;
     if (ensemble.isAlone) return undefined;
     const { leader, zabState, reign } = this.#peer;
     const viewOf = ({ link, id, phase, isVoter = false }: SyncProgress & { isVoter?: boolean }) => {
@@ -206,6 +206,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     const observers = this.#routing?.observers;
     return {
       ensemble,
+      proposed,
       self,
       own,
       leader,

@@ -29,14 +29,19 @@ export class DynamicConfigFiles {
     this.#prefix = `${zooCfg ?? 'ensemble'}.dynamic.`;
   }
 
-  /** The list to start with. */
+  /** The list to start with. F may name a newer one than `configured`, if the server restarts within its process. */
   current(configured: Ensemble): Ensemble {
-    if (this.#zooCfg !== undefined) return configured;
-    const [newest] = this.#stored();
+    const newest = this.#stored().find(({ name }) => this.#mayUse(name));
     if (newest === undefined || newest.version <= configured.version) return configured;
     const list = this.#readList(newest.name);
     if (list === undefined) throw new Error(`${this.#disk.name}/${newest.name} is no valid member list`);
     return list.withVersion(newest.version);
+  }
+
+  #mayUse(name: string): boolean {
+    if (this.#zooCfg === undefined) return true;
+    const properties = readProperties(decodeConfig(this.#read(this.#zooCfg)).text);
+    return properties.findLast(({ key }) => key === 'dynamicConfigFile')?.value === `${this.#disk.name}/${name}`;
   }
 
   /** A server's line in the newest stored list that has one. */
