@@ -3,9 +3,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { parseZooCfg } from 'zookeeper-server-ts';
 import { main } from '../../server/src/node/zkserver/main.ts';
 import { snapshotsIn } from '../../server/src/storage/snapshot-format.ts';
 import { ConfiguredServer } from './configured-servers.fixture.ts';
+import { MemoryMachine } from './memory-machine.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -43,6 +45,17 @@ describe('with db.autocreate=false', () => {
     await expect(server.start()).rejects.toMatchObject({ code: 'FOLDER_UNUSABLE' });
   });
 
+  it.each([
+    [true, 'read-only'],
+    [false, undefined],
+  ])('an empty member is not read-only (db.autocreate=%s: %s)', (createsDatabase, mode) => {
+    const text = 'dataDir=/d\nclientPort=1\nserver.1=a:1:2\nserver.2=b:1:2';
+    const { config } = parseZooCfg(text, { file: 'zoo.cfg', readMyid: () => '1' });
+    const machine = new MemoryMachine({ ...config, createsDatabase, readOnlyModeEnabled: true });
+    machine.advance(10_000);
+    expect(machine.server.view().mode).toBe(mode);
+  });
+
   it('the marker counts in dataLogDir too', async () => {
     const server = await ConfiguredServer.alone('db.autocreate=false');
     mkdirSync(server.dataLogDir);
@@ -72,6 +85,12 @@ describe('with db.autocreate=false', () => {
     await outdated.start();
     expect(await outdated.names()).toEqual(['acknowledged']);
   });
+});
+
+it('a leading --config names the folder of zoo.cfg', async () => {
+  const { folder, zooCfg } = await ConfiguredServer.alone();
+  expect(await zkserver('--config', folder, 'print-cmd')).toContain(`0 Using config: ${zooCfg}`);
+  expect(await zkserver('--config', folder, 'initialize', '--myid=2')).toBe('0 Using myid of 2');
 });
 
 describe('initialize', () => {

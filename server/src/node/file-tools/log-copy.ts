@@ -1,5 +1,5 @@
 import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
-import { codeOf, counterOf, epochOf, JuteReader, JuteWriter, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { codeOf, counterOf, epochOf, JuteReader, JuteWriter, txn, type Zxid } from 'zookeeper-protocol-ts';
 import { LOG_HEADER_BYTES, paddedSize, writeLogEntry, writeLogHeader } from '../../storage/txn-log-format.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';
 import { readDamagedLog } from './damaged-log.ts';
@@ -61,7 +61,7 @@ async function confirmRepair({ ask }: ToolOutput): Promise<boolean> {
   }
 }
 
-/** Writes `FILE.choppedZXID`, with the transactions up to `upTo`. */
+/** Writes `FILE.choppedZXID`, with the transactions up to `upTo`. As in Apache's tool, a log without it is no failure. */
 export async function chopLog(path: string, upTo: bigint, output: ToolOutput): Promise<number> {
   const { print } = output;
   using input = await openInput(path);
@@ -74,18 +74,16 @@ export async function chopLog(path: string, upTo: bigint, output: ToolOutput): P
     const { zxid, bytes } = part;
     const gap = last === undefined ? undefined : gapBetween(last, zxid);
     if (gap !== undefined) print(`There is ${gap} gap between ${last?.toString(16)} and ${zxid.toString(16)}`);
-    if (zxid > upTo) {
-      if (last !== upTo) throw new ToolError(`This log does not contain zxid ${upTo.toString(16)}`);
-      copy.finish();
-      print(`Chopping at ${upTo.toString(16)} new log has ${count} records`);
-      return ToolExit.OK;
-    }
+    if (zxid > upTo) break;
     copy.add(entryOf(bytes));
     last = zxid;
     count++;
   }
-  print(`EOF reached after ${count} txns.`);
-  throw new ToolError(`${path}: no transaction follows zxid ${toHex(upTo)}, so there is nothing to cut off`);
+  if (last === upTo) {
+    copy.finish();
+    print(`Chopping at ${upTo.toString(16)} new log has ${count} records`);
+  } else output.complain(`This log does not contain zxid ${upTo.toString(16)}`);
+  return ToolExit.OK;
 }
 
 /** Within an epoch each transaction has the next number, and an epoch begins with 1. */

@@ -156,7 +156,10 @@ describe('zktxnlog', () => {
     expect(await txnlogTool(['-c', '-z', '0x2', path], tool.output)).toBe(0);
     expect(tool.printed.at(-1)).toBe('Chopping at 2 new log has 2 records');
     expect(readFileSync(`${path}.chopped2`).subarray(0, 144)).toEqual(readFileSync(path).subarray(0, 144));
-    expect(await txnlogTool(['-c', '-z', '9', path], tool.output)).toBe(1);
+    expect(await txnlogTool(['-c', '-z', '3', path], tool.output)).toBe(0);
+    expect(existsSync(`${path}.chopped3`)).toBe(true);
+    expect(await txnlogTool(['-c', '-z', '9', path], tool.output)).toBe(0);
+    expect(tool.complaints).toEqual(['This log does not contain zxid 9']);
     expect(existsSync(`${path}.chopped9`)).toBe(false);
     expect(await txnlogTool(['-c', '-z', '2a', path], tool.output)).toBe(2);
   });

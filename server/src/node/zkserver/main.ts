@@ -8,7 +8,7 @@ import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
 import { status } from './status.ts';
-import { readZooCfg } from './zoo-cfg-file.ts';
+import { configFileOf, readZooCfg } from './zoo-cfg-file.ts';
 
 /**
  * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
@@ -25,6 +25,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   print-cmd         prints what start runs
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
+  --config FOLDER   before the command: the folder of zoo.cfg
   Java properties can be set in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
   to the working folder; ZOOPIDFILE names another pid file.`;
 
@@ -35,11 +36,13 @@ const HELP: ReadonlySet<string> = new Set(['help', '--help', '-help', '-h', '-?'
 export async function main(words: readonly string[], httpHandlers?: readonly HttpHandler[]): Promise<number> {
   // A server is started or stopped whether its messages can be written or not.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
-  const [command = '', file, ...rest] = words;
+  const config = words[0] === '--config' ? words[1] : undefined;
+  const [command = '', name, ...rest] = config === undefined ? words : words.slice(2);
+  const file = config === undefined ? name : configFileOf({ config }, name);
   const tool = FOLDER_TOOLS.get(command);
   try {
     if (tool !== undefined) {
-      await tool(words.slice(1));
+      await tool(words.toSpliced(config === undefined ? 0 : 2, 1));
       return ExitCode.OK;
     }
     if (VERSION.has(command)) {

@@ -85,8 +85,10 @@ function folderIn(file: string, wanted: FolderKey): string | undefined {
 export const CONFIG_FLAGS = { configfile: { type: 'string' }, config: { type: 'string' } } as const;
 
 /** Finds zoo.cfg as Apache ZooKeeper's `zkEnv.sh` does. The default folder is the working folder. */
-export const configFileOf = (flags: { readonly configfile?: string; readonly config?: string }): string =>
-  flags.configfile ?? resolve(flags.config ?? process.env.ZOOCFGDIR ?? '.', process.env.ZOOCFG || 'zoo.cfg');
+export const configFileOf = (
+  flags: { readonly configfile?: string; readonly config?: string },
+  name = process.env.ZOOCFG,
+): string => flags.configfile ?? resolve(flags.config ?? process.env.ZOOCFGDIR ?? '.', name || 'zoo.cfg');
 
 /** In the data folder, or where ZOOPIDFILE says. */
 export const pidFileIn = (dataDir: string): PidFile =>
