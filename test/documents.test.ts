@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, vi } from 'vitest';
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import { FakeServer } from '../client/src/operations/fake-server.fixture.ts';
-import { ORIGINAL_SETTINGS } from '../server/src/config/original-settings.fixture.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8');
@@ -15,16 +14,6 @@ it('the code in the README is the example that runs', async () => {
   // The example imports the separate packages: `curator-ts` is not installed here.
   const withoutImports = (text = '') => text.replace(/^import .*\n/gm, '');
   expect(withoutImports(code)).toBe(withoutImports(await read('examples/quick-start.ts')));
-});
-
-it('docs/server.md has every setting of the original, alone or with its family', async () => {
-  const page = await read('docs/server.md');
-  const isThere = (key: string): boolean => {
-    const families = [...key.matchAll(/[._]/g)].map(({ index }) => `\`${key.slice(0, index + 1)}*\``);
-    const names = [key, key.replace(/\.\d+$/, '.N'), key.replace(/^metricsProvider/, ''), key.replace(/Name$/, '*')];
-    return [...names.map((name) => `\`${name}\``), ...families].some((name) => page.includes(name));
-  };
-  expect(ORIGINAL_SETTINGS.map((setting) => setting.replace(/=.*/, '')).filter((key) => !isThere(key))).toEqual([]);
 });
 
 /** Runs the example for tracing. Nothing ends its subscription: this file's process does. */

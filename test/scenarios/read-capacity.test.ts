@@ -289,10 +289,10 @@ describe('members on two networks', () => {
     },
   );
 
-  it.each(['Enabled=false', 'TimeoutMs=60000'])(
-    'keep their silent connections with reachabilityCheck%s',
+  it.each(['reachabilityCheckEnabled=false', 'reachabilityCheckTimeoutMs=60000'])(
+    'keep their silent connections with %s',
     async (line) => {
-      const serveWithout = start(3, [`multiAddress.reachabilityCheck${line}`]);
+      const serveWithout = start(3, [`multiAddress.${line}`]);
       expect([await serveWithout(8, 8), await serveWithout(9, 40)]).toEqual([true, false]);
     },
   );

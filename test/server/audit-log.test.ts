@@ -1,6 +1,7 @@
 /** What `audit.enable` writes. The lines have the format of Apache ZooKeeper's. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { CreateMode, OPEN_ACL, OpCode, operations, toHex } from 'zookeeper-protocol-ts';
+import { AuditLog } from '../../server/src/admin/audit-log.ts';
 import { MemoryMachine } from '../integration/memory-machine.ts';
 
 function start(config: ConstructorParameters<typeof MemoryMachine>[0] = { auditEnabled: true }) {
@@ -105,4 +106,11 @@ it('escapes tabs and line ends in names and paths', () => {
   expect(lines()[0]?.split('\t').slice(1)).toEqual([
     ...['user=10.0.0.1,a\\u0009b', 'ip=10.0.0.1', 'operation=delete', 'znode=/a\\u000ab', 'result=failure'],
   ]);
+});
+
+it('gives a structured log each pair as a field', () => {
+  const runLog = { info: vi.fn(), warn: vi.fn(), error: vi.fn(), logWithFields: vi.fn() };
+  const event = { operation: 'delete', znode: '/a', result: 'success' } as const;
+  new AuditLog({ runLog }).write(event);
+  expect(runLog.logWithFields).toHaveBeenCalledWith('info', expect.any(String), { logger: 'audit', ...event });
 });

@@ -124,6 +124,8 @@ class TlsPorts {
       const family = sslFamilyOf(setting);
       if (family !== undefined && !this.#used.has(family))
         this.#warn(setting.key, `has no effect: it needs ${USERS[family]}`);
+      else if (setting.key === `${family}sslProvider` && setting.value === 'JDK')
+        this.#warn(setting.key, 'has no effect: Node uses OpenSSL');
     }
   }
 

@@ -65,6 +65,18 @@ const OF_ENSEMBLES: readonly Unsupported[] = [
   },
   { from: 'zoo.cfg', keys: /^oraclePath$/, why: 'has no effect: there are no oracles for two servers' },
   { from: 'zoo.cfg', keys: /^quorum\.cnxn\.threads\.size$/, why: ONE_THREAD },
+  { from: 'property', keys: /^forward_learner_requests_to_commit_processor_disabled$/, why: ONE_THREAD },
+  {
+    from: 'plain property',
+    keys: /^(leader|follower)\.nodelay$/,
+    inOrder: TRUE,
+    why: 'has no effect: the server batches its packets itself',
+  },
+  {
+    from: 'property',
+    keys: /^jute\.maxbuffer\.extrasize$/,
+    why: 'has no effect: members accept twice jute.maxbuffer; raise that instead',
+  },
   { from: 'property', keys: /^tcpKeepAlive$/, why: 'has no effect: connections to other servers always have it' },
   { from: 'property', keys: /^forceSnapshotSync$/, asksFor: TRUE, why: 'has no effect: a snapshot is sent if need be' },
   { from: 'property', keys: /^enableEagerACLCheck$/, asksFor: TRUE, why: 'has no effect: the leader checks ACLs' },
@@ -112,8 +124,8 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   { from: 'property', keys: /^serverCnxnFactory$/, inOrder: /\.NettyServerCnxnFactory$/, why: ONE_THREAD },
   {
     from: 'property',
-    keys: /^kerberos\.|^jaasLoginRenew$/,
-    why: 'has no effect: the GSS provider renews tickets and resolves host names',
+    keys: /^kerberos\.|^(jaasLoginRenew|kinit|requireKerberosConfig|server\.realm)$/,
+    why: 'has no effect: the GSS provider renews tickets, and finds hosts and realms',
   },
   {
     from: 'property',
