@@ -30,7 +30,7 @@ import { checkPlainName, type PlainNameOption } from '../ownership/plain-contend
 import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { leaderOf, type Participant, participantsOf } from './participant.ts';
+import { type Participant, Participants } from './participant.ts';
 
 export interface LeaderLatchOptions extends PlainNameOption {
   /** The participant's name, stored in its znode. Default: empty. */
@@ -83,7 +83,7 @@ export class LeaderLatch implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #closeMode: 'SILENT' | 'NOTIFY_LEADER';
   readonly #recipe: GrantingRecipe;
-  readonly #plainName: string | undefined;
+  readonly #participants: Participants;
   readonly #contender: Contender;
   readonly #events: EventSource<LeaderLatchEvents>;
   readonly #closing = new AbortController();
@@ -117,7 +117,7 @@ export class LeaderLatch implements AsyncDisposable {
     this.path = path;
     this.id = id;
     this.#recipe = { recipe: 'LeaderLatch', kind: 'leadership', path, id };
-    this.#plainName = plainName;
+    this.#participants = new Participants(client, { path, lineName: LINE_NAME, plainName });
     this.#closeMode = closeMode;
     this.#expectedStart = new ExpectedStart(client.clock, this, 'LeaderLatch');
     this.#contender = new Contender(client, path, {
@@ -231,20 +231,13 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /** Reads all participants, the leader first. */
-  async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
-    checkSignalOption('getParticipants(options)', options);
-    return participantsOf(this.#client, {
-      path: this.path,
-      lineName: LINE_NAME,
-      plainName: this.#plainName,
-      ...options,
-    });
+  getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
+    return this.#participants.all(options);
   }
 
   /** Reads the first participant; undefined if there is none. */
-  async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
-    checkSignalOption('getLeader(options)', options);
-    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
+  getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
+    return this.#participants.first(options);
   }
 
   /**

@@ -12,7 +12,6 @@ import {
   type ConnectionState,
   type CuratorFramework,
   checkOptions,
-  checkSignalOption,
   type EventSource,
   hasCode,
   optionNames,
@@ -29,7 +28,7 @@ import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { pause } from '../wake-up.ts';
-import { leaderOf, type Participant, participantsOf } from './participant.ts';
+import { type Participant, Participants } from './participant.ts';
 
 /** The program's callbacks for a selector. */
 export interface LeaderSelectorListener {
@@ -69,7 +68,7 @@ export class LeaderSelector implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #listener: LeaderSelectorListener;
   readonly #recipe: GrantingRecipe;
-  readonly #plainName: string | undefined;
+  readonly #participants: Participants;
   readonly #contender: Contender;
   readonly #events: EventSource<ErrorEvents>;
   readonly #growingPause = new GrowingPause();
@@ -102,7 +101,7 @@ export class LeaderSelector implements AsyncDisposable {
     this.path = path;
     this.id = id;
     this.#recipe = { recipe: 'LeaderSelector', kind: 'leadership', path, id };
-    this.#plainName = plainName;
+    this.#participants = new Participants(client, { path, lineName: LINE_NAME, plainName });
     this.#listener = listener;
     this.#contender = new Contender(client, path, {
       lineName: LINE_NAME,
@@ -173,20 +172,13 @@ export class LeaderSelector implements AsyncDisposable {
   }
 
   /** Reads all participants, the leader first. */
-  async getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
-    checkSignalOption('getParticipants(options)', options);
-    return participantsOf(this.#client, {
-      path: this.path,
-      lineName: LINE_NAME,
-      plainName: this.#plainName,
-      ...options,
-    });
+  getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
+    return this.#participants.all(options);
   }
 
   /** Reads the first participant; undefined if there is none. */
-  async getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
-    checkSignalOption('getLeader(options)', options);
-    return leaderOf(this.#client, { path: this.path, lineName: LINE_NAME, plainName: this.#plainName, ...options });
+  getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
+    return this.#participants.first(options);
   }
 
   /**

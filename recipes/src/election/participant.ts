@@ -1,5 +1,5 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
-import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { type CuratorFramework, checkSignalOption, hasCode, joinPath } from 'zookeeper-client-ts';
 import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
 
 export interface Participant {
@@ -14,6 +14,27 @@ interface Election {
   readonly lineName: LineName;
   readonly plainName?: string | undefined;
   readonly signal?: AbortSignal | undefined;
+}
+
+/** The reads that `LeaderLatch` and `LeaderSelector` offer. */
+export class Participants {
+  readonly #client: CuratorFramework;
+  readonly #election: Election;
+
+  constructor(client: CuratorFramework, election: Omit<Election, 'signal'>) {
+    this.#client = client;
+    this.#election = election;
+  }
+
+  async all(options: Pick<Election, 'signal'>): Promise<Participant[]> {
+    const signal = checkSignalOption('getParticipants(options)', options);
+    return participantsOf(this.#client, { ...this.#election, signal });
+  }
+
+  async first(options: Pick<Election, 'signal'>): Promise<Participant | undefined> {
+    const signal = checkSignalOption('getLeader(options)', options);
+    return leaderOf(this.#client, { ...this.#election, signal });
+  }
 }
 
 /**
