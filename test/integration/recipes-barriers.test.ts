@@ -69,7 +69,7 @@ describe('DistributedBarrier', () => {
   it('holds up who waits until it is removed, and nobody when there is none', async () => {
     const [a, b] = (await newClients(2)) as [CuratorFramework, CuratorFramework];
     const barrier = new DistributedBarrier(a, PATH);
-    await barrier.waitOnBarrier({ timeoutMs: 0 });
+    await barrier.waitOnBarrier();
     await barrier.setBarrier();
     await barrier.setBarrier();
     const waiting = follow(new DistributedBarrier(b, PATH).waitOnBarrier());

@@ -20,6 +20,7 @@ describe('a barrier', () => {
       DistributedBarrier,
     ];
     await run.perform(() => mine.waitOnBarrier());
+    await run.perform(() => mine.waitOnBarrier({ timeoutMs: 0 }));
     await run.perform(() => mine.setBarrier());
     await run.performElsewhere(() => theirs.setBarrier());
     const log: string[] = [];
