@@ -9,7 +9,7 @@
  *   when a writer leaves, unless the writer was ours and did not downgrade.
  * - An outage breaks the order of events, so it discards the list.
  */
-import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
 import { unlessAborted } from '../wake-up.ts';
 import {
   childrenOf,
@@ -21,6 +21,7 @@ import {
   lineNameOf,
   lineUp,
 } from './contender-names.ts';
+import { MissingChildren } from './missing-children.ts';
 
 /** One of this client's contenders that waits, or has waited. */
 export interface Waiter {
@@ -45,6 +46,8 @@ export interface Ahead {
 
 /** One exists request costs about as many bytes as this many names in a list. */
 const NAMES_FOR_A_REQUEST = 3;
+/** Keeps the request that checks several contenders far below the servers' size limit. */
+const CHECKED_NAMES_MAX = 256;
 /** Each call of {@link ContenderList.offerLeases} may cost this many listed names, on average. */
 const NAMES_FOR_A_CALL = 10;
 
@@ -57,6 +60,7 @@ export class ContenderList {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #plainName: string | undefined;
+  readonly #missing: MissingChildren;
   /** The number of running acquires. The list is dropped when it reaches 0. */
   #users = 0;
   /** Whether several contenders have used this view. */
@@ -74,6 +78,7 @@ export class ContenderList {
     this.#client = client;
     this.#path = path;
     this.#plainName = plainName;
+    this.#missing = new MissingChildren(client, path);
   }
 
   /** Returns the shared list at the start of an acquire. Call {@link exit} at its end. */
@@ -187,6 +192,11 @@ export class ContenderList {
     return (await read(known)) ?? read((await (this.#listing ?? this.list())).names[0]);
   }
 
+  onOutage(): void {
+    this.#missing.onOutage();
+    this.forget();
+  }
+
   /** Discards the cached list. */
   forget(): void {
     this.#list = undefined;
@@ -223,20 +233,13 @@ export class ContenderList {
     return unlessAborted(this.#listing ?? this.list(), signal);
   }
 
-  /**
-   * Checks whether the waiter's known predecessors still exist: one by one or with a new list, whichever is fewer
-   * bytes.
-   */
+  /** Checks whether the waiter's known predecessors still exist: by name or with a new list, whichever is shorter. */
   async #lookForOthers(waiter: Waiter, list: KnownList, signal: AbortSignal): Promise<void> {
     const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
-    // A single contender sends at most one request, or its requests would grow with the number of clients.
-    const others = list.allInWayOf(waiter, this.#isShared ? worthAList : Math.min(worthAList, 2));
+    // A single contender checks only once, so it would not learn in time whether one request can check several names.
+    const others = list.allInWayOf(waiter, Math.min(worthAList, this.#isShared ? CHECKED_NAMES_MAX : 2));
     if (others === undefined) return this.forget();
-    const isThere = (name: string) => this.#client.checkExists(joinPath(this.#path, name), { signal });
-    const stats = await Promise.all(others.map(isThere));
-    others.forEach((name, index) => {
-      if (stats[index] === undefined) this.#noteGone(name);
-    });
+    for (const name of await this.#missing.among(others, signal)) this.#noteGone(name);
   }
 }
 

@@ -361,7 +361,7 @@ export class Contender {
   }
 
   readonly #readAgain = (): void => {
-    this.#view?.forget();
+    this.#view?.onOutage();
     this.#wakeUp.call();
   };
 
