@@ -116,11 +116,12 @@ export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: Abor
   const clock = 'client' in limit ? limit.client.clock : limit.clock;
   const limitMs = checkTimeout(timeoutMs);
   signal?.throwIfAborted();
-  const controller = new AbortController();
   const toTimeout = (cause = client && whyOffline(client)) => new AcquireTimeoutError(path, limitMs, cause);
   const timers: Timer[] = [];
   let stopListening: (() => void) | undefined;
   try {
+    if (signal === undefined && limitMs === Number.POSITIVE_INFINITY) return await wait(silentSignalOf(clock));
+    const controller = new AbortController();
     return await new Promise<T>((resolve, reject) => {
       let deliver: ((result: T) => void) | undefined = resolve;
       const abandon = (): void => {
@@ -145,6 +146,15 @@ export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: Abor
     stopListening?.();
     for (const timer of timers) timer.cancel();
   }
+}
+
+const silentSignals = new WeakMap<Clock, AbortSignal>();
+
+/** A signal that never fires. Waits without a limit share it, because signals are expensive to create. */
+function silentSignalOf(clock: Clock): AbortSignal {
+  const signal = silentSignals.get(clock) ?? new AbortController().signal;
+  silentSignals.set(clock, signal);
+  return signal;
 }
 
 /** Returns why the client is not connected, so that a timeout does not blame another holder. */

@@ -20,6 +20,7 @@ import {
   NodeExistsError,
   NoNodeError,
   nameOf,
+  onAbort,
   parentOf,
   type SessionId,
   type Stat,
@@ -260,7 +261,7 @@ export class FakeClient {
     });
     const aborted = new Promise<void>((_resolve, reject) => {
       if (signal?.aborted) reject(signal.reason);
-      signal?.addEventListener('abort', () => reject(signal.reason));
+      if (signal !== undefined) onAbort(signal, () => reject(signal.reason));
     });
     return Promise.race([deleted, aborted]);
   }

@@ -256,7 +256,7 @@ export class FairLock implements InterProcessLock<Ownership> {
   #note(held: Ownership, grant: LockGrant): Ownership {
     grants.set(held, grant);
     if (held.isHeld()) this.#held.add(held);
-    held.signal.addEventListener('abort', () => this.#held.delete(held), { once: true });
+    held.onEnd(() => this.#held.delete(held));
     return held;
   }
 

@@ -101,7 +101,9 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
 
   #wait(method: 'acquire' | 'tryAcquire', limit: AcquireOptions): Promise<OwnershipGroup | undefined> {
     const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
-    return withinTime({ client: this.#client, path: this.path, ...limit, undo }, (signal) =>
+    // A program's own lock may never remove its listeners, so it must not get a signal that calls share.
+    const { signal = new AbortController().signal, timeoutMs } = limit;
+    return withinTime({ client: this.#client, path: this.path, signal, timeoutMs, undo }, (signal) =>
       this.#acquireAll((lock) => lock[method]({ signal })),
     );
   }

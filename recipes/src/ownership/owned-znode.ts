@@ -176,7 +176,7 @@ export class OwnedZnode {
 
   /** Undefined if there is no such znode. */
   async #readAndWatch(signal?: AbortSignal): Promise<ZnodeData | undefined> {
-    const options = { ...(signal && { signal }), ...(!this.#isWatched && { watcher: this.#onEvent }) };
+    const options = { signal, watcher: this.#isWatched ? undefined : this.#onEvent };
     const wasWatched = this.#isWatched;
     // Record the watch before the request: its event may arrive before this function resumes.
     this.#isWatched = true;
@@ -213,6 +213,9 @@ export class OwnedZnode {
   }
 }
 
+/** A client's deletions share one signal until it fires, because signals are expensive to create. */
+const outages = new WeakMap<CuratorFramework, AbortController>();
+
 /**
  * Deletes a znode whose name only we use. While disconnected, resolves at once and deletes it after the reconnect.
  * Rejects only with server errors.
@@ -221,9 +224,11 @@ export async function deleteNowOrLater(client: CuratorFramework, path: string): 
   // A closed client has closed its session, and the server has deleted its ephemerals with it.
   if (client.lifecycle === 'STOPPED') return;
   // Do not make the caller wait through an outage: the client finishes the deletion in the background.
-  const offline = new AbortController();
+  const last = outages.get(client);
+  const offline = last?.signal.aborted === false ? last : new AbortController();
+  outages.set(client, offline);
   const onState = () => {
-    if (!canWrite(client)) offline.abort(new ConnectionLossError(`not connected: ${path} is deleted later`));
+    if (!canWrite(client)) offline.abort(new ConnectionLossError('not connected: the znode is deleted later'));
   };
   const unsubscribe = client.on('state', onState);
   onState();

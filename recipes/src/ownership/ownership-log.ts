@@ -8,7 +8,7 @@ import {
   publishOwnership,
   startAcquire,
 } from '../diagnostics.ts';
-import { explanations, type Ownership, type OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
+import { explanations, type Ownership, type OwnershipLostReason } from './ownership.ts';
 
 export interface OwnershipLogOptions {
   readonly recipe: GrantingRecipe;
@@ -44,13 +44,12 @@ export class OwnershipLog {
     return log;
   }
 
-  addHandle({ signal }: Ownership): void {
+  addHandle(held: Ownership): void {
     this.#handles++;
-    if (signal.aborted) this.#onEnd(signal.reason);
-    else signal.addEventListener('abort', () => this.#onEnd(signal.reason), { once: true });
+    held.onEnd((reason) => this.#onEnd(reason));
   }
 
-  #onEnd({ reason }: OwnershipLostError): void {
+  #onEnd(reason: OwnershipLostReason): void {
     if (--this.#handles > 0) return;
     this.#report(DELIBERATE.has(reason) ? 'released' : 'lost', this.#client.clock.now() - this.#wonAt, reason);
   }

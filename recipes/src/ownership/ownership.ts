@@ -106,15 +106,31 @@ export class Ownership implements AsyncDisposable {
    * {@link OwnershipLostError}. `aborted`, `reason` and `throwIfAborted()` check the clock on each use. Listeners and
    * derived signals (`AbortSignal.any`) are notified when the event loop next runs.
    */
-  readonly signal: AbortSignal;
+  declare readonly signal: AbortSignal;
 
   readonly #client: CuratorFramework;
-  readonly #controller = new AbortController();
+  /** Created when `signal` is first read. A signal and its reason cost more than the rest of a grant. */
+  #controller: AbortController | undefined;
+  readonly #endListeners: ((reason: OwnershipLostReason) => void)[] = [];
   readonly #deleteZnode: () => Promise<void>;
   readonly #subscriptions: readonly (() => void)[];
   #leaseTimer: Timer | undefined;
-  #ended = false;
+  #endReason: OwnershipLostReason | undefined;
   #released: Promise<void> | undefined;
+
+  /** `signal` is an own property, so that a spread copies it. */
+  static readonly #signalProperty: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: Ownership): AbortSignal {
+      if (this.#controller === undefined) {
+        this.#controller = new AbortController();
+        askFirst(this.#controller.signal, () => this.#endIfInDoubt());
+        this.#fireIfEnded();
+      }
+      return this.#controller.signal;
+    },
+  };
 
   /** For recipes: `OwnedZnode` makes it when the server has confirmed the znode. It may have ended already. */
   constructor({ client, path, token, sessionId, id, release }: Grant) {
@@ -124,7 +140,7 @@ export class Ownership implements AsyncDisposable {
     this.sessionId = sessionId;
     this.id = id;
     this.#deleteZnode = release;
-    this.signal = askFirst(this.#controller.signal, () => this.#endIfInDoubt());
+    Object.defineProperty(this, 'signal', Ownership.#signalProperty);
     this.#subscriptions = [
       client.on('state', () => this.#endIfInDoubt()),
       client.on('lifecycle', () => this.#endIfInDoubt()),
@@ -137,7 +153,7 @@ export class Ownership implements AsyncDisposable {
    */
   isHeld(): boolean {
     this.#endIfInDoubt();
-    return !this.#ended;
+    return this.#endReason === undefined;
   }
 
   /** The identifying fields, for logs. */
@@ -196,16 +212,30 @@ export class Ownership implements AsyncDisposable {
    * time.
    */
   end(reason: OwnershipLostReason): void {
-    if (this.#ended) return;
+    if (this.#endReason !== undefined) return;
     // Set this first: the signal's listeners must see the end, and must not re-enter this method.
-    this.#ended = true;
+    this.#endReason = reason;
     this.#leaseTimer?.cancel();
     for (const unsubscribe of this.#subscriptions) unsubscribe();
-    this.#controller.abort(new OwnershipLostError(this.path, reason));
+    try {
+      for (const listener of this.#endListeners.splice(0)) listener(reason);
+    } finally {
+      this.#fireIfEnded();
+    }
+  }
+
+  /** For recipes: calls `listener` just before the signal fires, or now if the ownership has ended. */
+  onEnd(listener: (reason: OwnershipLostReason) => void): void {
+    if (this.#endReason === undefined) this.#endListeners.push(listener);
+    else listener(this.#endReason);
+  }
+
+  #fireIfEnded(): void {
+    if (this.#endReason !== undefined) this.#controller?.abort(new OwnershipLostError(this.path, this.#endReason));
   }
 
   #endIfInDoubt(): void {
-    if (this.#ended) return;
+    if (this.#endReason !== undefined) return;
     const doubt = this.#doubt();
     if (doubt !== undefined) this.end(doubt);
   }
@@ -224,7 +254,7 @@ export class Ownership implements AsyncDisposable {
   /** Every reply extends the lease, so check again when the currently known end arrives. */
   #watchLease(): void {
     this.#endIfInDoubt();
-    if (this.#ended) return;
+    if (this.#endReason !== undefined) return;
     const { leaseEnd, clock } = this.#client;
     this.#leaseTimer = clock.after(leaseEnd - clock.now(), () => this.#watchLease());
   }
