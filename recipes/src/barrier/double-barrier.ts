@@ -50,6 +50,8 @@ interface Member {
   readonly czxid: Zxid;
   /** The czxid of a `ready` left over from an earlier round. It does not open the barrier. */
   readonly stale: Zxid | undefined;
+  /** The members, if it has listed them while entering. The first check of `leave` uses them up. */
+  listed: readonly string[];
 }
 
 /** A member's znode. The czxid identifies it, because later rounds reuse the name. */
@@ -189,7 +191,7 @@ export class DistributedDoubleBarrier {
         storingStat: true,
         signal,
       });
-      return { znode: new OwnedZnode(client, created, { id: '' }), czxid: created.stat.czxid, stale };
+      return { znode: new OwnedZnode(client, created, { id: '' }), czxid: created.stat.czxid, stale, listed: [] };
     } catch (error) {
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
       await client.delete(this.#memberPath, { quietly: true, signal });
@@ -206,11 +208,11 @@ export class DistributedDoubleBarrier {
   }
 
   async #lookFrom(member: Member, { signal, watcherFor }: BarrierLook): Promise<Look> {
-    const [ready, members] = await Promise.all([
+    const [ready, own] = await Promise.all([
       this.#client.checkExists(this.#readyPath, { watcher: watcherFor(this.#readyPath), signal }),
-      this.#members(signal),
+      this.#client.checkExists(this.#memberPath, { signal }),
     ]);
-    if (!members.includes(this.#name)) return { kind: 'gone' };
+    if (own === undefined) return { kind: 'gone' };
     if (ready !== undefined && ready.czxid !== member.stale) {
       const open = { kind: 'open', opened: ready.czxid } as const;
       // We are late for an open round: write to `ready`, so that the last member to leave notices us.
@@ -218,7 +220,10 @@ export class DistributedDoubleBarrier {
         ready.czxid > member.czxid || (await this.#apply([this.#client.op.setData(this.#readyPath)], signal));
       return isIn ? open : changed;
     }
-    if (members.length < this.memberQty) return { kind: 'closed' };
+    if ((await this.#countChildren(signal)) < this.memberQty) return { kind: 'closed' };
+    // Not every child is a member.
+    member.listed = await this.#members(signal);
+    if (member.listed.length < this.memberQty) return { kind: 'closed' };
     const { op } = this.#client;
     const opening = ready === undefined ? [] : [op.delete(this.#readyPath)];
     await this.#apply([...opening, op.create(this.#readyPath)], signal);
@@ -244,10 +249,15 @@ export class DistributedDoubleBarrier {
     const { signal } = attempt;
     // Read `ready` before the members: a member that arrives later changes its version.
     const ready = await this.#client.checkExists(this.#readyPath, { signal });
+    if (ready === undefined && (await this.#countChildren(signal)) === 0) return 'pass';
     // The round consists of the members present when the barrier opened, and those that wrote to `ready` since.
     const joined = ready?.czxid === opened ? ready.mzxid : opened;
-    const names = (await this.#members(signal)).toSorted();
-    const lowest = await this.#firstOlderThan(joined, names, signal);
+    // Any lower member of the round is one to wait for, so an old list will do if its lowest member is still there.
+    const lower = member.listed.filter((name) => name < this.#name).sort();
+    member.listed = [];
+    const [known] = await this.#olderThan(joined, lower.slice(0, 1), signal);
+    const names = known === undefined ? (await this.#members(signal)).toSorted() : [];
+    const lowest = known ?? (await this.#firstOlderThan(joined, names, signal));
     if (lowest === undefined) return 'pass';
     if (lowest.name !== this.#name) {
       await member.znode.delete();
@@ -275,6 +285,11 @@ export class DistributedDoubleBarrier {
   }
 
   // The members.
+
+  /** Unlike a list, this costs the same for any number of members. */
+  async #countChildren(signal: AbortSignal): Promise<number> {
+    return (await this.#client.checkExists(this.path, { signal }))?.numChildren ?? 0;
+  }
 
   async #members(signal: AbortSignal): Promise<string[]> {
     const children = await sharedChildrenOf(this.#client, this.path, signal);
