@@ -40,12 +40,12 @@ export class WakeUp {
 }
 
 /** Resolves after `timeoutMs`, or as soon as `signal` fires. */
-export async function pause(clock: Clock, timeoutMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
+export async function pause(clock: Clock, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return;
   const wakeUp = new WakeUp(clock);
-  const stop = onAbort(signal, wakeUp.call);
+  const stop = signal && onAbort(signal, wakeUp.call);
   await wakeUp.sleep({ timeoutMs });
-  stop();
+  stop?.();
 }
 
 /** Settles as `promise` does, unless the signal fires first. */

@@ -28,7 +28,7 @@ import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
-import { WakeUp } from '../wake-up.ts';
+import { pause } from '../wake-up.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
 /** After too many conflicts, retry under a lock. The lock excludes only writers that use the same lock. */
@@ -94,6 +94,8 @@ export class AtomicZnode<T, Missing> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #parts: AtomicParts<T, Missing>;
+  /** Outlives a change, so that the next one need not find out again how many writers there are. */
+  readonly #backoff: Backoff;
 
   constructor(client: CuratorFramework, path: string, parts: AtomicParts<T, Missing>) {
     checkRecipe(client, path);
@@ -102,6 +104,7 @@ export class AtomicZnode<T, Missing> {
     this.#client = client;
     this.path = path;
     this.#parts = parts;
+    this.#backoff = new Backoff(client);
   }
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
@@ -156,7 +159,7 @@ export class AtomicZnode<T, Missing> {
     options: AtomicCallOptions = {},
   ): Promise<AtomicResult<T | Missing>> {
     const signal = checkSignalOption('a change of an atomic value', options);
-    const { retry = defaultRetry(this.#client), promotedToLock } = this.#parts.options;
+    const { retry = defaultRetry(this.#backoff), promotedToLock } = this.#parts.options;
     const stats = noStats();
     const optimistic = await this.#tryUnder(retry, { change, signal });
     stats.optimisticTries = optimistic.tries;
@@ -200,6 +203,7 @@ export class AtomicZnode<T, Missing> {
     for (let tries = 1; ; tries++) {
       const trial = await this.#tryOnce(change, { signal });
       const elapsedMs = clock.now() - startedAt;
+      if (trial.kind === 'written') this.#backoff.onSuccess();
       if (trial.kind !== 'overtaken') return { trial, tries, timeMs: elapsedMs };
       const error = new BadVersionError(`somebody else has written: ${this.path}`, { path: this.path });
       const delayMs = retry.nextDelayMs({ retryCount: tries - 1, elapsedMs, error, random });
@@ -243,10 +247,7 @@ export class AtomicZnode<T, Missing> {
   }
 
   async #pause(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const wakeUp = new WakeUp(this.#client.clock);
-    const stop = signal && onAbort(signal, wakeUp.call);
-    await wakeUp.sleep({ timeoutMs });
-    stop?.();
+    await pause(this.#client.clock, timeoutMs, signal);
     signal?.throwIfAborted();
   }
 }
@@ -302,16 +303,14 @@ const DEFAULT_TRIES = 100;
 /**
  * The retry policy for one change. Its pauses grow with the time that a try takes, and so with the number of writers.
  */
-function defaultRetry(client: CuratorFramework): RetryPolicy {
-  const backoff = new Backoff(client);
-  let triedAt: number | undefined;
+function defaultRetry(backoff: Backoff): RetryPolicy {
+  let triedAfterMs = 0;
   return {
     nextDelayMs({ retryCount, elapsedMs }) {
       if (retryCount + 1 >= DEFAULT_TRIES) return undefined;
-      const now = client.clock.now();
-      backoff.onCollision(triedAt ?? now - elapsedMs);
-      const delayMs = backoff.remainingMs();
-      triedAt = now + delayMs;
+      backoff.onCollision(elapsedMs - triedAfterMs);
+      const delayMs = backoff.drawPauseMs();
+      triedAfterMs = elapsedMs + delayMs;
       return delayMs;
     },
   };

@@ -198,8 +198,8 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
           const previous = this.#current;
           const value = change(previous.value);
           if (await this.trySetValue(previous, value, { signal })) return value;
-          backoff.onCollision(triedAt);
-          await pause(clock, backoff.remainingMs(), signal ?? new AbortController().signal);
+          backoff.onCollision(clock.now() - triedAt);
+          await pause(clock, backoff.drawPauseMs(), signal);
         }
       },
       signal,

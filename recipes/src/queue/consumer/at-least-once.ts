@@ -40,25 +40,27 @@ import { TransactionBatches } from './transaction-batches.ts';
 /** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
 const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED']);
 
+/** The view has seen another consumer's lock, and will also see its end. */
+const seenLocked: Taken<never> = { kind: 'locked', onFreed: (run) => run() };
+
 export class AtLeastOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
   /** The data of our locks. After a lost reply it distinguishes our lock from another consumer's. */
   readonly #id: string;
-  readonly #locking: TransactionBatches;
-  readonly #ending: TransactionBatches;
+  /** An acknowledgement and the next lock share a transaction. */
+  readonly #batches: TransactionBatches;
   /** Resolves when the locks' parent exists. Undefined before the first lock, and when the parent may be gone. */
   #folder: Promise<void> | undefined;
 
   constructor(scope: DeliveryScope<T>) {
     this.#scope = scope;
     this.#id = randomUuid(scope.client.random);
-    this.#locking = new TransactionBatches(scope.client);
-    this.#ending = new TransactionBatches(scope.client);
+    this.#batches = new TransactionBatches(scope.client);
   }
 
   async take(item: ItemName): Promise<Taken<T>> {
     for (;;) {
-      const lock = new ItemLock(this.#scope, item, this.#ending);
+      const lock = new ItemLock(this.#scope, item, this.#batches);
       try {
         const taken = await this.#take(lock);
         if (taken !== undefined) return taken;
@@ -98,14 +100,15 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
     const stopListening = client.zookeeper.on('session', () => {
       isSentOnce = false;
     });
-    const [locking] = await Promise.allSettled([this.#locking.transaction(ops, onSent)]);
+    // After a lost reply the lock may be ours.
+    const isFutile = () => isSentOnce && view?.isTaken(lock.item.name) === true;
+    const [locking] = await Promise.allSettled([this.#batches.transaction(ops, { onSent, isFutile })]);
     stopListening();
+    if (locking.status === 'fulfilled' && locking.value === 'dropped') return seenLocked;
     if (locking.status === 'rejected' && reads === undefined) {
       const { reason } = locking;
       if (hasCode(reason, 'NO_NODE') && refusedAt(reason) === 0) return { kind: 'gone' };
-      // After a lost reply the lock may be ours.
-      const isOthers = isSentOnce && hasCode(reason, 'NODE_EXISTS');
-      if (isOthers && view?.isTaken(lock.item.name)) return { kind: 'locked', onFreed: (run) => run() };
+      if (hasCode(reason, 'NODE_EXISTS') && isFutile()) return seenLocked;
     }
     let [looking, reading] = await (reads ?? read());
     // The transaction was resent after the reads. They saw no lock, or an earlier consumer's lock whose deletion used
@@ -195,7 +198,7 @@ class ItemLock<T> {
   readonly itemPath: string;
   readonly item: ItemName;
   readonly #scope: DeliveryScope<T>;
-  readonly #ending: TransactionBatches;
+  readonly #batches: TransactionBatches;
   #held: Ownership | undefined;
   /** Set when another consumer holds the lock. */
   #onFreed: (() => void) | undefined;
@@ -211,9 +214,9 @@ class ItemLock<T> {
   /** We may have deleted our lock already, so a lock of this name may belong to another consumer. */
   #mayBeOthers = false;
 
-  constructor(scope: DeliveryScope<T>, item: ItemName, ending: TransactionBatches) {
+  constructor(scope: DeliveryScope<T>, item: ItemName, batches: TransactionBatches) {
     this.#scope = scope;
-    this.#ending = ending;
+    this.#batches = batches;
     this.item = item;
     this.path = joinPath(scope.lockPath, item.name);
     this.itemPath = joinPath(scope.path, item.name);
@@ -278,7 +281,7 @@ class ItemLock<T> {
 
   /** In one transaction: deletes the lock, deletes the item (or updates it for a retry), and applies `storing`. */
   async end(storing: readonly TransactionOp[], retry?: Retry): Promise<void> {
-    const reason: unknown = this.#held?.signal.reason;
+    const reason: unknown = this.#held?.isHeld() ? undefined : this.#held?.signal.reason;
     if (hasCode<OwnershipLostError>(reason, 'OWNERSHIP_LOST') && !doubts.has(reason.reason)) throw reason;
     this.#isEnding = true;
     this.#mayBeOthers ||= retry !== undefined;
@@ -307,7 +310,7 @@ class ItemLock<T> {
         const ops = [op.delete(this.path), change, ...storing];
         // A transaction with data is not batched: it may be as large as the request limit.
         if (storing.length > 0 || retry !== undefined) await client.transaction(ops);
-        else await this.#ending.transaction(ops);
+        else await this.#batches.transaction(ops);
         return;
       } catch (error) {
         if (hasCode(error, 'NOT_READ_ONLY')) {

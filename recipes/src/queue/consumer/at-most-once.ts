@@ -64,7 +64,7 @@ export class AtMostOnce<T> implements ItemTaker<T> {
         this.#scope.onLeft(item.name, retryAt);
         return { kind: 'gone' };
       }
-      if (!(await this.#delete(path, stat.version))) return { kind: 'gone' };
+      if (!(await this.#delete(item, stat.version))) return { kind: 'gone' };
       this.#scope.onDeleted?.(item.name);
       const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, attempts);
       return { kind: 'taken', path, items, held: undefined, settle };
@@ -105,11 +105,13 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   }
 
   /** Returns whether this call deleted the item. */
-  async #delete(path: string, version: number): Promise<boolean> {
+  async #delete({ name }: ItemName, version: number): Promise<boolean> {
+    const { client, view } = this.#scope;
+    const path = joinPath(this.#scope.path, name);
     const changes = this.#changes;
+    const isFutile = () => changes === this.#changes && view?.isTaken(name) === true;
     try {
-      await this.#deleting.transaction([this.#scope.client.op.delete(path, { version })]);
-      return true;
+      return (await this.#deleting.transaction([client.op.delete(path, { version })], { isFutile })) !== 'dropped';
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
       if (changes !== this.#changes) {

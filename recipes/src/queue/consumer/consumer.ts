@@ -7,6 +7,7 @@
  * - The consumer tries the first free item. It skips a locked one, and tries it again when the lock is gone.
  * - At most `prefetch` znodes are taken and not settled. Then no others are taken until half of them are handed out,
  *   because those that are taken in one turn share a transaction.
+ * - An acknowledgement makes room as soon as it is sent. The next lock follows it, in the same round trip.
  * - With `at-least-once`, no item is handed out whose lock is uncertain.
  * - With `at-most-once`, an item is deleted only for a caller that waits for it.
  * - A consumer that ends returns its undelivered items to the queue. No claim outlives the consumer or its session.
@@ -26,7 +27,7 @@ import type { Ownership } from '../../ownership/ownership.ts';
 import { WakeUp } from '../../wake-up.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';
-import { type QueueMessage, ZnodeInHand } from '../item/message.ts';
+import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
@@ -64,6 +65,8 @@ interface SessionState<T> {
   readonly view: QueueView;
   /** By name, from the claim until the item is settled or turns out to be somebody else's. */
   readonly slots: Map<string, Slot<T>>;
+  /** The slots whose acknowledgement is under way. */
+  readonly acknowledged: Set<Slot<T>>;
   /** Each ends the claim of an item that waits for its next attempt. */
   readonly postponed: Set<Timer>;
   isOver: boolean;
@@ -111,6 +114,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #listedAt = 0;
   /** The slots of the present session. */
   #slots = new Map<string, Slot<T>>();
+  #acknowledged = new Set<Slot<T>>();
   /** Items that this consumer can't read, and has reported. */
   readonly #unusable = new WeakSet<ItemName>();
   readonly #unreadable: UnreadableItems;
@@ -214,8 +218,15 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   }
 
   async #consumeIn(scope: SessionScope<CuratorFramework>, view: QueueView): Promise<void> {
-    const session: SessionState<T> = { view, slots: new Map(), postponed: new Set(), isOver: false };
+    const session: SessionState<T> = {
+      view,
+      slots: new Map(),
+      acknowledged: new Set(),
+      postponed: new Set(),
+      isOver: false,
+    };
     this.#slots = session.slots;
+    this.#acknowledged = session.acknowledged;
     const taker = this.#takerIn(scope, session);
     const stop = onAbort(scope.signal, this.#wakeUp.call);
     try {
@@ -261,6 +272,8 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     while (this.#hasRoom) {
       const [item] = this.#nextItems(session, 1);
       if (this.#isRefreshDue(view, item)) {
+        // The acknowledgement that has made room would outdate the new list.
+        if (session.slots.size >= prefetch) return this.#wakeUp.sleep();
         this.#takenSinceList = 0;
         await view.refresh();
         this.#listedAt = client.clock.now();
@@ -273,7 +286,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
       if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
       this.#take(session, taker, item);
     }
-    if (session.slots.size >= prefetch) this.#isFilling = false;
+    if (this.#isFull) this.#isFilling = false;
     // Other consumers would take most of what this one reads ahead.
     if (view.isForOne && session.slots.size > 0) {
       taker.readAhead?.(this.#nextItems(session, prefetch - session.slots.size).filter((item) => this.#isDue(item)));
@@ -281,9 +294,13 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     await this.#wakeUp.sleep();
   }
 
+  get #isFull(): boolean {
+    return this.#slots.size - this.#acknowledged.size >= this.#options.prefetch;
+  }
+
   get #hasRoom(): boolean {
-    const { delivery, prefetch } = this.#options;
-    if (this.#end !== undefined || this.#slots.size >= prefetch) return false;
+    const { delivery } = this.#options;
+    if (this.#end !== undefined || this.#isFull) return false;
     const isWanted = delivery === 'at-least-once' ? this.#isFilling : this.#pending.length < this.#waiters.length;
     return isWanted && this.#queue.client.state !== 'READ_ONLY';
   }
@@ -365,24 +382,35 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     }
   }
 
-  #onOurs(slot: Slot<T>, { items, ...of }: TakenItem<T>): void {
+  #onOurs(slot: Slot<T>, taken: TakenItem<T>): void {
+    const { path, items, held } = taken;
     const hasErrorPath = this.#queue.errorPath !== undefined;
-    slot.held = of.held;
+    slot.held = held;
     // The messages of a deleted znode can be settled independently.
-    const znodes = of.held === undefined ? items.map((item) => [item]) : [items];
-    const settle: typeof of.settle = (settlement) => {
-      if (slot.handedOutAt !== undefined) slot.session.view.onWorked(slot.handedOutAt);
-      return of.settle(settlement);
-    };
-    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ ...of, settle, items, hasErrorPath }).messages);
+    const znodes = held === undefined ? items.map((item) => [item]) : [items];
+    const settle = (settlement: Settlement) => this.#settle(slot, taken, settlement);
+    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ path, held, settle, items, hasErrorPath }).messages);
     slot.storeAgain = (count) =>
-      items.slice(-count).map(({ payload }) => of.settle({ requeued: [payload], rejected: [], isUntried: true }));
+      items.slice(-count).map(({ payload }) => taken.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
     if (items.length > 0) return;
     // The znode holds no messages, so no caller would settle it.
     this.#removePending(slot);
-    const settling = of.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
+    const settling = taken.settle({ requeued: [], rejected: [] }).catch(this.#reporterOf(slot.item));
     this.#track(settling.then(() => this.#vacate(slot)));
+  }
+
+  #settle(slot: Slot<T>, { held, settle }: TakenItem<T>, settlement: Settlement): Promise<void> {
+    const { view, acknowledged } = slot.session;
+    if (slot.handedOutAt !== undefined) view.onWorked(slot.handedOutAt);
+    const settling = settle(settlement);
+    // A message that is stored again may have to come next.
+    if (held?.isHeld() && settlement.requeued.length + settlement.rejected.length === 0) {
+      acknowledged.add(slot);
+      settling.catch(() => acknowledged.delete(slot));
+      this.#wakeUp.call();
+    }
+    return settling;
   }
 
   #onFailed(item: ItemName, error: unknown): void {
@@ -401,7 +429,8 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   /** Makes room for another item, and ends the claim: now, or when the item's next attempt is due. */
   #vacate(slot: Slot<T>): void {
     const { item, session, isGone, left } = slot;
-    const { view, slots, postponed } = session;
+    const { view, slots, acknowledged, postponed } = session;
+    acknowledged.delete(slot);
     if (slots.get(item.name) !== slot) return;
     slots.delete(item.name);
     if (left?.retryAt === undefined || session.isOver) view.release(item, session, { isGone });
@@ -426,7 +455,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     while (this.#waiters.length > 0) {
       const [slot] = this.#pending;
       if (slot === undefined || slot.messages === undefined) break;
-      if (slot.held?.signal.aborted) {
+      if (slot.held?.isHeld() === false) {
         // The lock became uncertain or was lost before delivery.
         this.#shiftPending();
         this.#giveBack(slot);

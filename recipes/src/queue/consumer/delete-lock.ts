@@ -1,5 +1,6 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { isOutage } from '../../outage.ts';
+import { pause } from '../../wake-up.ts';
 
 /** The pause between attempts while disconnected, in ms. */
 const PAUSE_MS = 1_000;
@@ -24,7 +25,7 @@ export async function deleteLock(
     } catch (error) {
       if (error === connection.signal.reason) continue;
       if (!isOutage(error)) throw error;
-      await new Promise<void>((resolve) => client.clock.after(PAUSE_MS, resolve));
+      await pause(client.clock, PAUSE_MS, connection.signal);
     } finally {
       stopListening();
     }

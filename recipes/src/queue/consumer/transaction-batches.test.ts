@@ -40,7 +40,7 @@ class Deleter {
 
 const deleteAll = (joint: TransactionBatches, ...paths: readonly string[]) =>
   Promise.allSettled(paths.map((path) => joint.transaction([{ kind: 'delete', path }])));
-const statuses = (settled: readonly PromiseSettledResult<void>[]) => settled.map(({ status }) => status);
+const statuses = (settled: readonly PromiseSettledResult<unknown>[]) => settled.map(({ status }) => status);
 
 describe('transactions of one turn', () => {
   it('are sent as one', async () => {
@@ -63,6 +63,16 @@ describe('transactions of one turn', () => {
     expect(client.requests).toEqual([['/e'], ['/f', '/g'], ['/h']]);
   });
 
+  it('are dropped if they are futile, before the first attempt or after a refusal; the rest stays together', async () => {
+    const client = new Deleter('/a', '/d');
+    const joint = new TransactionBatches(client.framework);
+    const remove = (path: string, isFutile?: () => boolean) =>
+      joint.transaction([{ kind: 'delete', path }], { isFutile });
+    const all = [remove('/a'), remove('/b', () => true), remove('/c', () => client.requests.length > 0), remove('/d')];
+    expect(await Promise.all(all)).toEqual([undefined, 'dropped', 'dropped', undefined]);
+    expect(client.requests.map(String)).toEqual(['/a,/c,/d', '/a,/d']);
+  });
+
   it('are not sent again if the outcome is unknown', async () => {
     const client = new Deleter('/a', '/b');
     client.isLost = true;
@@ -77,8 +87,8 @@ describe('transactions of one turn', () => {
   it('tell when they have been sent, before there is an answer', async () => {
     const client = new Deleter('/a');
     const order: string[] = [];
-    const sent = new TransactionBatches(client.framework).transaction([{ kind: 'delete', path: '/a' }], () => {
-      order.push(`sent after ${client.requests.length}`);
+    const sent = new TransactionBatches(client.framework).transaction([{ kind: 'delete', path: '/a' }], {
+      onSent: () => order.push(`sent after ${client.requests.length}`),
     });
     await sent.then(() => order.push('answered'));
     expect(order).toEqual(['sent after 1', 'answered']);

@@ -18,6 +18,10 @@ export class QueueIndex {
     return this.#items.size;
   }
 
+  get freeCount(): number {
+    return this.#free.length;
+  }
+
   has(name: string): boolean {
     return this.#items.has(name);
   }

@@ -19,13 +19,13 @@ import {
   parentOf,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
-import { Backoff } from '../../conflict-backoff.ts';
 import { WakeUp } from '../../wake-up.ts';
 import { removeWatcher } from './child-watch.ts';
 import { MARK_PREFIX } from './exactly-once.ts';
 import { QueueIndex } from './item-index.ts';
 import { type ItemName, type QueueOrder, readItemName, readListing } from './item-names.ts';
 import { ANY_LENGTH, namesIn } from './listing.ts';
+import { Turns } from './turns.ts';
 
 /** Users that agree on all of this share a view. */
 export interface ViewedQueue {
@@ -49,8 +49,6 @@ const LONG_QUEUE_ITEMS = 32;
 const PROBE_AGAIN_MS = 5_000;
 /** A slower probe continues in the background, so that it does not stop the queue. */
 const PROBE_WAIT_MS = 250;
-/** A client that has lost this many attempts and won none skips its next pauses. */
-const NEWCOMER_COLLISIONS = 8;
 
 const views = new WeakMap<CuratorFramework, Map<string, QueueView[]>>();
 
@@ -59,7 +57,7 @@ export class QueueView {
   readonly #client: CuratorFramework;
   readonly #queue: ViewedQueue;
   readonly #users = new Set<ViewUser>();
-  readonly #backoff: Backoff;
+  readonly #turns: Turns;
   readonly #stopListening: readonly (() => void)[];
   /** Each connection starts at `listing`. In all modes but `live`, the view uses lists. */
   #mode: 'listing' | 'probing' | 'supported' | 'live' | 'refused' = 'listing';
@@ -68,8 +66,6 @@ export class QueueView {
   #isOutdated = true;
   #isContended = false;
   #hasJustCollided = false;
-  #hasSucceeded = false;
-  #collisions = 0;
   #needsEveryChange = false;
   #refreshing: Promise<void> | undefined;
   /** Events that arrived while a list was under way. The list may be older than they are. */
@@ -78,7 +74,7 @@ export class QueueView {
   private constructor(client: CuratorFramework, queue: ViewedQueue) {
     this.#client = client;
     this.#queue = queue;
-    this.#backoff = new Backoff(client);
+    this.#turns = new Turns(client);
     this.#stopListening = [client.on('state', this.#onState), client.on('lifecycle', this.#onOutage)];
   }
 
@@ -161,36 +157,31 @@ export class QueueView {
     this.#notify();
   }
 
-  /** How long to wait before trying the next free item: until it is due, then for the backoff. Infinite without one. */
+  /** How long to wait before trying the next free item: until it is due, then for our turn. Infinite without one. */
   waitMsFor(item: ItemName | undefined): number {
     const dueInMs = (item?.dueAt ?? Number.POSITIVE_INFINITY) - this.#client.clock.wallTime();
     // A pause helps only if the view learns meanwhile what others take.
-    if (dueInMs <= 0) return this.#mode === 'live' || this.#mode === 'probing' ? this.#backoff.remainingMs() : 0;
-    this.#backoff.onIdle();
+    if (dueInMs <= 0) return this.#mode === 'live' || this.#mode === 'probing' ? this.#turns.remainingMs() : 0;
+    this.#turns.onIdle();
     return dueInMs;
   }
 
   /** An attempt has got its item. @param startedAt by the monotonic clock */
   onSuccess(startedAt: number): void {
     this.#hasJustCollided = false;
-    this.#hasSucceeded = true;
-    this.#backoff.onSuccess(startedAt);
+    this.#turns.onSuccess(startedAt);
   }
 
   /** An attempt has found its item locked or gone. */
   onCollision(startedAt: number): void {
     this.#isContended = true;
     this.#hasJustCollided = true;
-    this.#backoff.onCollision(startedAt);
-    // Busy workers compete without pauses. Long pauses would keep a new worker from its first job.
-    if (this.#hasSucceeded) return;
-    this.#backoff.shorten();
-    if (++this.#collisions === NEWCOMER_COLLISIONS) this.#backoff.hurry();
+    this.#turns.onCollision(startedAt);
   }
 
   /** The program has finished a message. @param startedAt when it received the message, by the monotonic clock */
   onWorked(startedAt: number): void {
-    this.#backoff.onWorked(this.#client.clock.now() - startedAt);
+    this.#turns.onWorked(this.#client.clock.now() - startedAt);
   }
 
   /** Ends a claim. Unless the item is gone, it returns to its place. */
@@ -330,7 +321,11 @@ export class QueueView {
     if (type === EventType.None || type === EventType.PersistentWatchRemoved) return this.#onOutage();
     if (type !== EventType.NodeCreated && type !== EventType.NodeDeleted) return;
     this.#overtaking?.push(event);
+    const { freeCount } = this.items;
     this.#apply(event);
+    // Our own consumers claim an item before they take it, so it is not free then. A locked item counts twice:
+    // its acknowledgement frees it and then deletes it.
+    if (this.items.freeCount < freeCount) this.#turns.onTakenByOther();
     this.#notify();
   };
 

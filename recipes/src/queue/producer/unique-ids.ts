@@ -8,6 +8,7 @@
  */
 import { type CuratorFramework, hasCode, shareClasses, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { Backoff } from '../../conflict-backoff.ts';
+import { pause } from '../../wake-up.ts';
 import { refusedAt } from '../item/exactly-once.ts';
 import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
@@ -36,6 +37,8 @@ export class UniqueIds {
   readonly #backoff: Backoff;
   #view: QueueView | undefined;
   #lookedAt = 0;
+  /** The pause before the next look. */
+  #pauseMs = 0;
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
@@ -46,8 +49,8 @@ export class UniqueIds {
 
   async look(): Promise<KnownIds> {
     const client = this.#client;
-    const pauseMs = this.#backoff.remainingMs();
-    if (pauseMs > 0) await new Promise<void>((resolve) => client.clock.after(pauseMs, resolve));
+    if (this.#pauseMs > 0) await pause(client.clock, this.#pauseMs);
+    this.#pauseMs = 0;
     this.#lookedAt = client.clock.now();
     this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
     const view = this.#view;
@@ -69,12 +72,13 @@ export class UniqueIds {
 
   /** The transaction after the last look was applied. */
   onStored(): void {
-    this.#backoff.onSuccess(this.#lookedAt);
+    this.#backoff.onSuccess();
   }
 
   /** Another producer was faster. */
   onOutdated(): void {
-    this.#backoff.onCollision(this.#lookedAt);
+    this.#backoff.onCollision(this.#client.clock.now() - this.#lookedAt);
+    this.#pauseMs = this.#backoff.drawPauseMs();
   }
 
   /** Removes the watches. Never rejects. */

@@ -1,0 +1,142 @@
+/**
+ * Decides when a client tries the first free item of a queue that other clients consume too. All want the same item,
+ * so they take turns, like the stations of a wireless network:
+ *
+ * - After a collision, a client pauses for a random time.
+ * - The pause stands still while others take items without a break. An attempt would only collide then.
+ * - The pause ends when others have had their turn, which is a number of items. That number grows with each collision.
+ *   So collisions become rare however many clients there are, and the client with the fewest turns comes next.
+ * - Pauses cost nothing while the queue is the bottleneck. They do when the jobs are: see `onWorked`.
+ *
+ * All times are by the monotonic clock.
+ */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { Backoff } from '../../conflict-backoff.ts';
+
+const WIDENING = 4;
+const ATTEMPT_DECAY = 0.9;
+/** The widest window of a client that is idle or has long jobs, in durations of an attempt. */
+const SHORT_WINDOW_ATTEMPTS = 16;
+/** A client that takes items without a break needs at most this long for each, in durations of an attempt. */
+const BUSY_ATTEMPTS = 2;
+/** The most attempts that a worker makes without a pause after a job. */
+const EAGER_ATTEMPTS_MAX = 16;
+/** The attempts of a client whose turn has come. It competes with the client whose turn is over. */
+const TURN_ATTEMPTS = 2;
+/** The attempts after a pause in which the others had breaks, so that the queue can use another worker. */
+const BREAK_ATTEMPTS = 4;
+/** After its k-th collision, a client leaves about k² times this many items to the others. */
+const TURN_ITEMS = 32;
+/** The longest pause, however busy the others are. */
+const PAUSE_MS_MAX = 10_000;
+
+interface Pause {
+  readonly startedAt: number;
+  endsAt: number;
+  /** When another client last took an item. */
+  takenAt: number;
+  itemsLeft: number;
+}
+
+export class Turns {
+  readonly #client: Pick<CuratorFramework, 'clock' | 'random'>;
+  readonly #backoff: Backoff;
+  /** The longest of the recent collisions. Some end at a read, long before the competitor's write would. */
+  #attemptMs = 1;
+  /** How many more collisions cause no pause. */
+  #eagerAttempts = 0;
+  #hasLongJobs = false;
+  /** The collisions that caused a pause, since the client was last idle or had a long job. */
+  #collisions = 0;
+  /** Successes one after the other since the last pause. */
+  #successes = 0;
+  /** A pause that is `due` starts when there is an item to try. */
+  #pause: Pause | 'due' | 'over' = 'over';
+  /** Attempts that run at the same time count as one: only those that started after these times change the window. */
+  #widenedAt = Number.NEGATIVE_INFINITY;
+  #changedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(client: Pick<CuratorFramework, 'clock' | 'random'>) {
+    this.#client = client;
+    this.#backoff = new Backoff(client, WIDENING);
+  }
+
+  /** How long the next attempt has to wait. Ask again after that time, and after {@link onTakenByOther}. */
+  remainingMs(): number {
+    if (this.#pause === 'over' || this.#eagerAttempts > 0) return 0;
+    const { clock, random } = this.#client;
+    const now = clock.now();
+    if (this.#pause === 'due') {
+      const itemsLeft = TURN_ITEMS * Math.max(this.#collisions, 1) ** 2 * (0.5 + random());
+      this.#pause = { startedAt: now, takenAt: now, endsAt: now + this.#backoff.drawPauseMs(), itemsLeft };
+    }
+    if (now < this.#pause.endsAt) return Math.ceil(this.#pause.endsAt - now);
+    this.#pause = 'over';
+    if (this.#collisions > 0) this.#eagerAttempts = BREAK_ATTEMPTS;
+    return 0;
+  }
+
+  /** There is nothing to compete for. All clients will see the next item together, so it begins with a pause. */
+  onIdle(): void {
+    this.#pause = 'due';
+    this.#eagerAttempts = 0;
+    this.#collisions = 0;
+    this.#shorten();
+  }
+
+  onTakenByOther(): void {
+    const pause = this.#pause;
+    if (typeof pause === 'string' || this.#hasLongJobs) return;
+    const now = this.#client.clock.now();
+    const busyMs = Math.min(now - pause.takenAt, BUSY_ATTEMPTS * this.#attemptMs);
+    pause.endsAt = Math.min(pause.endsAt + busyMs, pause.startedAt + PAUSE_MS_MAX);
+    pause.takenAt = now;
+    if (--pause.itemsLeft > 0) return;
+    this.#pause = 'over';
+    this.#eagerAttempts = TURN_ATTEMPTS;
+  }
+
+  /**
+   * The client has finished a job. A pause would waste a worker whose jobs take longer than attempts, so it may
+   * compete without pauses for about as long as it has worked.
+   */
+  onWorked(jobMs: number): void {
+    this.#eagerAttempts = Math.min(Math.floor(jobMs / this.#attemptMs), EAGER_ATTEMPTS_MAX);
+    this.#hasLongJobs = this.#eagerAttempts > 1;
+    if (!this.#hasLongJobs) return;
+    this.#collisions = 0;
+    this.#backoff.narrowTo(jobMs);
+  }
+
+  onCollision(startedAt: number): void {
+    if (startedAt < this.#widenedAt) return;
+    const now = this.#client.clock.now();
+    this.#attemptMs = Math.max(now - startedAt, this.#attemptMs * ATTEMPT_DECAY, 1);
+    if (this.#eagerAttempts > 0) this.#eagerAttempts--;
+    if (this.#eagerAttempts > 0) return;
+    // The client that has just lost an item to us still takes the rest of its batch. Then it pauses, so we need not.
+    if (this.#successes === 1 && this.#collisions > 0) {
+      this.#successes++;
+      this.#widenedAt = now;
+      return;
+    }
+    this.#successes = 0;
+    this.#backoff.onCollision(now - startedAt);
+    if (this.#hasLongJobs) this.#shorten();
+    this.#collisions++;
+    this.#pause = 'due';
+    this.#widenedAt = now;
+    this.#changedAt = now;
+  }
+
+  onSuccess(startedAt: number): void {
+    if (startedAt < this.#changedAt) return;
+    this.#successes++;
+    this.#backoff.onSuccess();
+    this.#changedAt = this.#client.clock.now();
+  }
+
+  #shorten(): void {
+    this.#backoff.narrowTo(SHORT_WINDOW_ATTEMPTS * this.#attemptMs);
+  }
+}
