@@ -98,7 +98,7 @@ async function openFramework(connectString: string): Promise<MeasuredClient> {
 }
 
 /** Loads a package from the folder PEERS. */
-const peer = (name: string): unknown => createRequire(join(peers ?? '.', 'package.json'))(name);
+export const peer = (name: string): unknown => createRequire(join(peers ?? '.', 'package.json'))(name);
 
 async function openCallbackClient(connectString: string): Promise<MeasuredClient> {
   const { createClient } = peer('node-zookeeper-client') as {

@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|tls|sessions|watchers|million|goals|ensemble|client|recipes|growth|waiters|workers|leaks …]`.
+ * `npm run bench [-- start-up|throughput|tls|sessions|watchers|million|goals|ensemble|client|recipes|rates|growth|waiters|workers|leaks …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -19,6 +19,7 @@ import {
   setRequest,
   watchRequest,
 } from './load.ts';
+import { rates } from './rates.ts';
 import { recipes } from './recipes.ts';
 import { type Make, MeasuredServer, makes } from './servers.ts';
 import { measureTlsReads } from './tls.ts';
@@ -219,6 +220,7 @@ const measurements: Record<string, () => Promise<void>> = {
   million,
   client: () => clients(ROUNDS),
   recipes: () => recipes(ROUNDS),
+  rates: () => rates(ROUNDS),
   growth,
   waiters,
   workers,
