@@ -221,9 +221,14 @@ export class DistributedDoubleBarrier {
       return isIn ? open : changed;
     }
     if ((await this.#countChildren(signal)) < this.memberQty) return { kind: 'closed' };
-    // Not every child is a member.
-    member.listed = await this.#members(signal);
-    if (member.listed.length < this.memberQty) return { kind: 'closed' };
+    // Not every child is a member, and another member may have opened the barrier by now.
+    const [latest, members] = await Promise.all([
+      this.#client.checkExists(this.#readyPath, { signal }),
+      this.#members(signal),
+    ]);
+    member.listed = members;
+    if (latest?.czxid !== ready?.czxid) return changed;
+    if (members.length < this.memberQty) return { kind: 'closed' };
     const { op } = this.#client;
     const opening = ready === undefined ? [] : [op.delete(this.#readyPath)];
     await this.#apply([...opening, op.create(this.#readyPath)], signal);
