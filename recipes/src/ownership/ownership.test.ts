@@ -28,6 +28,17 @@ function connectedClient(): FakeClient {
   return new FakeServers().newClient().start();
 }
 
+it('a signal that is first read after the end has fired, with the first reason; a spread copies it', async () => {
+  const client = connectedClient();
+  const ownership = grant(client);
+  client.enter('SUSPENDED');
+  client.reconnect();
+  await ownership.release();
+  const { signal } = { ...ownership };
+  expect([signal.aborted, signal.reason.reason]).toEqual([true, 'SUSPENDED']);
+  expect(ownership.signal).toBe(signal);
+});
+
 describe('a transaction of an owner', () => {
   const prepare = () => {
     const servers = new FakeServers();
