@@ -7,7 +7,7 @@ import type { ServerProgram } from '../simulator/start-server.ts';
 import { World } from '../simulator/world.ts';
 import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
 import { runSeeds, seedsTimeoutMs } from './seeds.fixture.ts';
-import { loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';
+import { likeApache, loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';
 
 const released = await loadReleasedServer();
 const VIOLATIONS = [TWO_HOLDERS, STALE_READ];
@@ -71,6 +71,16 @@ describe('leases', () => {
     cuts: CUTS.slice(0, 3),
     forbids: VIOLATIONS,
     covers: ['handed over'],
+  });
+
+  profile("are replaced by a longer wait for an observer behind Apache's follower", {
+    seeds: 15,
+    programOf: (name) => (name === 's4' ? undefined : likeApache),
+    hasObserverMaster: true,
+    home: 's4',
+    cuts: CUTS.slice(0, 3),
+    forbids: VIOLATIONS,
+    covers: ['handed over', 'cut off with its follower'],
   });
 
   profile('disconnect no client without a fault', {

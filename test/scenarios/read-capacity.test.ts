@@ -11,7 +11,7 @@ import { startServer } from '../simulator/start-server.ts';
 import { World } from '../simulator/world.ts';
 import { liveEnsemble, QUICK } from './ensemble-life.fixture.ts';
 import { runSeeds, seedsTimeoutMs } from './seeds.fixture.ts';
-import { loadReleasedServer, type MemberOptions, MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
+import { likeApache, loadReleasedServer, type MemberOptions, MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
 
 const released = await loadReleasedServer();
 const TICK_MS = 500;
@@ -203,6 +203,18 @@ describe('observerMasterPort', () => {
     await stage.world.runFor(8 * TICK_MS);
     expect(stage.monitored('observer_master_id', 's1', 's5')).toEqual([4, 4]);
     await call((client) => client.create('/after'));
+  });
+
+  it("delays the expiry of sessions behind Apache's follower as stated", async () => {
+    const stage = await new Stage().start([MASTERS], { s1: { program: likeApache } });
+    const { world, ensemble } = stage;
+    const call = await stage.connect('s4');
+    await call((client) => client.create('/mine', { mode: CreateMode.EPHEMERAL }));
+    ensemble.kill('s4');
+    const since = world.nowMs;
+    await world.runUntil(() => ensemble.server('s3').database.tree.ephemeralCount === 0);
+    const delayTicks = (world.nowMs - since) / TICK_MS - 20;
+    expect(Math.abs(delayTicks - 1.11 * (20 + 2 * (SYNC_LIMIT + 1)))).toBeLessThan(2);
   });
 
   it('carries the writes and the upgrade of a local session', async () => {

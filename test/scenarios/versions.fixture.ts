@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Server } from 'zookeeper-server-ts';
+import { parseZooCfg, Server, type ServerOptions, type Stream } from 'zookeeper-server-ts';
 import type { ClockOptions } from '../simulator/clock.ts';
 import { type ServerProgram, startServer } from '../simulator/start-server.ts';
 import type { World } from '../simulator/world.ts';
@@ -22,6 +22,27 @@ export async function loadReleasedServer(): Promise<ServerProgram> {
     rmSync(folder, { recursive: true, force: true });
   }
 }
+
+/** Today's server, which hides its version from its leader and sees none in return. So it follows as Apache's does. */
+export const likeApache: ServerProgram = {
+  parseZooCfg,
+  Server: class extends Server {
+    constructor({ network, ...options }: ServerOptions) {
+      const hide = (bytes: Uint8Array) =>
+        Buffer.from(Buffer.from(bytes).toString('latin1').replace('curator-ts/', 'something--'), 'latin1');
+      const dial: typeof network.dial = (address, { onOpened, onFailure }) => {
+        const open = (stream: Stream) => {
+          const write = stream.write.bind(stream);
+          const handler = onOpened(Object.assign(stream, { write: (bytes: Uint8Array) => write(hide(bytes)) }));
+          const onBytes = handler?.onBytes.bind(handler);
+          return handler && Object.assign(handler, { onBytes: (bytes: Uint8Array) => onBytes?.(hide(bytes)) });
+        };
+        network.dial(address, { onOpened: open, onFailure });
+      };
+      super({ ...options, network: { dial, listen: (address, handler) => network.listen(address, handler) } });
+    }
+  },
+};
 
 export interface MemberOptions {
   readonly program?: ServerProgram | undefined;

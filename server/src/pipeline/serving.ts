@@ -81,6 +81,7 @@ export class Serving {
   readonly maintenance: Maintenance;
   readonly secrets: SecretExchange;
   readonly #agreement: QuorumDriver;
+  readonly #hasObserverMasters: boolean;
   readonly #writes: Proposals<PipelineRequest> | Forwarding<PipelineRequest>;
   readonly #sessionClock: SessionTracker | TouchedSessions;
 
@@ -88,6 +89,7 @@ export class Serving {
     const { role, config, clock, random, hash, runLog, metrics, statistics, database, snapshots, agreement } = options;
     const { connections, connectionMemory, refusals, watches, secretFile, askForTurn, onFailure } = options;
     this.#agreement = agreement;
+    this.#hasObserverMasters = (config.observerMasterPort ?? 0) > 0;
     this.role = role;
     const leads = role === 'leader' || role === 'standalone';
     const isReadOnly = role === 'read-only';
@@ -190,7 +192,8 @@ export class Serving {
 
   #moveTo(link: LinkId, sessionId: SessionId, now: Millis): void {
     this.sessions.setHome(sessionId, link);
-    const lease = this.#agreement.peer.reign?.learner(link)?.lease;
+    const { lease, isVoter } = this.#agreement.peer.reign?.learner(link) ?? {};
+    if (isVoter && this.#hasObserverMasters) lease?.allowForObservers();
     if (lease !== undefined && this.#sessionClock instanceof SessionTracker)
       this.#sessionClock.addHost(sessionId, lease, now);
   }

@@ -22,3 +22,9 @@ test.each<[string, Partial<ServerConfig>, boolean]>([
   });
   expect(openPortsWarning({ ...config, ...options }) !== undefined).toBe(warns);
 });
+
+test('the warning also names the port for observers', () => {
+  const text = 'dataDir=/d\nserver.1=zk1:1:2\nserver.2=zk2:1:2\nobserverMasterPort=3';
+  const { config } = parseZooCfg(text, { file: 'zoo.cfg', readMyid: () => '1' });
+  expect(openPortsWarning(config)).toContain('the ports 1, 3 and 2 ');
+});

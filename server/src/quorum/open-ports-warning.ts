@@ -12,8 +12,9 @@ export function openPortsWarning(config: ServerConfig): string | undefined {
   if (self === undefined || needsCertificate || config.quorumSasl?.required) return undefined;
   const isLocal = addressesOf(self).every(({ quorumAddress }) => LOOPBACK.test(quorumAddress.host));
   if (isLocal && !config.quorumListenOnAllIPs) return undefined;
+  const ports = [self.quorumAddress.port, config.observerMasterPort].filter(Boolean).join(', ');
   return (
-    `any machine that reaches the ports ${self.quorumAddress.port} and ${self.electionAddress.port} can join the ensemble. ` +
+    `any machine that reaches the ports ${ports} and ${self.electionAddress.port} can join the ensemble. ` +
     'Protect them with a firewall, sslQuorum or quorum.auth.serverRequireSasl'
   );
 }

@@ -14,6 +14,8 @@ export interface SessionHost {
   readonly servesUntil: Millis;
   /** Neither time will change again. */
   readonly isFinal: boolean;
+  /** How long observers behind it may go on answering without its knowledge. Undefined if there are none. */
+  readonly observersMs?: Millis | undefined;
 }
 
 /**
@@ -210,8 +212,13 @@ export class SessionTracker implements SessionClock {
  * Whether the client may still rely on an answer that the host has not reported. A report that covers a whole timeout
  * of silence rules that out: the client has given up by then, and a later answer doesn't bring its locks back.
  */
-const mayHaveAnswered = (host: SessionHost, { heardAt, timeoutMs }: Tracked, now: Millis): boolean =>
-  host.reportedAt < heardAt + timeoutMs && now < host.servesUntil + timeoutMs * CLOCK_RATIO_MAX;
+function mayHaveAnswered(host: SessionHost, { heardAt, timeoutMs }: Tracked, now: Millis): boolean {
+  const { reportedAt, servesUntil, observersMs } = host;
+  const reliesMs = (observersMs ?? 0) + timeoutMs * CLOCK_RATIO_MAX;
+  // With observers, that silence may also mean that one of them was cut off in the meantime.
+  const silenceMs = observersMs === undefined ? timeoutMs : timeoutMs + reliesMs;
+  return reportedAt < heardAt + silenceMs && now < servesUntil + reliesMs;
+}
 
 interface Tracked {
   heardAt: Millis;

@@ -99,12 +99,23 @@ export class GrantedLease {
   servesUntil = NEVER;
   /** The link has ended, so both times are final. */
   isFinal = false;
+  /** How long observers behind the learner may go on answering without its knowledge. */
+  observersMs: Millis | undefined;
   readonly #options: GrantedLeaseOptions;
   readonly #unanswered = new Fifo<Ping>();
   #lastAnswer: Ping | undefined;
 
   constructor(options: GrantedLeaseOptions) {
     this.#options = options;
+  }
+
+  /**
+   * The learner may serve observers. Ours relays their pings, so they have leases of their own. Apache's pings a silent
+   * observer for `syncLimit` ticks, and the observer then serves for as long again.
+   */
+  allowForObservers(): void {
+    const { obeysLease, tickTimeMs, syncLimit } = this.#options;
+    if (!obeysLease) this.observersMs = 2 * (syncLimit + 1) * tickTimeMs * CLOCK_RATIO_MAX;
   }
 
   /** Records a ping. @returns the message, which renews the lease as far as the leader's own allows */
