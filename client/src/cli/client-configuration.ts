@@ -36,11 +36,11 @@ const IRRELEVANT =
 type Warn = (line: string) => void;
 
 /** @throws CommandError, TlsSettingError, JaasError, InvalidArgumentError */
-export async function configure(
-  options: ShellOptions,
+export async function configure<Options extends Partial<ShellOptions>>(
+  options: Options,
   properties: ClientProperties,
   warn: Warn,
-): Promise<ShellOptions> {
+): Promise<Options> {
   const isSecure = properties.flag(SECURE);
   checkKeys(properties, warn);
   if (isSecure === undefined && [...properties.places.keys()].some((key) => key.startsWith(SSL))) {
