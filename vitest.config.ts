@@ -9,6 +9,8 @@ const alias = {
   'zookeeper-protocol-ts/tls': source('./protocol/src/tls/index.ts'),
   'zookeeper-protocol-ts': source('./protocol/src/index.ts'),
   'zookeeper-client-ts/rx': source('./client/src/rx.ts'),
+  'zookeeper-client-ts/tools': source('./client/src/cli/tools.ts'),
+  'zookeeper-console-ts': source('./console/src/index.ts'),
   'zookeeper-client-ts': source('./client/src/index.ts'),
   'zookeeper-recipes-ts/rx': source('./recipes/src/rx.ts'),
   'zookeeper-recipes-ts/prom-client': source('./recipes/src/telemetry/prom-client.ts'),
@@ -43,7 +45,7 @@ export default defineConfig({
       project(
         'unit',
         [
-          '{protocol,client,recipes,server}/src/**/*.test.ts',
+          '{protocol,client,recipes,server,console}/src/**/*.test.ts',
           'test/{conformance,recipes,server,simulator}/**/*.test.ts',
         ],
         { isolate: false, ...SEEDED },
@@ -55,6 +57,7 @@ export default defineConfig({
         setupFiles: ['test/low-priority.setup.ts'],
       }),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),
+      project('console', ['test/console/**/*.test.ts'], PATIENT),
       project('interop', ['test/interop/**/*.test.ts'], PATIENT),
     ],
   },

@@ -1,10 +1,11 @@
 /**
  * The last step of `npm run build`, after `tsc -b`. It prepares each package's `dist` for publishing: it removes output
- * whose source is gone, and marks `dist/commonjs` as CommonJS.
+ * whose source is gone, and marks `dist/commonjs` as CommonJS. It also bundles the console's page.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildConsolePage } from './console-page.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const filesBelow = (folder) =>
@@ -20,3 +21,5 @@ for (const name of ['protocol', 'client', 'recipes', 'server']) {
   }
   writeFileSync(join(dist, 'commonjs/package.json'), '{ "type": "commonjs" }\n');
 }
+
+await buildConsolePage('console/dist/page');

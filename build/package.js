@@ -3,6 +3,7 @@
  *
  * - `dist`: ES modules and commands. The code of the four packages is joined into few files: a program starts in half
  *   the time.
+ * - `dist/page`: the console's page.
  * - `dist/commonjs`: the same entry points for `require`, and all declarations. The declarations beside the ES modules
  *   pass these on, so a client has one type, also in a program that is compiled partly as CommonJS.
  */
@@ -11,6 +12,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path/posix';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { buildConsolePage } from './console-page.js';
 
 /** Paths in this file start at the root of the repository and have slashes. */
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -27,18 +29,18 @@ const PACKAGES = Object.fromEntries(
   ]),
 );
 const ENTRY_POINTS = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
-/** These stay out of the shared files, so that only programs with TLS load them. */
-const ONLY_WITH_TLS = /protocol.src.tls[\\/]|node.tls.credentials\.js$/;
-const COMMANDS = {
-  zkserver: 'server/bin/zkserver.js',
+/** These stay out of the shared files, so that only the commands and programs with TLS load them. */
+const RARELY_NEEDED = /client.src.cli[\\/]|protocol.src.tls[\\/]|node.tls.credentials\.js$/;
+const PACKAGE_COMMANDS = {
   zktxnlog: 'server/bin/zktxnlog.js',
   zksnapshot: 'server/bin/zksnapshot.js',
   zkcli: 'client/bin/zkcli.js',
 };
+const COMMANDS = { ...PACKAGE_COMMANDS, zkserver: 'entry/zkserver.js', zkconsole: 'entry/zkconsole.js' };
 /** Shared code goes into one file for each package, `protocol` first: the others import it. */
 const SHARED = ['protocol', 'client', 'server'].map((name, index) => ({
   name,
-  test: (file) => new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/]`).test(file) && !ONLY_WITH_TLS.test(file),
+  test: (file) => new RegExp(`[\\\\/]${name}[\\\\/]src[\\\\/]`).test(file) && !RARELY_NEEDED.test(file),
   minShareCount: 2,
   priority: 3 - index,
 }));
@@ -55,6 +57,7 @@ for (const name of Object.keys(COMMANDS)) {
 }
 for (const name of ENTRY_POINTS) write(`dist/${name}.d.ts`, `export * from './commonjs/${name}.js';\n`);
 copyDeclarations();
+await buildConsolePage('dist/page');
 // package.json leads older compilers here: they say that this file is not a module.
 write('dist/needs-typescript-5.0-or-later.d.ts', '');
 rmSync(toFile(COMPILED), { recursive: true });
@@ -70,7 +73,7 @@ function compile() {
     stdio: 'inherit',
   });
   if (status !== 0) throw new Error('curator-ts could not be compiled');
-  for (const path of Object.values(COMMANDS))
+  for (const path of Object.values(PACKAGE_COMMANDS))
     write(`${COMPILED}/${path}`, read(path).replaceAll('../dist/', '../src/'));
 }
 

@@ -2,7 +2,7 @@
  * The demo of `npm start`. It runs a server and three candidates for master in separate processes, and prints one
  * timeline. It kills the master, whose session expires, and the next candidate takes over. That one resigns, and the
  * third takes over at once. With CONNECT the demo uses an existing ZooKeeper ensemble. With `--ensemble` it starts
- * three servers, kills their leader at the end, and waits for a master again.
+ * three servers, kills their leader at the end, and waits for a master again. The console shows it all live.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,12 +13,16 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { type RunningConsole, startConsole } from 'zookeeper-console-ts';
 
 const TICK_MS = 500;
 const SESSION_TIMEOUT_MS = 4000;
 const HOLD_MS = 5000;
 /** The time limit of the whole demo. */
 const GIVE_UP_MS = 60_000;
+/** How long the demo waits in a terminal for somebody to open the console. */
+const AUDIENCE_MS = 10_000;
+const WORDS = '4lw.commands.whitelist=srvr,mntr,dirs,cons';
 const startedAt = performance.now();
 
 const say = (who: string, what: string): void => {
@@ -91,7 +95,7 @@ async function startServer(folder: string): Promise<string> {
   const file = join(folder, 'zoo.cfg');
   await writeFile(
     file,
-    `tickTime=${TICK_MS}\ndataDir=${join(folder, 'data')}\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n`,
+    `tickTime=${TICK_MS}\ndataDir=${join(folder, 'data')}\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n${WORDS}\n`,
   );
   const server = new Player(
     'server',
@@ -143,6 +147,7 @@ class Ensemble {
           `clientPort=${ports[i]?.[2]}`,
           'clientPortAddress=127.0.0.1',
           'admin.enableServer=false',
+          WORDS,
           ...members,
         );
         const file = join(folder, `zoo-${id}.cfg`);
@@ -242,14 +247,41 @@ async function play(connectString: string, ensemble: Ensemble | undefined): Prom
   say('', `${(await again).name} is master on what is left of the ensemble`);
 }
 
+/** The console shows the first election only to a page that is open by then. */
+async function awaitAudience(web: RunningConsole): Promise<void> {
+  say('console', `watch the election at ${web.url}`);
+  if (!process.stdout.isTTY) return;
+  say('console', `it begins when you open the page, or in ${AUDIENCE_MS / 1000} s`);
+  const end = performance.now() + AUDIENCE_MS;
+  while (web.openPages === 0 && performance.now() < end) await sleep(100);
+}
+
+/** In a terminal, the remaining contenders take turns for as long as somebody watches. */
+async function playOn(web: RunningConsole): Promise<void> {
+  if (!process.stdout.isTTY || web.openPages === 0) return;
+  clearTimeout(watchdog);
+  say('console', 'the demo goes on until you close the page or press Ctrl-C');
+  let isInterrupted = false;
+  process.on('SIGINT', () => {
+    isInterrupted = true;
+  });
+  // A reload leaves no page open for a moment.
+  for (let seenAt = performance.now(); !isInterrupted && performance.now() - seenAt < 2000; await sleep(100)) {
+    if (web.openPages > 0) seenAt = performance.now();
+  }
+}
+
 async function main(): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'curator-ts-'));
   try {
     const given = process.env.CONNECT;
     const ensemble = process.argv.includes('--ensemble') ? await Ensemble.start(folder) : undefined;
     const connectString = given ?? ensemble?.connectString ?? (await startServer(folder));
+    await using web = await startConsole({ ensembles: [{ name: 'demo', connectString }] });
+    await awaitAudience(web);
     say('', given === undefined ? 'three contenders start' : `three contenders start on ${given}`);
     await play(connectString, ensemble);
+    await playOn(web);
     say('', 'everybody leaves');
   } catch (error) {
     console.error(error instanceof Error ? error.message : String(error));

@@ -18,7 +18,7 @@ const packages = {
   },
   client: {
     imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
-    doors: ['index.ts', 'rx.ts', 'cli/main.ts'],
+    doors: ['index.ts', 'rx.ts', 'cli/main.ts', 'cli/tools.ts'],
   },
   recipes: {
     imports: ['zookeeper-client-ts', 'zookeeper-client-ts/rx', 'rxjs', 'prom-client', '@opentelemetry/api'],
@@ -34,11 +34,13 @@ const packages = {
       'testing/testing-server.ts',
     ],
   },
+  console: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/tools'], doors: ['index.ts'] },
 } as const;
 type PackageName = keyof typeof packages;
 
 /** The only places that may see the real machine. */
 const machine = [
+  /^console\/src\/(?!recipe\/)/,
   /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
@@ -101,6 +103,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'node',
     'index testing',
   ],
+  console: ['api refusal wording', 'fields', 'ensemble znode', 'recipe', 'edit view', 'http', 'command', 'index'],
 };
 
 /** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */

@@ -1,0 +1,26 @@
+const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const TIME = new Intl.DateTimeFormat('sv', { timeStyle: 'medium' });
+/** Swedish dates are ISO dates. */
+const DATE = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
+
+export const number = (value: number | undefined): string =>
+  value === undefined ? '–' : NUMBER.format(value < 100 ? value : Math.round(value));
+export const time = (at: number): string => TIME.format(at);
+export const date = (at: number): string => DATE.format(at);
+
+export function duration(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3600)];
+  if (minutes === 0) return `${seconds} s`;
+  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
+  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
+export function size(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${number(bytes / 1000 ** power)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
+}
+
+/** Cuts the UUID in a contender's name, which would push its sequence number out of sight. */
+export const shortened = (path: string): string =>
+  path.replace(/((?:^|\/)(?:_c_)?[0-9a-f]{4})[0-9a-f-]{28,32}(?=[-_][^/]*\d{10}$)/, '$1…');

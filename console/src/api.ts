@@ -1,0 +1,216 @@
+/** The JSON between the page and the back end. Times are ms since 1970; zxids and session ids are hex strings. */
+
+/** The answer to `hello`. Before a required login it names no ensemble. */
+export interface Hello {
+  readonly isAdmitted: boolean;
+  readonly user: string | undefined;
+  readonly needsPassword: boolean;
+  /** What the login form offers as the identity in ZooKeeper. */
+  readonly schemes: readonly Scheme[];
+  readonly allowsWrites: boolean;
+  readonly roots: readonly string[];
+  readonly ensembles: readonly string[];
+}
+
+export type Scheme = 'none' | 'sasl' | 'digest';
+
+/** What a page shows of one ensemble. Each poll repeats it, so a restarted back end needs nothing else. */
+export interface Query {
+  readonly open: readonly string[];
+  readonly recipes?: { readonly filter: string; readonly kind: string; readonly from: number; readonly count: number };
+  /** The first row of the tree to send. */
+  readonly rowsFrom?: number;
+  readonly selected?: string;
+  readonly revealsSecrets?: boolean;
+  /** The tag of the value that the page has already. */
+  readonly valueTag?: string;
+  readonly wantsMatches?: boolean;
+  /** The cursor of the last report that the page has got. */
+  readonly cursor?: string;
+}
+
+export const TREE_ROWS_MAX = 160;
+
+export interface Report {
+  readonly now: number;
+  readonly cursor: string;
+  readonly isConnected: boolean;
+  /** Why there is no connection. The rest of the report is then the last known state. */
+  readonly outage: string | undefined;
+  readonly ensemble: EnsembleStatus;
+  readonly recipes: RecipeList;
+  readonly tree: TreeWindow | undefined;
+  readonly selected: Selected | undefined;
+  readonly search: SearchStatus | undefined;
+  /** Since the query's cursor. */
+  readonly changes: readonly Change[];
+  readonly changesPerSecond: number;
+}
+
+export type RecipeKind = 'election' | 'lock' | 'semaphore' | 'queue' | 'barrier' | 'counter' | 'service';
+
+export interface Recipe {
+  readonly path: string;
+  readonly kind: RecipeKind;
+  /** Such as `LeaderLatch`. */
+  readonly variant: string;
+  /** The znodes allow another reading, so the path's name or the data's shape decided. */
+  readonly isGuess?: boolean;
+  /** The number of leaders, holders, instances, or queue items in progress. */
+  readonly active: number;
+  /** The number of waiting processes, or of queue items. */
+  readonly waiting: number;
+  /** The first active and the first waiting members. A queue lists its oldest items. */
+  readonly members: readonly Member[];
+  /** A counter's value, a barrier's state, or a semaphore's limit. */
+  readonly value?: string;
+  readonly changedAt?: number;
+  /** Running totals: a queue's added and removed items, or a counter's writes. */
+  readonly totals?: { readonly added: number; readonly removed: number };
+  readonly trend?: { readonly added: number; readonly removed: number; readonly values: readonly number[] };
+}
+
+export interface Member {
+  readonly path: string;
+  readonly label: string;
+  readonly isActive: boolean;
+  readonly note?: string | undefined;
+  readonly session?: string | undefined;
+  readonly address?: string | undefined;
+  readonly joinedAt?: number | undefined;
+  /** Known only if the console saw the member take over. */
+  readonly activeSince?: number | undefined;
+}
+
+export interface RecipeList {
+  readonly shown: readonly Recipe[];
+  readonly matching: number;
+  readonly counts: Readonly<Partial<Record<RecipeKind, number>>>;
+  /** Some closed folders that may hold more recipes. */
+  readonly unopened: readonly string[];
+  /** Where the console could not look, and why. */
+  readonly omissions: readonly string[];
+  readonly isLoading: boolean;
+}
+
+export interface TreeWindow {
+  readonly total: number;
+  readonly from: number;
+  readonly rows: readonly TreeRow[];
+  readonly selectedIndex: number | undefined;
+}
+
+export interface TreeRow {
+  readonly path: string;
+  readonly depth: number;
+  /** From 1, among its siblings. */
+  readonly position: number;
+  readonly siblings: number;
+  readonly children: number | undefined;
+  readonly isEphemeral: boolean;
+  readonly problem: string | undefined;
+  readonly recipe: RecipeKind | undefined;
+}
+
+export interface Selected {
+  readonly path: string;
+  readonly problem: string | undefined;
+  readonly stat: ZnodeStat | undefined;
+  readonly recipe: Recipe | undefined;
+  readonly valueTag: string | undefined;
+  /** Left out if the query had this tag. */
+  readonly value: Value | undefined;
+}
+
+export interface ZnodeStat {
+  readonly czxid: string;
+  readonly mzxid: string;
+  readonly createdAt: number;
+  readonly changedAt: number;
+  readonly version: number;
+  readonly bytes: number;
+  readonly children: number;
+  readonly owner: string | undefined;
+}
+
+export interface Content {
+  readonly base64: string;
+  /** With hidden secrets, `base64` has the masked text, or nothing. */
+  readonly secrets: 'none' | 'hidden' | 'shown';
+  /** Base64, for gzip and zlib data. */
+  readonly unzipped?: string;
+  readonly unzipProblem?: string;
+}
+
+export interface Value extends Content {
+  readonly mzxid: string;
+  readonly acl: readonly string[];
+}
+
+export interface SearchStatus {
+  readonly path: string;
+  readonly text: string;
+  readonly state: 'running' | 'done' | 'stopped';
+  readonly visited: number;
+  readonly total: number | undefined;
+  readonly unreadable: number;
+  readonly recipes: number;
+  readonly matching: number;
+  readonly matches: readonly string[];
+}
+
+export interface Change {
+  readonly at: number;
+  readonly topic: 'recipe' | 'znode' | 'ensemble';
+  readonly path?: string | undefined;
+  readonly text: string;
+  readonly by?: string | undefined;
+}
+
+export interface EnsembleStatus {
+  /** Errors first. */
+  readonly problems: readonly Problem[];
+  readonly servers: readonly ServerStatus[];
+  readonly requestsPerSecond?: number | undefined;
+  readonly writesPerSecond?: number | undefined;
+}
+
+export interface Problem {
+  readonly level: 'error' | 'warning' | 'hint';
+  readonly text: string;
+}
+
+export interface ServerStatus {
+  readonly address: string;
+  /** The server's mode, `not serving` or `unreachable`. */
+  readonly role: string;
+  readonly failure?: string | undefined;
+  readonly refusedWords: readonly string[];
+  readonly version?: string | undefined;
+  readonly zxid?: string | undefined;
+  readonly figures: Readonly<Partial<Record<Figure, number | undefined>>>;
+}
+
+export type Figure =
+  | 'lag'
+  | 'latencyMs'
+  | 'latencyMaxMs'
+  | 'outstanding'
+  | 'received'
+  | 'connections'
+  | 'sessions'
+  | 'watches'
+  | 'znodes'
+  | 'diskBytes'
+  | 'uptimeMs'
+  | 'openFiles'
+  | 'openFilesMax'
+  | 'voters'
+  | 'syncedFollowers';
+
+/** The zxids name the znode as the user saw it. If it differs now, the edit is refused. */
+export type Edit =
+  | { readonly kind: 'create'; readonly path: string; readonly base64: string }
+  | { readonly kind: 'set'; readonly path: string; readonly base64: string; readonly mzxid: string }
+  | { readonly kind: 'delete'; readonly path: string; readonly czxid: string }
+  | { readonly kind: 'import'; readonly path: string; readonly file: string; readonly overwrites: boolean };

@@ -1,0 +1,45 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { type Connection, type ConnectionHandler, systemPorts, type Transport } from 'zookeeper-client-ts';
+import { hostName } from 'zookeeper-client-ts/tools';
+import { WebConsole } from '../http/web-console.ts';
+import { checkRoots, readPassword } from './settings.ts';
+
+/** The server's `HttpVisitor`. The console does not import the server. */
+interface Visitor {
+  readonly connectString: string;
+  connect(handler: ConnectionHandler): Connection;
+}
+
+/** The console on a server's AdminServer port. Its settings are environment variables, so zoo.cfg stays Apache's. */
+export class EmbeddedConsole {
+  readonly #web: WebConsole;
+
+  /** @throws SettingError */
+  constructor(basePath: string, env: NodeJS.ProcessEnv) {
+    this.#web = new WebConsole({
+      basePath,
+      roots: checkRoots('ZKCONSOLE_ROOTS', env.ZKCONSOLE_ROOTS?.split(/\s*,\s*/).filter(Boolean) ?? []),
+      allowsWrites: env.ZKCONSOLE_ALLOW_WRITES === 'true',
+      password: readPassword(env),
+      saslLogin: 'otherMachines',
+      bindsToAddress: true,
+      advice: 'Set admin.forceHttps=true in zoo.cfg, and use a SASL account or set ZKCONSOLE_PASSWORD.',
+    });
+  }
+
+  handle(request: IncomingMessage, response: ServerResponse, visitor: Visitor): Promise<void> {
+    const { connectString } = visitor;
+    // The session stays on this server. Other members get only four-letter words.
+    const transport: Transport = {
+      connect: (address, handler) =>
+        hostName(address) === connectString
+          ? visitor.connect(handler)
+          : systemPorts().transport.connect(address, handler),
+    };
+    return this.#web.handle(request, response, [{ name: 'This server', connectString, transport }]);
+  }
+
+  close(): Promise<void> {
+    return this.#web.close();
+  }
+}

@@ -1,0 +1,116 @@
+/** The `zkconsole` command. A failure prints one line; the exit code is 2 for a wrong invocation, and otherwise 1. */
+import { spawn } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import { readClientConfiguration, VERSION } from 'zookeeper-client-ts/tools';
+import { messageOf } from '../wording.ts';
+import { readPassword, readSettingFile, SettingError } from './settings.ts';
+import { type ConsoleOptions, type RunningConsole, startConsole } from './start-console.ts';
+
+const DEFAULT_PORT = 2180;
+
+const USAGE = `usage: zkconsole [options] [[NAME=]CONNECT_STRING ...]
+Opens a web page that shows the recipes, znodes and servers of each ensemble. Default: localhost:2181.
+  --root PATH                  look for recipes everywhere below this path; may be repeated
+  --allow-writes               allow edit, create, delete and import
+  --port PORT                  default: ${DEFAULT_PORT}, or a free port if that is taken
+  --host ADDRESS               default: 127.0.0.1; other machines need HTTPS and a login
+  --tls-cert FILE              serve HTTPS with this certificate (PEM)
+  --tls-key FILE               and this key
+  --password-file FILE         require this password; or set ZKCONSOLE_PASSWORD
+  --sasl-login                 require a SASL account (DIGEST-MD5) of the ensemble
+  --base-path PATH             serve the page below this path
+  --public-url URL             the page's address at a proxy
+  --client-configuration FILE  TLS and SASL towards the ensembles, as for zkcli
+  --no-open                    don't start a browser
+  --help, --version`;
+
+const TEXT = { type: 'string' } as const;
+const FLAG = { type: 'boolean' } as const;
+
+const parse = (args: string[]) =>
+  parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      root: { ...TEXT, multiple: true },
+      'allow-writes': FLAG,
+      port: TEXT,
+      host: TEXT,
+      'tls-cert': TEXT,
+      'tls-key': TEXT,
+      'password-file': TEXT,
+      'sasl-login': FLAG,
+      'base-path': TEXT,
+      'public-url': TEXT,
+      'client-configuration': TEXT,
+      'no-open': FLAG,
+      help: { ...FLAG, short: 'h' },
+      version: { ...FLAG, short: 'v' },
+    },
+  });
+
+/** Serves until the process is asked to end. @returns the exit code */
+export async function main(words: readonly string[]): Promise<number> {
+  try {
+    const parsed = parse([...words]);
+    const { help, version, 'no-open': staysClosed } = parsed.values;
+    if (help || version) {
+      console.log(help ? USAGE : `zkconsole ${VERSION}`);
+      return 0;
+    }
+    const options = await toOptions(parsed);
+    const running = await start(options);
+    const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
+    console.log(`The console is at ${running.url} (${options.allowsWrites ? 'writes are allowed' : 'read-only'})`);
+    if (process.stdout.isTTY && !staysClosed) openBrowser(new URL(options.publicUrl ?? running.url).href);
+    await interrupted;
+    await running.close();
+    return 0;
+  } catch (error) {
+    console.error(`zkconsole: ${messageOf(error)}`);
+    return 'syscall' in Object(error) ? 1 : 2;
+  }
+}
+
+async function toOptions({ values, positionals }: ReturnType<typeof parse>): Promise<ConsoleOptions> {
+  const { port, 'tls-cert': cert, 'tls-key': key } = values;
+  if (port !== undefined && !(/^\d+$/.test(port) && Number(port) <= 65_535))
+    throw new SettingError(`--port: "${port}" is not a port`);
+  if (!cert !== !key) throw new SettingError('--tls-cert and --tls-key need each other');
+  const security = await readClientConfiguration(values['client-configuration'], process.env, console.error);
+  return {
+    ensembles: (positionals.length > 0 ? positionals : ['localhost:2181']).map((word) => {
+      const [, name = word, connectString = word] = /^([^=/]+)=(.*)$/.exec(word) ?? [];
+      return { name, connectString, ...security };
+    }),
+    host: values.host,
+    port: port === undefined ? undefined : Number(port),
+    roots: values.root,
+    allowsWrites: values['allow-writes'],
+    basePath: values['base-path'],
+    publicUrl: values['public-url'],
+    https:
+      cert && key ? { cert: readSettingFile('--tls-cert', cert), key: readSettingFile('--tls-key', key) } : undefined,
+    password: readPassword(process.env, values['password-file']),
+    needsSaslLogin: values['sasl-login'],
+  };
+}
+
+async function start(options: ConsoleOptions): Promise<RunningConsole> {
+  try {
+    return await startConsole({ ...options, port: options.port ?? DEFAULT_PORT });
+  } catch (error) {
+    if (options.port !== undefined || Object(error).code !== 'EADDRINUSE') throw error;
+    return startConsole(options);
+  }
+}
+
+function openBrowser(url: string): void {
+  const { platform, env } = process;
+  if (platform === 'linux' && !env.DISPLAY && !env.WAYLAND_DISPLAY) return;
+  const opener = platform === 'darwin' ? 'open' : platform === 'win32' ? 'explorer' : 'xdg-open';
+  // Without an opener, the printed address is enough.
+  spawn(opener, [url], { stdio: 'ignore', detached: true })
+    .on('error', () => undefined)
+    .unref();
+}

@@ -1,0 +1,117 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
+import { hostname } from 'node:os';
+import { hostName, parseConnectString } from 'zookeeper-client-ts/tools';
+import type { EnsembleOptions } from '../ensemble/link.ts';
+import { isLoopback } from '../http/admission.ts';
+import { WebConsole } from '../http/web-console.ts';
+import { messageOf } from '../wording.ts';
+import { checkRoots, SettingError } from './settings.ts';
+
+/** The flags of `zkconsole`. */
+export interface ConsoleOptions {
+  readonly ensembles: readonly EnsembleOptions[];
+  /** Default: 127.0.0.1. */
+  readonly host?: string | undefined;
+  /** Default: a free one. */
+  readonly port?: number | undefined;
+  readonly roots?: readonly string[] | undefined;
+  readonly allowsWrites?: boolean | undefined;
+  readonly basePath?: string | undefined;
+  readonly publicUrl?: string | undefined;
+  /** PEM. */
+  readonly https?: { readonly cert: string; readonly key: string } | undefined;
+  readonly password?: string | undefined;
+  readonly needsSaslLogin?: boolean | undefined;
+}
+
+export interface RunningConsole extends AsyncDisposable {
+  /** Where it listens, with the base path and a final slash. */
+  readonly url: string;
+  readonly openPages: number;
+  close(): Promise<void>;
+}
+
+const CONNECTIONS_MAX = 1000;
+const LOGIN = 'a login (--password-file, ZKCONSOLE_PASSWORD or --sasl-login)';
+
+/** Serves the console on a port of its own. @throws SettingError, InvalidConnectStringError, or a system error of the port */
+export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
+  const { ensembles, host = '127.0.0.1', port = 0, https, password, needsSaslLogin, allowsWrites = false } = options;
+  for (const [index, { name, connectString }] of ensembles.entries()) {
+    parseConnectString(connectString);
+    if (ensembles.findIndex((other) => other.name === name) < index)
+      throw new SettingError(`two ensembles are called ${name}`);
+  }
+  const publicUrl = checkExposure({ ...options, host });
+  const basePath = (options.basePath ?? publicUrl?.pathname ?? '').replace(/\/$/, '');
+  if (!/^(\/[\w~-][\w.~-]*)*$/.test(basePath))
+    throw new SettingError(`--base-path: "${basePath}" is not a path such as /tools/zk`);
+  const roots = checkRoots('--root', options.roots ?? []);
+  const server = toServer(https);
+  server.maxConnections = CONNECTIONS_MAX;
+  await once(server.listen(port, host), 'listening');
+  const web = new WebConsole({
+    basePath,
+    publicUrl,
+    roots,
+    allowsWrites,
+    password,
+    saslLogin: needsSaslLogin ? 'everybody' : undefined,
+    advice: 'See --tls-cert, --public-url and --password-file in zkconsole --help.',
+  });
+  server.on('request', (request, response) => void web.handle(request, response, ensembles));
+  // These include the sockets that are still in their TLS handshake.
+  const sockets = new Set<{ destroy(): void }>();
+  server.on('connection', (socket) => sockets.add(socket.once('close', () => sockets.delete(socket))));
+  const close = (): Promise<void> => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+    return web.close();
+  };
+  const address = {
+    host: host === '0.0.0.0' || host === '::' ? hostname() : host,
+    port: Object(server.address()).port,
+  };
+  return {
+    url: `${https ? 'https' : 'http'}://${hostName(address)}${basePath}/`,
+    get openPages() {
+      return web.openPages;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+/** Refuses settings that would let other machines in without HTTPS and a login. @returns the public URL */
+function checkExposure({
+  host,
+  https,
+  publicUrl,
+  password,
+  needsSaslLogin,
+}: ConsoleOptions & { host: string }): URL | undefined {
+  if (password !== undefined && needsSaslLogin)
+    throw new SettingError('--sasl-login and a console password exclude each other');
+  const hasLogin = password !== undefined || needsSaslLogin;
+  if (!isLoopback(host) && !(https && hasLogin))
+    throw new SettingError(`--host ${host} needs HTTPS (--tls-cert and --tls-key) and ${LOGIN}`);
+  if (publicUrl === undefined) return undefined;
+  if (!/^https?:\/\//.test(publicUrl) || !URL.canParse(publicUrl))
+    throw new SettingError(`--public-url: "${publicUrl}" is not an HTTP URL`);
+  const url = new URL(publicUrl);
+  if (!isLoopback(url.hostname) && !(url.protocol === 'https:' && hasLogin))
+    throw new SettingError(`--public-url needs https:// and ${LOGIN}`);
+  return url;
+}
+
+function toServer(https: ConsoleOptions['https']): Server {
+  try {
+    return https === undefined ? createServer() : createHttpsServer({ cert: https.cert, key: https.key });
+  } catch (error) {
+    throw new SettingError(`--tls-cert and --tls-key must be a certificate and its key, as PEM: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,94 @@
+import type { EnsembleStatus, Problem, ServerStatus } from '../api.ts';
+
+/** Figures above these are warnings. The servers answer at slightly different times, so a small lag means nothing. */
+const LIMITS = { lag: 1000, latencyMs: 100, outstanding: 100, shareOfFiles: 0.8 };
+
+const SHOWN_BY: Readonly<Record<string, string>> = {
+  srvr: 'role, lag, latency',
+  mntr: 'sessions, watches',
+  dirs: 'disk use',
+  cons: 'client addresses',
+};
+
+/** Adds each server's lag, and finds the problems. Servers with problems come first. */
+export function diagnose(reported: readonly ServerStatus[]): EnsembleStatus {
+  const leader = reported.find(({ role }) => role === 'leader');
+  const servers = reported
+    .map((server) => ({
+      ...server,
+      figures: { ...server.figures, lag: transactionsBetween(server.zxid, leader?.zxid) },
+    }))
+    .sort((a, b) => problemsOf(b).length - problemsOf(a).length);
+  const problems = [...problemsOfQuorum(servers), ...servers.flatMap(problemsOf), ...hintsFor(servers)];
+  return { servers, problems: problems.sort((a, b) => Number(b.level === 'error') - Number(a.level === 'error')) };
+}
+
+/** Across a change of epoch, only the transactions of the new epoch can be counted. */
+export function transactionsBetween(earlier: string | undefined, later: string | undefined): number | undefined {
+  if (earlier === undefined || later === undefined) return undefined;
+  const [from, to] = [BigInt(earlier), BigInt(later)];
+  if (to <= from) return 0;
+  return Number(from >> 32n === to >> 32n ? to - from : to & 0xffff_ffffn);
+}
+
+function problemsOfQuorum(servers: readonly ServerStatus[]): Problem[] {
+  const having = (...roles: string[]) => servers.filter(({ role }) => roles.includes(role));
+  if (
+    having('not serving', 'read-only').length > 0 &&
+    having('leader', 'follower', 'observer', 'standalone').length === 0
+  ) {
+    return [
+      {
+        level: 'error',
+        text: 'No quorum: the servers that answer have no leader. More than half of the voters must reach each other.',
+      },
+    ];
+  }
+  const heads = having('leader', 'standalone').map(({ address }) => address);
+  return heads.length > 1
+    ? [{ level: 'error', text: `${heads.join(' and ')} each lead. They may belong to different ensembles.` }]
+    : [];
+}
+
+function problemsOf({ address, role, failure, refusedWords, figures }: ServerStatus): Problem[] {
+  if (failure !== undefined) return [{ level: 'error', text: `${address} is unreachable: ${failure}.` }];
+  if (role === 'unknown' && refusedWords.length === 0) {
+    return [
+      { level: 'error', text: `${address} does not answer like a client port. Check the port and the TLS settings.` },
+    ];
+  }
+  if (role === 'not serving') return [{ level: 'error', text: `${address} runs, but serves no clients.` }];
+  const {
+    lag = 0,
+    latencyMs = 0,
+    outstanding = 0,
+    openFiles = 0,
+    openFilesMax = 0,
+    voters = 0,
+    syncedFollowers = voters,
+  } = figures;
+  return [
+    role === 'read-only' && 'has no leader, and serves only reads',
+    syncedFollowers < voters - 1 && `has only ${syncedFollowers} of ${voters - 1} followers in sync`,
+    lag > LIMITS.lag && `is ${lag} transactions behind the leader`,
+    latencyMs > LIMITS.latencyMs && `takes ${Math.round(latencyMs)} ms for an average request`,
+    outstanding > LIMITS.outstanding && `has ${outstanding} requests waiting`,
+    openFilesMax > 0 &&
+      openFiles > openFilesMax * LIMITS.shareOfFiles &&
+      `uses ${openFiles} of ${openFilesMax} file descriptors`,
+  ].flatMap((text) => (text ? [{ level: 'warning', text: `${address} ${text}.` }] : []));
+}
+
+function hintsFor(servers: readonly ServerStatus[]): Problem[] {
+  const quiet = servers.filter(({ refusedWords }) => refusedWords.length > 0);
+  if (quiet.length === 0) return [];
+  const words = [...new Set(quiet.flatMap(({ refusedWords }) => refusedWords))];
+  const who = quiet.map(({ address }) => address).join(', ');
+  const what = words.map((word) => SHOWN_BY[word]).join(', ');
+  return [
+    {
+      level: 'hint',
+      text: `Not reported by ${who}: ${what}. Add ${words.join(', ')} to 4lw.commands.whitelist in zoo.cfg.`,
+    },
+  ];
+}

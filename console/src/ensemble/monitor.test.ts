@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import type { Transport } from 'zookeeper-client-ts';
+import { Monitor } from './monitor.ts';
+
+const at = (port: number) => ({ host: '127.0.0.1', port });
+
+/** One round. Port 0 is named; each port answers every word with its text. */
+async function statusOf(answers: string[], members = answers.map((_, port) => at(port))) {
+  const transport: Transport = {
+    connect({ port }, handler) {
+      queueMicrotask(() => {
+        handler.onBytes(Buffer.from(answers[port] ?? ''));
+        handler.onClose(undefined);
+      });
+      return { write: () => undefined, close: () => undefined };
+    },
+  };
+  const closing = new AbortController();
+  const monitor = new Monitor([at(0)], transport, closing.signal);
+  await monitor.setMembers(members);
+  await monitor.run(() => closing.abort());
+  return monitor.status;
+}
+
+it('asks the members too, and puts errors and troubled servers first', async () => {
+  const { problems, servers } = await statusOf([
+    'Mode: leader\nZxid: 0x1000003ea',
+    'Mode: follower\nZxid: 0x100000001\nLatency min/avg/max: 0/100.6/900',
+    '',
+  ]);
+  expect(problems.map(({ text }) => text)).toEqual([
+    '127.0.0.1:2 is unreachable: it closed the connection without an answer.',
+    '127.0.0.1:1 is 1001 transactions behind the leader.',
+    '127.0.0.1:1 takes 101 ms for an average request.',
+  ]);
+  expect(servers.at(-1)?.role).toBe('leader');
+});
+
+it('sees no lag right after an election', async () => {
+  const { servers } = await statusOf(['Mode: leader\nZxid: 0x200000000', 'Mode: follower\nZxid: 0x100000777']);
+  expect(servers.map(({ figures }) => figures.lag)).toEqual([0, 0]);
+});
+
+it('ignores the members behind a tunnel', async () => {
+  expect((await statusOf(['Mode: follower'], [at(1), at(2)])).servers).toHaveLength(1);
+});
+
+it('reports a port that is no ZooKeeper server', async () => {
+  expect((await statusOf(['HTTP/1.1 400 Bad Request'])).problems).toMatchObject([
+    { level: 'error', text: expect.stringContaining('client port') },
+  ]);
+});

@@ -1,0 +1,123 @@
+/** What an admitted page can ask for. */
+import type { Edit, Query } from '../api.ts';
+import { planEdit } from '../edit/plan.ts';
+import { exportSubtree } from '../edit/subtree-file.ts';
+import type { Fields } from '../fields.ts';
+import { Refusal } from '../refusal.ts';
+import type { EnsembleView } from '../view/ensemble-view.ts';
+import type { Login } from './login.ts';
+
+export interface Call {
+  readonly body: Fields;
+  readonly login: Login;
+  readonly logins: readonly Login[];
+  readonly roots: readonly string[];
+  /** Aborts when the browser hangs up. */
+  readonly signal: AbortSignal;
+}
+
+type Calls = ReadonlyMap<string, (call: Call) => unknown>;
+
+const RECIPES_MAX = 100;
+const OPEN_MAX = 500;
+
+export const READS: Calls = new Map<string, (call: Call) => unknown>([
+  ['poll', poll],
+  ['leave', ({ login, body }) => login.closePage(body.text('page'))],
+  ['search', startSearch],
+  ['stop-search', (call) => viewOf(call).stopSearch()],
+  ['export', (call) => exportSubtree(viewOf(call).link.session, call.body.path('path'), call.signal)],
+]);
+
+export const WRITES: Calls = new Map<string, (call: Call) => unknown>([
+  [
+    'plan',
+    async (call) => (await planEdit(viewOf(call).link.session, toEdit(call.body.object('edit')), call.signal)).effects,
+  ],
+  ['write', write],
+]);
+
+async function poll({ body, login, roots, signal }: Call): Promise<unknown> {
+  const queries = body.objects('queries').map(toQuery);
+  const names = JSON.stringify(login.ensembles.map(({ name }) => name));
+  // After a restart, or a login in another tab, the page must not show or edit one ensemble under another's name.
+  if (body.text('user', '') !== (login.user ?? '') || JSON.stringify(body.texts('ensembles')) !== names) {
+    throw new Refusal(401, 'The login has changed.');
+  }
+  return login.page(body.text('page'), roots).poll(queries, { waits: body.flag('waits'), signal });
+}
+
+function startSearch(call: Call): void {
+  const { body } = call;
+  viewOf(call).startSearch({
+    path: body.path('path'),
+    text: body.text('text'),
+    includesData: body.flag('includesData'),
+  });
+}
+
+async function write(call: Call): Promise<void> {
+  const { body, login, logins, signal } = call;
+  const edit = toEdit(body.object('edit'));
+  const own = viewOf(call);
+  const plan = await planEdit(own.link.session, edit, signal);
+  await login.finish(plan.carryOut());
+  const change = {
+    topic: 'znode',
+    path: edit.path,
+    text: `${plan.outcome} in the console`,
+    by: login.user ?? 'a local user',
+  } as const;
+  const name = login.ensembles[body.count('ensemble')]?.name;
+  for (const other of logins) {
+    const index = other.ensembles.findIndex((ensemble) => ensemble.name === name);
+    for (const { views } of other.pages.values()) {
+      // Other logins learn only about znodes that they can read themselves.
+      if (other === login || (edit.kind === 'set' && views[index]?.hasRead(edit.path)))
+        views[index]?.history.add(change);
+    }
+  }
+}
+
+function viewOf({ login, body }: Call): EnsembleView {
+  const view = login.pages.get(body.text('page'))?.views[body.count('ensemble')];
+  if (view === undefined) throw new Refusal(409, 'The page is not connected to this ensemble. Try again.');
+  return view;
+}
+
+function toQuery(query: Fields): Query {
+  const recipes = query.has('recipes') ? query.object('recipes') : undefined;
+  return {
+    open: query.texts('open').slice(-OPEN_MAX),
+    revealsSecrets: query.flag('revealsSecrets'),
+    wantsMatches: query.flag('wantsMatches'),
+    valueTag: query.text('valueTag', ''),
+    ...(query.has('cursor') && { cursor: query.text('cursor') }),
+    ...(query.has('selected') && { selected: query.text('selected') }),
+    ...(query.has('rowsFrom') && { rowsFrom: query.count('rowsFrom') }),
+    ...(recipes && {
+      recipes: {
+        filter: recipes.text('filter'),
+        kind: recipes.text('kind'),
+        from: recipes.count('from'),
+        count: Math.min(recipes.count('count'), RECIPES_MAX),
+      },
+    }),
+  };
+}
+
+function toEdit(edit: Fields): Edit {
+  const [kind, path] = [edit.text('kind'), edit.path('path')];
+  switch (kind) {
+    case 'create':
+      return { kind, path, base64: edit.base64('base64') };
+    case 'set':
+      return { kind, path, base64: edit.base64('base64'), mzxid: edit.text('mzxid') };
+    case 'delete':
+      return { kind, path, czxid: edit.text('czxid') };
+    case 'import':
+      return { kind, path, file: edit.text('file'), overwrites: edit.flag('overwrites') };
+    default:
+      throw new Refusal(400, 'The kind of an edit is create, set, delete or import.');
+  }
+}

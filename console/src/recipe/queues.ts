@@ -1,0 +1,44 @@
+import { joinPath, nameOf } from 'zookeeper-client-ts';
+import { ownerOf } from '../znode/summary.ts';
+import { groupNames } from './child-names.ts';
+import { hasChild, hasSibling, type Recognizer } from './site.ts';
+
+const VARIANTS: readonly (readonly [RegExp, string])[] = [
+  [/^entry-/, 'kazoo Queue'],
+  [/^qn-/, 'Simple queue'],
+  [/^queue-\|1[0-9A-F]{10}\|/, 'Delay queue'],
+  [/^queue-\|/, 'Id queue'],
+  [/^queue-.{19}/, 'Priority queue'],
+];
+
+export const queue: Recognizer = (site) => {
+  const { path, lookUp, membersMax } = site;
+  const before = site.before?.kind === 'queue' ? site.before : undefined;
+  const isLocking = hasChild(site, 'entries') && hasChild(site, 'taken');
+  const folder = isLocking ? joinPath(path, 'entries') : path;
+  const { stat, children } = lookUp(folder) ?? {};
+  const { items } = groupNames(children);
+  const [first] = items;
+  if (stat === undefined) return undefined;
+  if (first === undefined && !before && !isLocking && !(stat.numChildren === 0 && hasSibling(site, '-producers')))
+    return undefined;
+  if (first !== undefined && !before && !hasSibling(site, '-locks')) {
+    // Ephemeral znodes with the names of items are the consumers' locks.
+    const item = lookUp(joinPath(folder, first));
+    if (item === undefined || ownerOf(item.stat) !== undefined) return undefined;
+  }
+  const locksPath = isLocking ? joinPath(path, 'taken') : hasSibling(site, '-locks') ? `${path}-locks` : undefined;
+  const variant = first === undefined ? before?.variant : VARIANTS.find(([pattern]) => pattern.test(first))?.[1];
+  return {
+    kind: 'queue',
+    variant: isLocking ? 'kazoo LockingQueue' : (variant ?? 'Queue'),
+    active: locksPath === undefined ? 0 : groupNames(lookUp(locksPath)?.children).items.length,
+    waiting: items.length,
+    members: items
+      .slice(0, membersMax)
+      .map((name) => joinPath(folder, name))
+      .map((item) => ({ path: item, label: nameOf(item), isActive: false, joinedAt: lookUp(item)?.stat?.ctime })),
+    // `cversion` counts creations and deletions, so the totals include items that came and went between two reads.
+    totals: { added: (stat.cversion + stat.numChildren) / 2, removed: (stat.cversion - stat.numChildren) / 2 },
+  };
+};

@@ -1,0 +1,56 @@
+import { joinPath, nameOf, parentOf, type Stat } from 'zookeeper-client-ts';
+import type { Member, Recipe } from '../api.ts';
+import { textOf } from '../znode/content.ts';
+import { maskSecrets } from '../znode/secrets.ts';
+import { indexOfChild, type LookUp, ownerOf, type Summary } from '../znode/summary.ts';
+import type { ChildNames } from './child-names.ts';
+
+/** A znode that may be a recipe's path. */
+export interface Site {
+  readonly path: string;
+  readonly znode: Summary;
+  readonly stat: Stat;
+  readonly names: ChildNames;
+  readonly lookUp: LookUp;
+  /** How many active members to read, and how many waiting ones. */
+  readonly membersMax: number;
+  /** What the path was at the last look. An emptied queue or lock shows no other sign. */
+  readonly before: Recipe | undefined;
+}
+
+export type Recognizer = (site: Site) => Omit<Recipe, 'path'> | undefined;
+
+export const hasChild = ({ znode }: Site, name: string): boolean => indexOfChild(znode.children, name) >= 0;
+
+/** Whether `<path><suffix>` exists. Asking the parent saves a watch for each absent znode. */
+export const hasSibling = ({ path, lookUp }: Site, suffix: string): boolean =>
+  path !== '/' && indexOfChild(lookUp(parentOf(path))?.children ?? [], nameOf(path) + suffix) >= 0;
+
+export const LABEL_LENGTH_MAX = 120;
+
+export function membersOf(
+  { lookUp, membersMax }: Site,
+  folder: string,
+  names: readonly string[],
+  role: 'active' | 'waiting',
+): Member[] {
+  return names.slice(0, membersMax).map((name) => {
+    const path = joinPath(folder, name);
+    const znode = lookUp(path);
+    const session = ownerOf(znode?.stat);
+    const fallback = session !== undefined ? `session ${session}` : znode?.stat || znode?.problem ? name : '';
+    return {
+      path,
+      label: idIn(znode?.data) || fallback,
+      isActive: role === 'active',
+      session,
+      joinedAt: znode?.stat?.ctime,
+    };
+  });
+}
+
+function idIn(data: Buffer | undefined): string {
+  const text = textOf(data) ?? '';
+  // A lock's default data, `host:pid`, is no setting, even on a host called `token-service`.
+  return (/^[\w.-]+:\d+$/.test(text) ? text : maskSecrets(text)).slice(0, LABEL_LENGTH_MAX);
+}

@@ -1,0 +1,182 @@
+import { toHex } from 'zookeeper-client-ts';
+import type { Query, Recipe, RecipeKind, RecipeList, Report, Selected } from '../api.ts';
+import type { Link } from '../ensemble/link.ts';
+import { problemOfPath } from '../fields.ts';
+import { recognize } from '../recipe/recognize.ts';
+import { type Survey, survey, ZNODES_MAX } from '../recipe/survey.ts';
+import { Mirror } from '../znode/mirror.ts';
+import { ownerOf } from '../znode/summary.ts';
+import { FollowedValue } from './followed-value.ts';
+import { History } from './history.ts';
+import { RecipeTracker } from './recipe-tracker.ts';
+import { Search, type SearchRequest } from './search.ts';
+import { treeWindow } from './tree-window.ts';
+
+const MEMBERS_MAX = { unseen: 1, filtered: 10, card: 3, selected: 100 };
+const UNOPENED_MAX = 12;
+const OMISSIONS_MAX = 5;
+/** Searches leave half of the survey to the open folders. */
+const FOUND_MAX = ZNODES_MAX / 2;
+const KINDS: readonly RecipeKind[] = ['election', 'lock', 'semaphore', 'queue', 'barrier', 'counter', 'service'];
+
+/** What one page sees of one ensemble. It follows exactly the znodes that its last report needed. */
+export class EnsembleView {
+  readonly link: Link;
+  readonly history: History;
+  readonly #roots: readonly string[];
+  readonly #onChange: () => void;
+  readonly #mirror: Mirror;
+  readonly #tracker: RecipeTracker;
+  readonly #found = new Set<string>();
+  #recipes: ReadonlyMap<string, Recipe> = new Map();
+  #value: FollowedValue | undefined;
+  #search: Search | undefined;
+  #changes = { at: performance.now(), total: 0, perSecond: 0 };
+
+  constructor(link: Link, roots: readonly string[], onChange: () => void) {
+    this.link = link;
+    this.#roots = roots;
+    this.#onChange = onChange;
+    this.history = new History(link, onChange);
+    this.#tracker = new RecipeTracker(link, this.history);
+    this.#mirror = new Mirror(link.client, (path, old, now) => {
+      if (old !== undefined) this.history.onRead(path, old, now, (other) => this.#mirror.lastOwnerOf(other));
+      onChange();
+    });
+    link.listeners.add(this.#onLinkChange);
+  }
+
+  report(query: Query): Report {
+    const { rowsFrom, selected: wanted } = query;
+    // Paths come from the URL, which people edit.
+    const open = ['/', ...query.open.filter((path) => problemOfPath(path) === undefined)];
+    const selected = wanted !== undefined && problemOfPath(wanted) === undefined ? wanted : undefined;
+    const found = selected === undefined ? this.#found : [selected, ...this.#found];
+    const membersMax = MEMBERS_MAX[query.recipes?.filter ? 'filtered' : 'unseen'];
+    const surveyed = survey({ open, roots: this.#roots, found }, this.#mirror.lookUp, {
+      before: this.#recipes,
+      membersMax,
+    });
+    this.#recipes = surveyed.recipes;
+    this.#tracker.update(surveyed);
+    this.#followValue(selected);
+    const search = this.#search?.status;
+    const report: Report = {
+      now: Date.now(),
+      cursor: this.history.cursor,
+      isConnected: this.link.client.connected,
+      outage: this.link.outage,
+      ensemble: this.link.monitor.status,
+      recipes: this.#list(surveyed, query),
+      tree:
+        rowsFrom === undefined
+          ? undefined
+          : treeWindow({ open, rowsFrom, selected }, this.#mirror.lookUpUrgently, this.#recipes),
+      selected: wanted === undefined ? undefined : this.#describe(wanted, query),
+      search: search && (query.wantsMatches ? search : { ...search, matches: [] }),
+      changes: this.history.since(query.cursor),
+      changesPerSecond: this.#changes.perSecond,
+    };
+    this.#mirror.sweep();
+    return report;
+  }
+
+  hasRead(path: string): boolean {
+    const znode = this.#mirror.peek(path);
+    return znode?.stat !== undefined && znode.problem === undefined;
+  }
+
+  /** Call it once a second. */
+  tick(): void {
+    const [at, { total }] = [performance.now(), this.history];
+    this.#changes = { at, total, perSecond: ((total - this.#changes.total) * 1000) / (at - this.#changes.at) };
+    this.#tracker.sample(this.#recipes);
+    this.#mirror.refresh();
+  }
+
+  startSearch(request: SearchRequest): void {
+    this.stopSearch();
+    this.#search = new Search(this.link.client, request, (path) => {
+      if (this.#found.size < FOUND_MAX) this.#found.add(path);
+    });
+    void this.#search.run().then(this.#onChange);
+    this.#onChange();
+  }
+
+  stopSearch(): void {
+    this.#search?.stop();
+  }
+
+  close(): void {
+    this.link.listeners.delete(this.#onLinkChange);
+    this.stopSearch();
+    this.#value?.close();
+    this.#mirror.close();
+  }
+
+  readonly #onLinkChange = (): void => {
+    this.history.onLinkChange();
+    this.#onChange();
+  };
+
+  #list({ recipes, unopened, omissions }: Survey, query: Query): RecipeList {
+    const { filter = '', kind = '', from = 0, count = 0 } = query.recipes ?? {};
+    const counts: Partial<Record<RecipeKind, number>> = {};
+    for (const recipe of recipes.values()) counts[recipe.kind] = (counts[recipe.kind] ?? 0) + 1;
+    const isWanted = ({ path, members }: Recipe): boolean =>
+      [path, ...members.flatMap(({ label, session }) => [label, session])].some((text) =>
+        text?.toLowerCase().includes(filter.toLowerCase()),
+      );
+    const matching = (count === 0 ? [] : [...recipes.values()])
+      .filter((recipe) => (kind === '' || recipe.kind === kind) && isWanted(recipe))
+      .sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || (a.path < b.path ? -1 : 1));
+    if (this.#found.size === FOUND_MAX)
+      omissions.unshift(`Only ${FOUND_MAX.toLocaleString('en')} recipes from searches are followed.`);
+    return {
+      shown: matching.slice(from, from + count).flatMap(({ path }) => this.#detail(path, MEMBERS_MAX.card) ?? []),
+      matching: matching.length,
+      counts,
+      unopened: unopened.slice(0, UNOPENED_MAX),
+      omissions: omissions.slice(0, OMISSIONS_MAX),
+      isLoading: this.#mirror.isLoading,
+    };
+  }
+
+  #detail(path: string, membersMax: number): Recipe | undefined {
+    const recipe = recognize(path, this.#mirror.lookUpUrgently, { membersMax, before: this.#recipes.get(path) });
+    return recipe && this.#tracker.describe(recipe);
+  }
+
+  #followValue(path: string | undefined): void {
+    const aclVersion = path === undefined ? undefined : this.#mirror.peek(path)?.stat?.aversion;
+    if (this.#value?.path === path && this.#value?.aclVersion === aclVersion) return;
+    this.#value?.close();
+    this.#value =
+      path === undefined || aclVersion === undefined
+        ? undefined
+        : new FollowedValue(this.link.client, { path, aclVersion }, this.#onChange);
+  }
+
+  #describe(path: string, query: Query): Selected {
+    const invalid = problemOfPath(path);
+    const znode = invalid === undefined ? this.#mirror.lookUpUrgently(path) : undefined;
+    const stat = znode?.stat;
+    const absence = znode && !stat ? 'This znode does not exist. It appears here when it is created.' : undefined;
+    return {
+      path,
+      problem: invalid ?? znode?.problem ?? absence ?? this.#value?.problem,
+      recipe: stat && this.#detail(path, MEMBERS_MAX.selected),
+      stat: stat && {
+        czxid: toHex(stat.czxid),
+        mzxid: toHex(stat.mzxid),
+        createdAt: stat.ctime,
+        changedAt: stat.mtime,
+        version: stat.version,
+        bytes: stat.dataLength,
+        children: stat.numChildren,
+        owner: this.link.describe(ownerOf(stat)),
+      },
+      ...(this.#value?.report(query) ?? { value: undefined, valueTag: undefined }),
+    };
+  }
+}

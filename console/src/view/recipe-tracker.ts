@@ -1,0 +1,100 @@
+import type { Member, Recipe } from '../api.ts';
+import type { Link } from '../ensemble/link.ts';
+import type { Survey } from '../recipe/survey.ts';
+import { capitalized, counted } from '../wording.ts';
+import type { History } from './history.ts';
+
+const SAMPLES_MAX = 60;
+/** A rate is the average over this many samples. */
+const RATE_SAMPLES = 10;
+
+interface Track {
+  /** The holder's path, or the headline. A new one is a line in the history. */
+  state?: string;
+  /** Undefined until the state has changed. */
+  changedAt?: number;
+  readonly samples: { at: number; value: number; added: number; removed: number }[];
+}
+
+/** Adds what only time shows: when a holder took over, and how fast queues and counters change. */
+export class RecipeTracker {
+  readonly #link: Link;
+  readonly #history: History;
+  readonly #tracks = new Map<string, Track>();
+  readonly #startedAt = Date.now();
+
+  constructor(link: Link, history: History) {
+    this.#link = link;
+    this.#history = history;
+  }
+
+  update({ recipes, incomplete }: Survey): void {
+    for (const path of this.#tracks.keys()) if (!recipes.has(path)) this.#tracks.delete(path);
+    for (const [path, recipe] of recipes) {
+      const track = this.#tracks.get(path) ?? { samples: [] };
+      this.#tracks.set(path, track);
+      const holder = holderOf(recipe);
+      const text = headlineOf(recipe);
+      const state = holder?.path ?? text;
+      // An empty label means that the holder's znode has just vanished.
+      if (incomplete.has(path) || holder?.label === '' || state === track.state) continue;
+      const change = { topic: 'recipe', path, text, by: this.#link.describe(holder?.session) } as const;
+      if (track.state !== undefined) {
+        track.changedAt = Date.now();
+        this.#history.add(change);
+      } else if ((holder?.joinedAt ?? 0) > this.#startedAt) this.#history.add(change);
+      track.state = state;
+    }
+  }
+
+  sample(recipes: ReadonlyMap<string, Recipe>): void {
+    for (const { path, totals, waiting, value = waiting } of recipes.values()) {
+      const samples = this.#tracks.get(path)?.samples;
+      if (totals === undefined || samples === undefined) continue;
+      if (samples.push({ at: performance.now(), value: Number(value) || 0, ...totals }) > SAMPLES_MAX) samples.shift();
+    }
+  }
+
+  describe(recipe: Recipe): Recipe {
+    const { state, changedAt, samples = [] } = this.#tracks.get(recipe.path) ?? {};
+    const members = recipe.members.map((member) => ({
+      ...member,
+      address: member.session && this.#link.monitor.addressOf(member.session),
+      activeSince: member.path === state ? changedAt : undefined,
+    }));
+    const [first, last] = [samples.at(-RATE_SAMPLES - 1) ?? samples[0], samples.at(-1)];
+    if (first === undefined || last === undefined || first === last) return { ...recipe, members };
+    const rate = (total: 'added' | 'removed') =>
+      Math.max(0, ((last[total] - first[total]) * 1000) / (last.at - first.at));
+    return {
+      ...recipe,
+      members,
+      trend: { added: rate('added'), removed: rate('removed'), values: samples.map(({ value }) => value) },
+    };
+  }
+}
+
+/** Readers share a lock, so the first of them has not taken it over when the reader before it leaves. */
+const holderOf = ({ kind, members: [first] }: Recipe): Member | undefined =>
+  (kind === 'election' || kind === 'lock') && first?.note !== 'read' ? first : undefined;
+
+function headlineOf(recipe: Recipe): string {
+  const holder = holderOf(recipe)?.label;
+  switch (recipe.kind) {
+    case 'election':
+      return `${holder ?? 'Nobody'} leads`;
+    case 'lock':
+      if (recipe.active === 0) return 'The lock is free';
+      return `${holder ? `${holder} holds` : capitalized(counted(recipe.active, 'reader holds', 'readers hold'))} the lock`;
+    case 'semaphore':
+      return `${capitalized(counted(recipe.active, 'lease is', 'leases are'))} held`;
+    case 'service':
+      return `The service has ${counted(recipe.active, 'instance')}`;
+    case 'barrier':
+      return `The barrier is ${recipe.value}`;
+    case 'queue':
+    case 'counter':
+      // These change too often for a line each. They have charts.
+      return `It is a ${recipe.kind} now`;
+  }
+}
