@@ -1,4 +1,6 @@
 /** Installs the package in an empty folder, as root and as an ordinary user, and runs the README's program and commands. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,6 +27,22 @@ const PROGRAMS = [
   [20, 'close.mjs'],
 ] as const;
 const LEADING = /^leading, with fencing token \d+\nleading no more\n$/;
+
+/** Starts an installed command, and loads the console's script from the address that it prints. */
+async function consoleScriptOf(cwd: string, [command, ...words]: string[], basePath = ''): Promise<string> {
+  const child = spawn(join(cwd, 'node_modules/.bin', command), words, { cwd });
+  const exited = once(child, 'exit');
+  const address = /(?<=http:\/\/|AdminServer on )[\d.:]+(?=\/)/;
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
+  try {
+    await expect.poll(() => output, { timeout: 120_000 }).toMatch(address);
+    return await (await fetch(`http://${address.exec(output)?.[0]}${basePath}/main.js`)).text();
+  } finally {
+    child.kill();
+    await exited;
+  }
+}
 
 describe.each(users)('%s', (_, uid) => {
   const home = join(folder, `home-${uid ?? 'own'}`);
@@ -55,6 +73,8 @@ describe.each(users)('%s', (_, uid) => {
       'package.json': { private: true },
       'main.mjs': program,
       'close.mjs': withClose(program),
+      'zoo.cfg':
+        'dataDir=served\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.serverAddress=127.0.0.1\nadmin.serverPort=0\n',
     });
     if (uid !== undefined) await run('chown', ['-R', String(uid), cwd], { cwd });
     // npm 12 asks for the first option; the others don't know it, or have it by default.
@@ -67,6 +87,10 @@ describe.each(users)('%s', (_, uid) => {
     const [log, snapshot] = await Promise.all(tools.map((words) => run('npx', words, { cwd, env, uid })));
     expect(log).toContain('createContainer /master');
     expect(snapshot).toContain('/zookeeper/config');
+    expect(await consoleScriptOf(cwd, ['zkconsole', '--port=0'])).toContain('Search the whole tree');
+    expect(await consoleScriptOf(cwd, ['zkserver', 'start-foreground', 'zoo.cfg'], '/console')).toContain(
+      'Search the whole tree',
+    );
   });
 });
 
