@@ -1,4 +1,4 @@
-import { counterOf, epochOf, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, epochOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Proposal } from './proposal.ts';
@@ -31,6 +31,11 @@ export interface HistoryOptions {
  * whether it was committed.
  */
 export class History {
+  /**
+   * The last zxid of each learner at the time it was sent TRUNC. It outlives a leadership: a leader that needs this
+   * learner for its quorum gives up before the learner returns.
+   */
+  readonly zxidsAtTrunc = new Map<ServerId, Zxid>();
   #lastLogged: Zxid;
   #lastDelivered: Zxid;
   #lastSynced: Zxid;

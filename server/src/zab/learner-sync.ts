@@ -1,4 +1,4 @@
-import { counterOf, epochOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, epochOf } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 import { type LinkId, type LogPlace, type Output, send } from './contract.ts';
 import type { History } from './history.ts';
@@ -20,8 +20,6 @@ export type SyncProgress = Pick<LearnerProgress, 'link' | 'id' | 'phase' | 'last
  */
 export class LearnerSync {
   readonly #history: History;
-  /** The last zxid of each learner at the time it was sent TRUNC. */
-  readonly #zxidsAtTrunc = new Map<ServerId, Zxid>();
 
   constructor(history: History) {
     this.#history = history;
@@ -50,8 +48,8 @@ export class LearnerSync {
    * another TRUNC won't help.
    */
   #hasTruncFailed({ id, lastZxid }: SyncProgress): boolean {
-    const isAgain = this.#zxidsAtTrunc.get(id) === lastZxid;
-    this.#zxidsAtTrunc.set(id, lastZxid);
+    const isAgain = this.#history.zxidsAtTrunc.get(id) === lastZxid;
+    this.#history.zxidsAtTrunc.set(id, lastZxid);
     return isAgain;
   }
 
