@@ -146,7 +146,7 @@ export class Membership {
   onEstablished(text: string, committed: Zxid): void {
     this.#reported.clear();
     this.onCommitted(committed);
-    const list = this.#reader?.ofText(text);
+    const list = this.#read(text);
     const { version } = this.#committed;
     if (list === undefined || list.version === 0n || list.version === version) return;
     if (isReconfigured(list) && list.version > committed) return;
@@ -161,9 +161,9 @@ export class Membership {
   onNotified(from: ServerId, committed: string, proposed = ''): 'older' | 'same' | 'newer' {
     if (this.#reader === undefined) return 'same';
     const own = this.#committed;
-    const theirs = committed === own.text ? own : (this.#reader.ofText(committed) ?? own);
+    const theirs = this.#read(committed) ?? own;
     if (theirs.version > own.version) this.#activate(theirs);
-    const next = proposed === '' ? undefined : this.#reader.ofText(proposed);
+    const next = proposed === '' ? undefined : this.#read(proposed);
     this.#reported.delete(from);
     if (next !== undefined && next.version > this.#committed.version && this.#committed.isVoter(from)) {
       this.#reported.set(from, next);
@@ -171,6 +171,10 @@ export class Membership {
     }
     if (this.#committed !== own) return 'newer';
     return theirs.version < own.version ? 'older' : 'same';
+  }
+
+  #read(text: string): Ensemble | undefined {
+    return this.#reader && (this.#lists.find((list) => list.text === text) ?? this.#reader.ofText(text));
   }
 
   #propose(list: Ensemble): void {

@@ -142,8 +142,9 @@ export class FastLeaderElection {
       const abstains = this.#membership.isDynamic && notification.state === 'LOOKING';
       return abstains ? this.#onLooking(from, { ...notification, ...NOBODY }, now) : [];
     }
-    // A non-voter doesn't answer older rounds, so it must keep repeating its own.
-    if (this.#membership.committed.isVoter(this.#self)) this.#repeatAt = now + this.#repeatMs;
+    // A non-voter doesn't answer older rounds, so it must keep repeating its own. So must a server that a leader
+    // keeps inviting: it needs the answers of the others too.
+    if (!this.#membership.isDynamic && this.#membership.isVoter(this.#self)) this.#repeatAt = now + this.#repeatMs;
     switch (notification.state) {
       case 'LOOKING':
         if (notification.zxid === NO_HISTORY || this.#initial.zxid === NO_HISTORY) return [];
