@@ -19,6 +19,7 @@ import { drawStory, type Story } from '../simulator/stories.ts';
 import { SystemError } from '../simulator/system-error.ts';
 import { operationsPerTurn, Records, WorkloadClient } from '../simulator/workload.ts';
 import { World } from '../simulator/world.ts';
+import { MembershipChanges, SERVERS } from './ensemble-changes.fixture.ts';
 
 /** How long a life is, and how much is asked for in it. */
 export interface LifeProfile {
@@ -28,6 +29,8 @@ export interface LifeProfile {
   readonly pausesMs: readonly number[];
   /** About so many, if servers can be found. */
   readonly operations: number;
+  /** Whether the members change while there are faults. */
+  readonly changesMembers?: boolean;
   /** How many observers there may be. Default: 0 to 2. */
   readonly observers?: readonly number[];
   /** More lines for every zoo.cfg. */
@@ -48,6 +51,20 @@ export const STANDARD: LifeProfile = {
   faultsMs: [120_000, 180_000, 240_000],
   pausesMs: [1500, 5000, 15_000],
   operations: 1700,
+};
+
+/** With membership changes. These lives are shorter, because five servers that often restart cost more. */
+export const QUICK_CHANGES: LifeProfile = {
+  ...QUICK,
+  faultsMs: [2000, 4000, 6000],
+  operations: 80,
+  changesMembers: true,
+};
+export const STANDARD_CHANGES: LifeProfile = {
+  ...STANDARD,
+  faultsMs: [20_000, 30_000, 40_000],
+  operations: 300,
+  changesMembers: true,
 };
 
 const TICK_MS = 200;
@@ -91,6 +108,7 @@ class EnsembleLife {
   readonly #ensemble: SimulatedEnsemble;
   readonly #clients: readonly WorkloadClient[];
   readonly #records = new Records();
+  readonly #changes: MembershipChanges | undefined;
   #faults: Faults | undefined;
 
   constructor(seed: number, profile: LifeProfile) {
@@ -109,18 +127,26 @@ class EnsembleLife {
     });
     const story = drawStory(this.#random, process.env.SIM_STORY);
     this.#story = story;
-    const voters = this.#pick([3, 3, 3, 5]);
+    const voters = this.#pick(profile.changesMembers ? [1, 2, 3, 3, 3, 5] : [3, 3, 3, 5]);
     this.#seen = new EnsembleMarks(voters);
     this.#seen.mark(`story: ${story.name}`);
     this.#history = new HistoryChecker(story.lastZxid);
+    const mark = (name: string) => this.#seen.mark(name);
+    const changes = profile.changesMembers
+      ? new MembershipChanges(this.world, { voters, txns: this.#history.txns, mark })
+      : undefined;
+    this.#changes = changes;
     this.#durability = new DurabilityChecker({
       ...{ world: this.world, voters, history: this.#history },
+      ...(changes && { voters: SERVERS, isQuorum: changes.checker.isQuorum }),
       isExcused: (name) => this.#faults?.isLiar(name) === true,
     });
     this.#ensemble = new SimulatedEnsemble(this.world, {
       voters,
       observers: this.#pick(profile.observers ?? [0, 0, 1, 2]),
+      ...(changes && { observers: SERVERS - voters, firstListOf: changes.firstListOf }),
       zooCfg: [
+        ...(changes ? ['reconfigEnabled=true', 'standaloneEnabled=false', 'skipACL=yes'] : []),
         ...(profile.zooCfg ?? []),
         ...[`tickTime=${TICK_MS}`, `initLimit=${INIT_LIMIT}`, `syncLimit=${SYNC_LIMIT}`],
         `snapCount=${story.snapCount ?? this.#pick([10, 60, 100_000])}`,
@@ -134,6 +160,7 @@ class EnsembleLife {
         ratePpm: Math.round((this.#random.next() - 0.5) * 2 * CLOCK_RATE_PPM),
       })),
       onlookers: [
+        ...(changes ? [changes.checker, changes] : []),
         this.#history,
         this.#durability,
         this.#expiry,
@@ -170,14 +197,18 @@ class EnsembleLife {
       ...{ world, ensemble: this.#ensemble, pausesMs: this.#profile.pausesMs },
       clients: this.#clients.map((_, i) => `c${i + 1}`),
       story: this.#story,
+      // Any server may become the only voter, so no disk may lose what it has synced.
+      without: this.#changes ? ['syncLost'] : [],
     });
     this.#faults = faults;
+    this.#changes?.start(this.#ensemble, Math.max(800, this.#faultsMs / 20));
     await world.runFor(this.#faultsMs);
+    this.#changes?.stop();
     if (this.#random.next() < 0.4) {
-      const core = this.#drawCore();
+      const core = this.#changes?.drawCore() ?? this.#drawCore();
       faults.healSome(core);
       this.#seen.mark('healed among a majority only');
-      await this.#settle(core);
+      await (this.#changes ? this.#awaitLeader(core) : this.#settle(core));
     }
     faults.heal();
     await this.#settle(this.#ensemble.members);
@@ -216,6 +247,16 @@ class EnsembleLife {
     const shuffled = [...members].sort((a, b) => (rank.get(a) ?? 0) - (rank.get(b) ?? 0));
     const quorum = shuffled.filter((name) => voters.includes(name)).slice(0, Math.floor(voters.length / 2) + 1);
     return [...quorum, ...shuffled.filter((name) => !voters.includes(name) && this.#random.next() < 0.5)];
+  }
+
+  /** After changes, a server in the core may know only servers outside it. So only a leader is required. */
+  async #awaitLeader(core: readonly string[]): Promise<void> {
+    const until = this.world.nowMs + HEALED_WITHIN_MS;
+    do {
+      if (this.world.nowMs >= until)
+        throw new Error(`LIVENESS: no leader ${HEALED_WITHIN_MS} ms after ${core} were healed`);
+      await this.world.runFor(2 * SYNC_LIMIT * TICK_MS);
+    } while (!this.#ensemble.running.some(({ name, role }) => role === 'leader' && core.includes(name)));
   }
 
   /** One leader among these, and all the others of them with it. */
@@ -270,6 +311,7 @@ class EnsembleLife {
 
   #check(): void {
     checkEnd(this.#ensemble, this.#history);
+    this.#changes?.checkEnd(this.#ensemble);
     this.#durability.check('at the end');
     this.#expiry.check(this.#history.txns);
     const model = new HistoryModel(this.#history.txns);

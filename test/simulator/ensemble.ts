@@ -12,7 +12,7 @@ import type { Proposal } from '../../server/src/zab/proposal.ts';
 import type { ClockOptions } from './clock.ts';
 import type { SimulatedDisk } from './disk.ts';
 import type { Process } from './process.ts';
-import { type StartServerOptions, startServer } from './start-server.ts';
+import { CONFIG_FOLDER, type StartServerOptions, startServer } from './start-server.ts';
 import type { World } from './world.ts';
 
 /** A listener for server events. All handlers are optional, and listeners are called in order. */
@@ -111,6 +111,8 @@ export interface EnsembleOptions {
   readonly observers: number;
   /** Lines of zoo.cfg beside those of the members. */
   readonly zooCfg: readonly string[];
+  /** Gives each server a zoo.cfg on its disk, with this member list. `voters` and `observers` then only count servers. */
+  readonly firstListOf?: ((id: number) => readonly string[]) | undefined;
   readonly clocks: readonly ClockOptions[];
   readonly onlookers: readonly Onlooker[];
   /** The files on every server's disk at its first start. Default: none. */
@@ -136,6 +138,11 @@ export class SimulatedEnsemble {
     this.#options = options;
     this.names = Array.from({ length: options.voters + options.observers }, (_, i) => `s${i + 1}`);
     this.voters = this.names.slice(0, options.voters);
+    for (const [i, name] of this.names.entries()) {
+      const list = options.firstListOf?.(i + 1);
+      const lines = ['dataDir=/data', 'clientPort=2181', ...options.zooCfg, ...(list ?? [])];
+      if (list !== undefined) world.disk(name, CONFIG_FOLDER).place('zoo.cfg', Buffer.from(lines.join('\n')));
+    }
     for (const [file, bytes] of options.files ?? []) {
       for (const name of this.names) world.disk(name, DATA_FOLDER).place(file, bytes);
     }
@@ -172,6 +179,7 @@ export class SimulatedEnsemble {
     });
     const server = startServer(process, {
       myid: index + 1,
+      hasConfigFolder: this.#options.firstListOf !== undefined,
       zooCfg: [...this.#options.zooCfg, ...members, ...(index < this.#options.voters ? [] : ['peerType=observer'])],
       ...this.#failureOf(name),
       create: (options: ServerOptions) => {

@@ -29,6 +29,8 @@ export interface FaultsOptions {
   readonly ensemble: SimulatedEnsemble;
   readonly clients: readonly string[];
   readonly story: Story;
+  /** Kinds that never occur. */
+  readonly without?: readonly FaultKind[];
   /** The possible pauses between timed faults; the seed picks one. */
   readonly pausesMs: readonly number[];
 }
@@ -52,7 +54,7 @@ export class Faults {
     this.#world = world;
     this.#ensemble = ensemble;
     this.#random = new SeededRandom(world.seed, 'faults');
-    const swarm = FAULT_KINDS.filter(() => this.#random.next() < 0.5);
+    const swarm = FAULT_KINDS.filter((kind) => this.#random.next() < 0.5 && !options.without?.includes(kind));
     this.#kinds = story.kinds ?? swarm;
     this.#everyMs = story.everyMs ?? this.#pick(pausesMs);
     const first = this.#below(ensemble.voters.length);

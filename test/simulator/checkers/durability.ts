@@ -14,6 +14,8 @@ export interface DurabilityOptions {
   readonly world: Pick<World, 'disk'>;
   /** The number of voters, named `s1`, `s2` … */
   readonly voters: number;
+  /** Whether these servers suffice for a transaction. Default: a majority of the voters. */
+  readonly isQuorum?: ((names: readonly string[], zxid: Zxid) => boolean) | undefined;
   /** It must receive each event before this checker does. */
   readonly history: AgreedHistory;
   /** Whether the server's disk may have lost synced data. Such a server counts as having everything. */
@@ -23,17 +25,17 @@ export interface DurabilityOptions {
 export class DurabilityChecker implements Onlooker {
   readonly #history: AgreedHistory;
   readonly #media: readonly Medium[];
-  readonly #majority: number;
+  readonly #isQuorum: NonNullable<DurabilityOptions['isQuorum']>;
   readonly #isExcused: (name: string) => boolean;
   #checked: Zxid;
 
-  constructor({ world, voters, history, isExcused }: DurabilityOptions) {
+  constructor({ world, voters, history, isExcused, isQuorum }: DurabilityOptions) {
     this.#history = history;
     this.#checked = history.last;
     this.#isExcused = isExcused;
     const names = Array.from({ length: voters }, (_, i) => `s${i + 1}`);
     this.#media = names.map((name) => new Medium(name, world.disk(name, DATA_FOLDER)));
-    this.#majority = Math.floor(voters / 2) + 1;
+    this.#isQuorum = isQuorum ?? (({ length }) => length * 2 > voters);
   }
 
   readonly onDelivered = (server: ObservedServer): void => {
@@ -58,7 +60,7 @@ export class DurabilityChecker implements Onlooker {
     for (const medium of this.#media) {
       if (this.#isExcused(medium.name) || isHolder(medium)) holders.push(medium.name);
       // Others may have it too.
-      if (holders.length === this.#majority) return;
+      if (this.#isQuorum(holders, last)) return;
     }
     throw new Error(`A8: ${toHex(last)} is durable only on [${holders}] ${when}`);
   }

@@ -1,0 +1,20 @@
+/** The lives of `ensemble.test.ts`, with random membership changes and with leaders that die in them. */
+import { it } from 'vitest';
+import { CHANGE_MARKS } from './ensemble-changes.fixture.ts';
+import { liveEnsemble, QUICK_CHANGES, STANDARD_CHANGES } from './ensemble-life.fixture.ts';
+import { runSeeds, seedsTimeoutMs } from './seeds.fixture.ts';
+
+/** Enough to meet every situation. */
+const SEEDS = 100;
+
+const profile = process.env.SIM_PROFILE === STANDARD_CHANGES.name ? STANDARD_CHANGES : QUICK_CHANGES;
+
+it('an ensemble whose members change loses nothing, and stays one', { timeout: seedsTimeoutMs(SEEDS) }, async () => {
+  await runSeeds({
+    name: 'an ensemble whose members change',
+    file: 'test/scenarios/membership.test.ts',
+    seeds: SEEDS,
+    covers: CHANGE_MARKS,
+    run: (seed) => liveEnsemble(seed, profile),
+  });
+});
