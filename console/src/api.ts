@@ -65,7 +65,9 @@ export interface Recipe {
   /** A counter's value, a barrier's state, or a semaphore's limit. */
   readonly value?: string;
   readonly changedAt?: number;
-  /** Running totals: a queue's added and removed items, or a counter's writes. */
+  /** When a queue's oldest item was put. */
+  readonly oldestAt?: number | undefined;
+  /** Running totals: added and removed items or contenders, or a counter's writes. */
   readonly totals?: { readonly added: number; readonly removed: number };
   readonly trend?: { readonly added: number; readonly removed: number; readonly values: readonly number[] };
 }

@@ -33,7 +33,7 @@ afterAll(async () => (await browser)?.close());
 export async function openPage(url: string, options: BrowserContextOptions = {}): Promise<Page> {
   browser ??= chromium.launch({ executablePath, args });
   const context = await (await browser).newContext({ viewport: { width: 1280, height: 800 }, ...options });
-  context.setDefaultTimeout(Number(process.env.CONSOLE_PATIENCE ?? 120_000));
+  context.setDefaultTimeout(120_000);
   const page = await context.newPage();
   const faults: string[] = [];
   page.on('pageerror', (error) => faults.push(String(error.stack)));
@@ -49,11 +49,7 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
 
 /** Waits for a text. All white space counts as one blank. */
 export async function shows(where: Locator, text: string | RegExp): Promise<void> {
-  await expect
-    .poll(async () => (await where.allInnerTexts()).join(' ').replace(/\s+/g, ' '), {
-      timeout: Number(process.env.CONSOLE_PATIENCE ?? 120_000),
-    })
-    .toMatch(text);
+  await expect.poll(async () => (await where.allInnerTexts()).join(' ').replace(/\s+/g, ' ')).toMatch(text);
 }
 
 export const card = (page: Page, path: string): Locator => page.locator(`article[aria-label="${path}"]`);

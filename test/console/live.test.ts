@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { OPEN_ACL, Permission, READ_ACL } from 'zookeeper-client-ts';
 import { startConsole } from 'zookeeper-console-ts';
-import { DistributedQueue, json } from 'zookeeper-recipes-ts';
+import { DistributedQueue, InterProcessMutex, json } from 'zookeeper-recipes-ts';
 import { freePort } from '../integration/free-ports.fixture.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from './browser.fixture.ts';
 import { kept, startAll } from './console.fixture.ts';
@@ -29,6 +29,21 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await shows(card(page, jobs.path), 'Depth 0 ');
     await page.goto('about:blank');
     await expect.poll(() => [web.openPages, server.sessions]).toEqual([0, [client.sessionId]]);
+  });
+
+  it('shows the rate of a busy lock', async () => {
+    const { client, url } = await startAll();
+    await client.create('/lock');
+    const mutex = new InterProcessMutex(client, '/lock');
+    const held = await mutex.acquire();
+    const page = await openPage(url);
+    await shows(card(page, '/lock'), 'Holder');
+    await held.release();
+    const takeTurns = async () => {
+      for (let turn = 0; turn < 10; turn++) await (await mutex.acquire()).release();
+      return card(page, '/lock').innerText();
+    };
+    await expect.poll(takeTurns).toMatch(/\d turns a second/);
   });
 
   it('shows edits made elsewhere: binary, zipped, large and secret data, markup, a refusal and a deletion', async () => {

@@ -122,6 +122,7 @@ describe.skipIf(hasNoBrowser)('the console', () => {
     await latches[0].close();
     await shows(card(page, '/shop/scheduler'), /Leader scheduler-b/);
     await work(folder ? 2 : 0);
+    await page.setViewportSize({ width: 1280, height: 860 });
     await shoot(page, 'recipes');
 
     await page.keyboard.press('5');

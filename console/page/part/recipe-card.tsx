@@ -16,6 +16,8 @@ export const KINDS: Readonly<Record<RecipeKind, { plural: string; active: string
 };
 
 const SHOWN_MAX = 3;
+/** From this many turns a second on, a card shows the rate. */
+const BUSY_TURNS = 2;
 const GUESS = "Other znodes look the same. The path's name or the shape of the data decided.";
 
 interface Props {
@@ -73,7 +75,9 @@ function Line({ recipe, now }: Props) {
     recipe.members.filter(({ isActive }) => isActive === role).slice(0, SHOWN_MAX),
   );
   const more = recipe.active + recipe.waiting - active.length - waiting.length;
-  if (recipe.members.length === 0) return <p class="nobody">{KINDS[recipe.kind].nobody}</p>;
+  const turns = recipe.trend?.removed ?? 0;
+  const isBusy = turns >= BUSY_TURNS;
+  if (recipe.members.length === 0 && !isBusy) return <p class="nobody">{KINDS[recipe.kind].nobody}</p>;
   return (
     <ol class="members">
       {[...active, ...waiting].map((member) => (
@@ -81,13 +85,20 @@ function Line({ recipe, now }: Props) {
           <span class="role">{roleOf(member, recipe)}</span>
           <span class="who">
             <span class="clipped">
-              <bdi>{member.label || '…'}</bdi> {member.note && <span class="badge">{member.note}</span>}
+              <bdi>{member.label || (isBusy ? 'changes too fast to name' : '…')}</bdi>{' '}
+              {member.note && <span class="badge">{member.note}</span>}
             </span>
             {member.isActive && active.length === 1 && <small class="clipped path">{member.session}</small>}
           </span>
           <small>{timeOf(member, now)}</small>
         </li>
       ))}
+      {isBusy && (
+        <li>
+          <span class="role">Busy</span>
+          <small>{number(turns)} turns a second</small>
+        </li>
+      )}
       {more > 0 && (
         <li>
           <span class="role" />
@@ -108,8 +119,8 @@ export function timeOf({ isActive, joinedAt, activeSince }: Member, now: number)
 }
 
 function Figures({ recipe, now }: Props) {
-  const { kind, waiting, value = '', trend, members, changedAt } = recipe;
-  const since = changedAt ?? members[0]?.joinedAt;
+  const { kind, waiting, value = '', trend, oldestAt, changedAt } = recipe;
+  const since = changedAt ?? oldestAt;
   const age = since === undefined ? '–' : duration(now - since);
   if (kind === 'barrier')
     return (

@@ -1,7 +1,7 @@
 import { joinPath } from 'zookeeper-client-ts';
 import { textOf } from '../znode/content.ts';
 import { groupNames } from './child-names.ts';
-import { hasChild, hasSibling, membersOf, type Recognizer } from './site.ts';
+import { hasChild, hasSibling, membersOf, type Recognizer, totalsOf } from './site.ts';
 
 const isReader = (name: string): boolean => /__(READ|rlock)__[-\d]+$/.test(name);
 
@@ -21,7 +21,7 @@ export const electionOrLock: Recognizer = (site) => {
     ...membersOf(site, path, contenders.slice(0, active), 'active'),
     ...membersOf(site, path, contenders.slice(active), 'waiting'),
   ];
-  const line = { active, waiting: contenders.length - active, members };
+  const line = { active, waiting: contenders.length - active, members, totals: totalsOf(site.stat) };
   const isKazoo = /__r?lock__/.test(first);
   if (contenders.some((name) => isReader(name) || name.includes('__WRIT__'))) {
     return {

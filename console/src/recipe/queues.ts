@@ -1,7 +1,7 @@
 import { joinPath, nameOf } from 'zookeeper-client-ts';
-import { ownerOf } from '../znode/summary.ts';
+import { MISSING, ownerOf } from '../znode/summary.ts';
 import { groupNames } from './child-names.ts';
-import { hasChild, hasSibling, type Recognizer } from './site.ts';
+import { hasChild, hasSibling, type Recognizer, totalsOf } from './site.ts';
 
 const VARIANTS: readonly (readonly [RegExp, string])[] = [
   [/^entry-/, 'kazoo Queue'],
@@ -10,6 +10,9 @@ const VARIANTS: readonly (readonly [RegExp, string])[] = [
   [/^queue-\|/, 'Id queue'],
   [/^queue-.{19}/, 'Priority queue'],
 ];
+
+/** In a busy queue, the first items are gone before they are read. The first of these that is left counts as the oldest. */
+const PROBES = [0, 8, 64, 512, 4096];
 
 export const queue: Recognizer = (site) => {
   const { path, lookUp, membersMax } = site;
@@ -29,16 +32,19 @@ export const queue: Recognizer = (site) => {
   }
   const locksPath = isLocking ? joinPath(path, 'taken') : hasSibling(site, '-locks') ? `${path}-locks` : undefined;
   const variant = first === undefined ? before?.variant : VARIANTS.find(([pattern]) => pattern.test(first))?.[1];
+  const probes = PROBES.flatMap((index) => items[index] ?? []).map((name) => lookUp(joinPath(folder, name)));
+  const oldest = probes.find((probe) => probe !== MISSING);
   return {
     kind: 'queue',
     variant: isLocking ? 'kazoo LockingQueue' : (variant ?? 'Queue'),
     active: locksPath === undefined ? 0 : groupNames(lookUp(locksPath)?.children).items.length,
     waiting: items.length,
+    // The last value stays while the probes are being read.
+    oldestAt: oldest?.stat?.ctime ?? (probes.includes(undefined) ? before?.oldestAt : undefined),
     members: items
       .slice(0, membersMax)
       .map((name) => joinPath(folder, name))
       .map((item) => ({ path: item, label: nameOf(item), isActive: false, joinedAt: lookUp(item)?.stat?.ctime })),
-    // `cversion` counts creations and deletions, so the totals include items that came and went between two reads.
-    totals: { added: (stat.cversion + stat.numChildren) / 2, removed: (stat.cversion - stat.numChildren) / 2 },
+    totals: totalsOf(stat),
   };
 };

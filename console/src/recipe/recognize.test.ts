@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { nameOf, parentOf, toSessionId, Znode } from 'zookeeper-client-ts';
 import { type LookUp, MISSING, type Summary } from '../znode/summary.ts';
+import { recognize } from './recognize.ts';
 import { survey } from './survey.ts';
 
 type Tree = Record<string, string | Buffer>;
@@ -84,6 +85,14 @@ it('keeps a deserted election while its path exists', () => {
   const { recipes } = surveyOf({ '/a/latch-0000000001': '@' });
   expect(surveyOf({ '/a': '' }, {}, recipes).recipes.get('/a')).toMatchObject({ kind: 'election', members: [] });
   expect(surveyOf({ '/b': '' }, {}, recipes).recipes.size).toBe(0);
+});
+
+it('estimates the age of a queue whose first items have just been taken', () => {
+  const lookUp = lookUpIn(
+    Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`/q/qn-000000000${index}`, ''])),
+  );
+  Object.assign(Object(lookUp('/q/qn-0000000008')?.stat), { ctime: 8 });
+  expect(recognize('/q', (path) => (/[0-3]$/.test(path) ? MISSING : lookUp(path)))?.oldestAt).toBe(8);
 });
 
 it('examines 10,000 znodes at most, and says so', () => {

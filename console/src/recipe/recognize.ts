@@ -7,7 +7,7 @@ import { indexOfChild, type LookUp, ownerOf } from '../znode/summary.ts';
 import { groupNames } from './child-names.ts';
 import { electionOrLock, kazooSemaphore, semaphore } from './locks.ts';
 import { queue } from './queues.ts';
-import { hasChild, LABEL_LENGTH_MAX, membersOf, type Recognizer, type Site } from './site.ts';
+import { hasChild, LABEL_LENGTH_MAX, membersOf, type Recognizer, type Site, totalsOf } from './site.ts';
 
 export function recognize(
   path: string,
@@ -132,8 +132,10 @@ const counter: Recognizer = ({ path, stat, znode: { data, children } }) => {
 };
 
 /** A recipe that everybody has left stays on the page while its path exists. */
-const deserted: Recognizer = ({ before }) =>
-  before === undefined || before.changedAt !== undefined ? undefined : { ...before, ...NOBODY };
+const deserted: Recognizer = ({ before, stat }) =>
+  before === undefined || before.changedAt !== undefined
+    ? undefined
+    : { ...before, ...NOBODY, ...(before.totals && { totals: totalsOf(stat) }) };
 
 const RECOGNIZERS = [
   semaphore,

@@ -26,6 +26,12 @@ export const hasChild = ({ znode }: Site, name: string): boolean => indexOfChild
 export const hasSibling = ({ path, lookUp }: Site, suffix: string): boolean =>
   path !== '/' && indexOfChild(lookUp(parentOf(path))?.children ?? [], nameOf(path) + suffix) >= 0;
 
+/** `cversion` counts creations and deletions, so the totals include children that came and went between two reads. */
+export const totalsOf = ({ cversion, numChildren }: Stat) => ({
+  added: (cversion + numChildren) / 2,
+  removed: (cversion - numChildren) / 2,
+});
+
 export const LABEL_LENGTH_MAX = 120;
 
 export function membersOf(

@@ -91,6 +91,7 @@ export class EnsembleView {
     const [at, { total }] = [performance.now(), this.history];
     this.#changes = { at, total, perSecond: ((total - this.#changes.total) * 1000) / (at - this.#changes.at) };
     this.#tracker.sample(this.#recipes);
+    this.history.tick();
     this.#mirror.refresh();
   }
 

@@ -9,6 +9,15 @@ import { indexOfChild, ownerOf, type Summary } from '../znode/summary.ts';
 const CHANGES_MAX = 2000;
 /** More children than this in one step make one line. */
 const NAMED_MAX = 5;
+/** A znode with more steps than this in a period is busy. It gets one line for each period, until it calms down. */
+const STEPS_MAX = 5;
+const PERIOD_SECONDS = 10;
+
+interface Tally {
+  writes: number;
+  created: number;
+  deleted: number;
+}
 
 /** Turns differences between two reads into lines of the history. */
 export class History {
@@ -18,6 +27,11 @@ export class History {
   readonly #onChange: () => void;
   readonly #id = randomUUID();
   readonly #changes: Change[] = [];
+  /** The steps of this period, and the changes that have no line yet. */
+  readonly #period = new Map<string, Tally & { steps: number }>();
+  /** In the last period. */
+  readonly #busy = new Set<string>();
+  #seconds = 0;
   #dropped = 0;
   #servers: readonly ServerStatus[] = [];
   #isCutOff = false;
@@ -65,36 +79,53 @@ export class History {
   onRead(path: string, old: Summary, now: Summary, lastOwnerOf: (path: string) => string | undefined): void {
     if (old.problem !== undefined || now.problem !== undefined) return;
     const add = (text: string): void => this.add({ topic: 'znode', path, text });
-    let childChanges = 0;
+    let [writes, childChanges] = [0, 0];
     if (old.stat !== undefined && now.stat !== undefined) {
       if (old.stat.czxid === now.stat.czxid) {
-        const writes = now.stat.version - old.stat.version;
+        writes = Math.max(0, now.stat.version - old.stat.version);
         childChanges = now.stat.cversion - old.stat.cversion;
-        this.total += Math.max(0, writes + childChanges);
-        if (writes > 0)
-          add(
-            `Data changed${writes > 1 ? ` ${writes} times` : ''}: version ${now.stat.version}, ${now.stat.dataLength} B`,
-          );
         if (now.stat.aversion !== old.stat.aversion) add('ACL changed');
       } else add('Deleted and created again');
     }
-    if (old.children === now.children) return;
-    const created = now.children.filter((name) => indexOfChild(old.children, name) < 0);
-    const deleted = old.children.filter((name) => indexOfChild(now.children, name) < 0);
+    const [created, deleted] = [without(now.children, old.children), without(old.children, now.children)];
     const unseen = Math.max(0, childChanges - created.length - deleted.length) >> 1;
-    if (unseen > 0 || created.length + deleted.length > NAMED_MAX) {
-      return add(
-        capitalized(
-          `${counted(created.length + unseen, 'child', 'children')} created, ${counted(deleted.length + unseen, 'child', 'children')} deleted`,
-        ),
+    const step = { writes, created: created.length + unseen, deleted: deleted.length + unseen };
+    const count = writes + step.created + step.deleted;
+    this.total += count;
+    if (count === 0 || this.#holdsBack(path, step)) return;
+    if (unseen > 0 || count - writes > NAMED_MAX) return add(capitalized(textOf(step)));
+    if (writes > 0)
+      add(
+        `Data changed${writes > 1 ? ` ${writes} times` : ''}: version ${now.stat?.version}, ${now.stat?.dataLength} B`,
       );
-    }
     for (const child of deleted.map((name) => joinPath(path, name))) {
       // Anybody may have deleted it, so the owner is not named as the author.
       const owner = this.#link.describe(lastOwnerOf(child));
       this.add({ topic: 'znode', path: child, text: owner ? `Deleted; it belonged to ${owner}` : 'Deleted' });
     }
     for (const name of created) void this.#addCreation(joinPath(path, name));
+  }
+
+  /** Call it once a second. */
+  tick(): void {
+    if (++this.#seconds % PERIOD_SECONDS !== 0) return;
+    this.#busy.clear();
+    for (const [path, tally] of this.#period) {
+      if (tally.steps > STEPS_MAX) this.#busy.add(path);
+      const text = textOf(tally);
+      if (text !== '') this.add({ topic: 'znode', path, text: `In ${PERIOD_SECONDS} s: ${text}` });
+    }
+    this.#period.clear();
+  }
+
+  #holdsBack(path: string, step: Tally): boolean {
+    const tally = this.#period.get(path) ?? { steps: 0, writes: 0, created: 0, deleted: 0 };
+    this.#period.set(path, tally);
+    if (++tally.steps <= STEPS_MAX && !this.#busy.has(path)) return false;
+    tally.writes += step.writes;
+    tally.created += step.created;
+    tally.deleted += step.deleted;
+    return true;
   }
 
   /** ZooKeeper records the creator only of ephemeral znodes. */
@@ -104,3 +135,15 @@ export class History {
     this.add({ topic: 'znode', path, text: 'Created', by: this.#link.describe(ownerOf(stat)) }, at);
   }
 }
+
+const without = (names: readonly string[], others: readonly string[]): string[] =>
+  names === others ? [] : names.filter((name) => indexOfChild(others, name) < 0);
+
+const textOf = ({ writes, created, deleted }: Tally): string =>
+  [
+    writes && counted(writes, 'write'),
+    created && `${counted(created, 'child', 'children')} created`,
+    deleted && `${counted(deleted, 'child', 'children')} deleted`,
+  ]
+    .filter(Boolean)
+    .join(', ');

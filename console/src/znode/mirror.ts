@@ -9,7 +9,10 @@ import { type CuratorFramework, EventType, type Watcher } from 'zookeeper-client
 import { ownerOf, readSummary, type Summary } from './summary.ts';
 
 const READS_MAX = 64;
-const PAUSE_MS = 100;
+/** The pause doubles while a znode keeps changing within it. */
+const PAUSE_MS = { min: 100, max: 400 };
+/** Each pausing znode lengthens the pause, so that many busy ones together are read about 500 times a second. */
+const MS_PER_PAUSING = 2;
 /** A long list lengthens the pause: 100,000 children are listed every two seconds at most. */
 const CHILDREN_PER_MS = 50;
 /** A changed ACL sends no event, so `refresh` rereads znodes of these ages. */
@@ -32,7 +35,7 @@ interface Entry {
   isUsed: boolean;
   /** `overtaken`: an event arrived during the read. */
   state: 'current' | 'due' | 'reading' | 'overtaken';
-  pause?: NodeJS.Timeout;
+  pauseMs: number;
 }
 
 type Listener = (path: string, old: Summary | undefined, now: Summary) => void;
@@ -45,6 +48,7 @@ export class Mirror {
   /** Changes, and what is on the screen. These go before `#background`. */
   readonly #urgent = new Set<Entry>();
   readonly #background = new Set<Entry>();
+  readonly #pausing = new Map<Entry, NodeJS.Timeout>();
   #reads = 0;
 
   constructor(client: CuratorFramework, onRead: Listener) {
@@ -105,7 +109,7 @@ export class Mirror {
   #use(path: string): Entry {
     let entry = this.#entries.get(path);
     if (entry === undefined) {
-      entry = { path, readAt: 0, isUsed: true, state: 'due' };
+      entry = { path, readAt: 0, pauseMs: PAUSE_MS.min, isUsed: true, state: 'due' };
       this.#entries.set(path, entry);
       this.#background.add(entry);
     }
@@ -114,7 +118,8 @@ export class Mirror {
   }
 
   #drop(entry: Entry): void {
-    clearTimeout(entry.pause);
+    clearTimeout(this.#pausing.get(entry));
+    this.#pausing.delete(entry);
     this.#entries.delete(entry.path);
     this.#urgent.delete(entry);
     this.#background.delete(entry);
@@ -138,12 +143,17 @@ export class Mirror {
     if (entry.state === 'reading') entry.state = 'overtaken';
     if (entry.state !== 'current') return;
     entry.state = 'due';
-    const dueAt = entry.readAt + PAUSE_MS + (entry.summary?.children.length ?? 0) / CHILDREN_PER_MS;
+    const ageMs = performance.now() - entry.readAt;
+    entry.pauseMs = ageMs < entry.pauseMs ? Math.min(2 * entry.pauseMs, PAUSE_MS.max) : PAUSE_MS.min;
+    const loadMs = (entry.summary?.children.length ?? 0) / CHILDREN_PER_MS + this.#pausing.size * MS_PER_PAUSING;
+    const waitMs = entry.pauseMs + loadMs - ageMs;
     const enqueue = (): void => {
+      this.#pausing.delete(entry);
       queue.add(entry);
       this.#readNext();
     };
-    entry.pause = setTimeout(enqueue, Math.max(0, dueAt - performance.now()));
+    if (waitMs <= 0) enqueue();
+    else this.#pausing.set(entry, setTimeout(enqueue, waitMs));
   }
 
   #readNext(): void {

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { Znode } from 'zookeeper-client-ts';
+import { MISSING } from '../znode/summary.ts';
+import { History } from './history.ts';
+
+it('gives a busy znode one line in ten seconds, until it calms down', () => {
+  const history = new History(Object(), () => undefined);
+  const summaryAt = (version: number) => ({ ...MISSING, stat: Znode.of('/a', '', { version }).stat });
+  let version = 0;
+  const linesOfPeriod = (writes: number): string[] => {
+    const { cursor } = history;
+    for (let count = 0; count < writes; count++)
+      history.onRead('/a', summaryAt(version), summaryAt(++version), () => undefined);
+    for (let second = 0; second < 10; second++) history.tick();
+    return history.since(cursor).map(({ text }) => text);
+  };
+  expect(linesOfPeriod(20).slice(4)).toEqual(['Data changed: version 5, 0 B', 'In 10 s: 15 writes']);
+  expect(linesOfPeriod(20)).toEqual(['In 10 s: 20 writes']);
+  expect(linesOfPeriod(0)).toEqual([]);
+  expect(linesOfPeriod(1)).toEqual(['Data changed: version 41, 0 B']);
+});
