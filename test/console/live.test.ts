@@ -41,7 +41,7 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await held.release();
     const takeTurns = async () => {
       for (let turn = 0; turn < 10; turn++) await (await mutex.acquire()).release();
-      return card(page, '/lock').innerText();
+      return card(page, '/lock').textContent();
     };
     await expect.poll(takeTurns).toMatch(/\d turns a second/);
   });
