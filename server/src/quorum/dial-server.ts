@@ -1,5 +1,6 @@
 import type { Address, DialHandler, Network, Stream } from '../ports.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
+import { textOf } from './reachability.ts';
 
 export interface ServerDialHandler extends DialHandler {
   /** Sends what precedes the authentication. */
@@ -9,7 +10,9 @@ export interface ServerDialHandler extends DialHandler {
 }
 
 /** Dials all addresses of a server at once, so that a dead network delays nothing. The first connection wins. */
-export function dialServer(network: Network, addresses: readonly Address[], handler: ServerDialHandler): void {
+export function dialServer(network: Network, listed: readonly Address[], handler: ServerDialHandler): void {
+  // During a reconfiguration, both lists may name the same address.
+  const addresses = [...new Map(listed.map((address) => [textOf(address), address])).values()];
   if (addresses.length === 0) return handler.onFailure(new Error('it has no address'));
   const { greet, authentication } = handler;
   const errors = new Map<number, Error>();
@@ -17,7 +20,10 @@ export function dialServer(network: Network, addresses: readonly Address[], hand
   for (const [index, address] of addresses.entries()) {
     network.dial(address, {
       onOpened: (stream) => {
-        if (isConnected) return undefined;
+        if (isConnected) {
+          stream.close();
+          return undefined;
+        }
         isConnected = true;
         greet?.(stream);
         return authentication === undefined
