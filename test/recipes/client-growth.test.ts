@@ -1,9 +1,12 @@
 /** What recipes cost when many clients compete, on a server in simulated time. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import { DistributedDoubleBarrier, InterProcessMutex, type OnMessageOptions } from 'zookeeper-recipes-ts';
 import { connected } from './clients.fixture.ts';
 import { left, messagesOf, moreClients, newQueue, numbers } from './queue.fixture.ts';
+
+// Many simulated clients need a lot of CPU on a busy machine.
+vi.setConfig({ testTimeout: 300_000 });
 
 const countRequests = () => messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
 
@@ -42,13 +45,12 @@ it.each(['at-least-once', 'at-most-once'] as const)(
     const few = await consume(2, 100, { delivery });
     expect((await consume(20, 1000, { delivery })).requests).toBeLessThan(1.2 * few.requests);
   },
-  120_000,
 );
 
 it('workers with a prefetch of 50 share instant jobs', async () => {
   const { shares } = await consume(3, 3000, { prefetch: 50 });
   expect(Math.max(...shares)).toBeLessThan(0.7);
-}, 120_000);
+});
 
 it.each([
   ['LATEST', 4],

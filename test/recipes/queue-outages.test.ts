@@ -46,6 +46,41 @@ describe('a message that is delivered at least once', () => {
       await takeOver(retry, [{ message: last - 2 }, { message, connection: 2 }]);
   });
 
+  /** The first consumer holds `a`. It loses the reply or event that comes `lost` messages from now. */
+  async function holdAndLose(lost: number) {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const { queue } = newQueue(run.client);
+    await run.perform(() => Promise.all([queue.put('a'), queue.put('b')]));
+    const consumer = consumerOf(queue);
+    const message = await run.perform(() => next(consumer));
+    faults.push({ message: run.wire.messages.reply + lost, direction: 'reply', kind: 'cut before' });
+    return { run, consumer, message };
+  }
+
+  it('stays with its next consumer if the reply to a release is lost', async () => {
+    const { run, message } = await holdAndLose(1);
+    const other = consumerOf(newQueue(run.other).queue, { prefetch: 2 });
+    await run.performElsewhere(() => next(other));
+    run.wire.refuses = true;
+    await run.perform(async () => message.held?.release());
+    const { value, held } = await run.performElsewhere(() => next(other));
+    run.wire.refuses = false;
+    await run.runFor(5_000);
+    expect([value, held?.isHeld()]).toEqual(['a', true]);
+  });
+
+  it.each([1, 2, 3, 4])(
+    'is acknowledged, and the next one follows, if message %i after the ack is lost',
+    async (lost) => {
+      const { run, consumer, message } = await holdAndLose(lost);
+      await run.perform(message.ack);
+      const { value, ack } = await run.perform(() => next(consumer));
+      await run.perform(ack);
+      expect([value, left(run)]).toEqual(['b', { items: 0, locks: 0, errors: 0 }]);
+    },
+  );
+
   /** A message was taken and not handed out. @param lost the answer that is lost next, by its place behind the outage */
   async function handOutAfterOutage(lost: number): Promise<void> {
     const faults: MessageFault[] = [];

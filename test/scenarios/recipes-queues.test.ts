@@ -304,13 +304,6 @@ async function runSimpleQueue(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-it.each([9200005, 9200474])(
-  'a release whose reply is lost deletes no lock of another consumer: seed %i',
-  async (seed) => {
-    await runQueue(seed, 'at-least-once', newQueue);
-  },
-);
-
 describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
   it('a queue delivers everything at least once, to one consumer at a time, and nothing after its acknowledgement', async () => {
     const covers = [
