@@ -27,23 +27,38 @@ const cache = new WeakMap<readonly string[], ChildNames>();
 export function groupNames(children: readonly string[] = []): ChildNames {
   let names = cache.get(children);
   if (names !== undefined) return names;
-  const unnumbered = children.filter((name) => !ITEM.test(name) && !CONTENDER.test(name) && !LEASE.test(name));
+  const numbered: Record<'items' | 'contenders' | 'leases', Numbered[]> = { items: [], contenders: [], leases: [] };
+  const ids: string[] = [];
+  const others: string[] = [];
+  const add = (name: string, pattern: RegExp, group: Numbered[]): boolean => {
+    const digits = pattern.exec(name)?.[1];
+    if (digits !== undefined) group.push({ name, sequence: Number(digits) });
+    return digits !== undefined;
+  };
+  for (const name of children) {
+    const isMember =
+      /\d{9}$/.test(name) &&
+      (add(name, ITEM, numbered.items) ||
+        add(name, CONTENDER, numbered.contenders) ||
+        add(name, LEASE, numbered.leases));
+    if (!isMember) (ID.test(name) ? ids : others).push(name);
+  }
   names = {
-    contenders: inSequence(children, CONTENDER),
-    leases: inSequence(children, LEASE),
-    items: inSequence(children, ITEM),
-    ids: unnumbered.filter((name) => ID.test(name)),
-    others: unnumbered.filter((name) => !ID.test(name)),
+    contenders: inSequence(numbered.contenders),
+    leases: inSequence(numbered.leases),
+    items: inSequence(numbered.items),
+    ids,
+    others,
   };
   cache.set(children, names);
   return names;
 }
 
-/** Compares by 32-bit distance, as the recipes do, so the order survives the wrap of the numbers. */
-function inSequence(children: readonly string[], pattern: RegExp): string[] {
-  return children
-    .filter((name) => pattern.test(name))
-    .map((name) => ({ name, sequence: Number(pattern.exec(name)?.[1]) }))
-    .sort((a, b) => (a.sequence - b.sequence) | 0)
-    .map(({ name }) => name);
+interface Numbered {
+  readonly name: string;
+  readonly sequence: number;
 }
+
+/** Compares by 32-bit distance, as the recipes do, so the order survives the wrap of the numbers. */
+const inSequence = (group: Numbered[]): string[] =>
+  group.sort((a, b) => (a.sequence - b.sequence) | 0).map(({ name }) => name);
