@@ -29,6 +29,13 @@ it('a list in NEWLEADER waits for its commit', () => {
   expect(membership.committed).toBe(FIRST);
 });
 
+it('an observer follows a proposed voter that needs its vote', () => {
+  const ensemble = ensembleOf(1, 1);
+  const membership = new Membership({ self: server(2), ensemble, reader });
+  for (const from of [1, 3]) membership.onNotified(server(from), ensemble.text, listOf([1, 2, 3], 1).text);
+  expect(membership.isFollowerOf(server(3))).toBe(true);
+});
+
 it('COMMITANDACTIVATE has the bytes that Apache ZooKeeper sends', () => {
   const writer = new JuteWriter();
   writeMessage(writer, { kind: 'commit', zxid: zxid(1, 2), designated: server(3) });

@@ -165,7 +165,7 @@ export class Membership {
     if (theirs.version > own.version) this.#activate(theirs);
     const next = proposed === '' ? undefined : this.#read(proposed);
     this.#reported.delete(from);
-    if (next !== undefined && next.version > this.#committed.version && this.#committed.isVoter(from)) {
+    if (next !== undefined && next.version > this.#committed.version && this.isVoter(from)) {
       this.#reported.set(from, next);
       this.#revision++;
     }

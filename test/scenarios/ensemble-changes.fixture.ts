@@ -39,6 +39,8 @@ const OPERATOR = 'operator';
 
 export class MembershipChanges implements Onlooker {
   readonly checker: MembershipChecker;
+  /** Lines for every zoo.cfg. */
+  readonly settings = ['reconfigEnabled=true', 'standaloneEnabled=false', 'skipACL=yes'];
   readonly #world: World;
   readonly #random: SeededRandom;
   readonly #mark: (name: string) => void;
@@ -58,6 +60,7 @@ export class MembershipChanges implements Onlooker {
     this.#world = world;
     this.#random = new SeededRandom(world.seed, 'changes');
     this.#mark = mark;
+    if (world.seed % 3 === 0) this.settings.push('observerMasterPort=2191');
     this.#first = IDS.slice(0, voters).map((id) => this.#line(id, 'participant'));
     this.#mover = voters >= 3 && this.#chance(0.3) ? this.#shuffled()[0] : undefined;
     this.checker = new MembershipChecker(listOf(this.#first.join('\n')), txns);

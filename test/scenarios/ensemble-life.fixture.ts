@@ -146,7 +146,7 @@ class EnsembleLife {
       observers: this.#pick(profile.observers ?? [0, 0, 1, 2]),
       ...(changes && { observers: SERVERS - voters, firstListOf: changes.firstListOf }),
       zooCfg: [
-        ...(changes ? ['reconfigEnabled=true', 'standaloneEnabled=false', 'skipACL=yes'] : []),
+        ...(changes?.settings ?? []),
         ...(profile.zooCfg ?? []),
         ...[`tickTime=${TICK_MS}`, `initLimit=${INIT_LIMIT}`, `syncLimit=${SYNC_LIMIT}`],
         `snapCount=${story.snapCount ?? this.#pick([10, 60, 100_000])}`,

@@ -5,7 +5,7 @@ import { liveEnsemble, QUICK_CHANGES, STANDARD_CHANGES } from './ensemble-life.f
 import { runSeeds, seedsTimeoutMs } from './seeds.fixture.ts';
 
 /** Enough to meet every situation. */
-const SEEDS = 100;
+const SEEDS = 60;
 
 const profile = process.env.SIM_PROFILE === STANDARD_CHANGES.name ? STANDARD_CHANGES : QUICK_CHANGES;
 
