@@ -1,10 +1,13 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { propertiesOfJvmFlags, toError } from 'zookeeper-protocol-ts';
+import { basename, dirname, join } from 'node:path';
+import { propertiesOfJvmFlags, toError, toServerId } from 'zookeeper-protocol-ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
 import { settingsOfProperties } from '../../config/settings.ts';
 import { readSslSettings } from '../../config/ssl-settings.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { Address, Millis } from '../../ports.ts';
+import { lastLineOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { ExitCode } from './exit-code.ts';
 import { findServer } from './running-server.ts';
 import { pidFileIn, readZooCfg } from './zoo-cfg-file.ts';
@@ -47,9 +50,21 @@ export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Pr
 /** The plain port, if there is one. */
 function portToAsk(config: ServerConfig): Address & { readonly tls?: ServerTlsOptions | undefined } {
   const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress = clientPortAddress, tls } = config;
+  const former = clientPort === NO_CLIENT_PORT ? formerAddress(config) : undefined;
+  if (former !== undefined && former.port !== secureClientPort)
+    return isAnyAddress(former.host) ? { ...former, host: clientPortAddress } : former;
   if (clientPort !== NO_CLIENT_PORT || secureClientPort === undefined)
     return { host: clientPortAddress, port: clientPort };
   return { host: secureClientPortAddress, port: secureClientPort, tls };
+}
+
+/** A server that is removed, or not added yet, listens where an earlier list says. */
+function formerAddress({ ensemble, serverId, configFile }: ServerConfig): Address | undefined {
+  const id = toServerId(serverId);
+  if (ensemble === undefined || configFile === undefined || ensemble.member(id) !== undefined) return undefined;
+  const folder = dirname(configFile);
+  const read = (name: string) => readFileSync(join(folder, name));
+  return lastLineOf(id, basename(configFile), { names: readdirSync(folder), read })?.clientAddress;
 }
 
 /** Shows the certificate that CLIENT_JVMFLAGS names, as `zkServer.sh` does, or else the server's own. */

@@ -20,20 +20,20 @@ const LIST_KEY = /^((server|group|weight)\..*|version|peerType|dynamicConfigFile
 export class DynamicConfigFiles {
   readonly #disk: Disk;
   readonly #zooCfg: string | undefined;
-  readonly #prefix: string;
+  readonly #stem: string;
 
   /** @param zooCfg the name of F on that disk */
   constructor(disk: Disk, zooCfg: string | undefined) {
     this.#disk = disk;
     this.#zooCfg = zooCfg;
-    this.#prefix = `${zooCfg ?? 'ensemble'}.dynamic.`;
+    this.#stem = zooCfg ?? 'ensemble';
   }
 
   /** The list to start with. F may name a newer one than `configured`, if the server restarts within its process. */
   current(configured: Ensemble): Ensemble {
-    const newest = this.#stored().find(({ name }) => this.#mayUse(name));
+    const newest = committedLists(this.#stem, this.#disk.list()).find(({ name }) => this.#mayUse(name));
     if (newest === undefined || newest.version <= configured.version) return configured;
-    const list = this.#readList(newest.name);
+    const list = listIn(this.#read(newest.name));
     if (list === undefined) throw new Error(`${this.#disk.name}/${newest.name} is no valid member list`);
     return list.withVersion(newest.version);
   }
@@ -44,26 +44,20 @@ export class DynamicConfigFiles {
     return properties.findLast(({ key }) => key === 'dynamicConfigFile')?.value === `${this.#disk.name}/${name}`;
   }
 
-  /** A server's line in the newest stored list that has one. */
   lastLineOf(id: ServerId): Member | undefined {
-    const backup = this.#disk.list().filter((name) => name === `${this.#zooCfg}.bak`);
-    for (const name of [...this.#stored().map((each) => each.name), ...backup]) {
-      const member = this.#readList(name)?.member(id);
-      if (member !== undefined) return member;
-    }
-    return undefined;
+    return lastLineOf(id, this.#stem, { names: this.#disk.list(), read: (name) => this.#read(name) });
   }
 
   /** @param outdatedKeys further settings of F that the list replaces */
   saveCommitted(list: Ensemble, outdatedKeys: readonly string[], done: Done): void {
-    const name = `${this.#prefix}${list.version.toString(16)}`;
+    const name = `${this.#stem}.dynamic.${list.version.toString(16)}`;
     const lines = list.text.split('\n').filter((line) => !line.startsWith('version='));
     const rewrite: Step = (next) => run(() => this.#pointTo(name, outdatedKeys), next);
     inOrder([this.#replace(name, Buffer.from(lines.sort().join('\n'))), rewrite], done);
   }
 
   saveProposed(list: Ensemble | undefined, done: Done): void {
-    const name = `${this.#prefix}next`;
+    const name = `${this.#stem}.dynamic.next`;
     run(() => {
       if (list !== undefined) return [this.#replace(name, Buffer.from(list.text.split('\n').sort().join('\n')))];
       return this.#disk.list().includes(name) ? [(next) => this.#disk.remove(name, next)] : [];
@@ -81,20 +75,6 @@ export class DynamicConfigFiles {
     ];
   }
 
-  /** The committed lists, newest first. */
-  #stored(): { readonly name: string; readonly version: bigint }[] {
-    return this.#disk
-      .list()
-      .filter((name) => name.startsWith(this.#prefix) && /^[0-9a-f]+$/.test(name.slice(this.#prefix.length)))
-      .map((name) => ({ name, version: BigInt(`0x${name.slice(this.#prefix.length)}`) }))
-      .sort((a, b) => Number(b.version - a.version));
-  }
-
-  #readList(name: string): Ensemble | undefined {
-    const properties = readProperties(decodeConfig(this.#read(name)).text);
-    return parseEnsemble(properties.map(({ key, value }) => `${key}=${value}`).join('\n'));
-  }
-
   #read(name: string): Buffer {
     const file = this.#disk.open(name);
     try {
@@ -107,6 +87,35 @@ export class DynamicConfigFiles {
   #replace(name: string, bytes: Uint8Array): Step {
     return (next) => replaceFile(this.#disk, name, bytes, next);
   }
+}
+
+/** A server's line in the newest list that has one, among the files in the folder of `zooCfg`. */
+export function lastLineOf(
+  id: ServerId,
+  zooCfg: string,
+  { names, read }: { names: readonly string[]; read: (name: string) => Uint8Array },
+): Member | undefined {
+  // Operators often put a new server's first list into `F.dynamic`.
+  const first = names.filter((name) => name === `${zooCfg}.bak` || name === `${zooCfg}.dynamic`);
+  for (const name of [...committedLists(zooCfg, names).map((each) => each.name), ...first]) {
+    const member = listIn(read(name))?.member(id);
+    if (member !== undefined) return member;
+  }
+  return undefined;
+}
+
+/** Newest first. */
+function committedLists(zooCfg: string, names: readonly string[]): { name: string; version: bigint }[] {
+  const prefix = `${zooCfg}.dynamic.`;
+  return names
+    .filter((name) => name.startsWith(prefix) && /^[0-9a-f]+$/.test(name.slice(prefix.length)))
+    .map((name) => ({ name, version: BigInt(`0x${name.slice(prefix.length)}`) }))
+    .sort((a, b) => Number(b.version - a.version));
+}
+
+function listIn(file: Uint8Array): Ensemble | undefined {
+  const properties = readProperties(decodeConfig(file).text);
+  return parseEnsemble(properties.map(({ key, value }) => `${key}=${value}`).join('\n'));
 }
 
 /** Runs the steps that `plan` returns. Planning reads the disk, and so may throw. */
