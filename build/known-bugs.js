@@ -19,6 +19,7 @@ const COPIED = [
   'client',
   'recipes',
   'server',
+  'console',
   'test',
   'package.json',
   'tsconfig.base.json',
