@@ -8,8 +8,6 @@ const leftOut = new Set([
   // They measure the machine.
   'test/integration/testing-server.test.ts > a testing server > is ready in well under 100 ms, and as quickly again',
   'test/integration/recipes-locks.test.ts > InterProcessMutex > a thousand wait: a release wakes exactly one, and costs the same however many they are',
-  // Its `timeoutMs: 0` needs a reply within 750 ms. test/recipes/barriers.test.ts checks the same in simulated time.
-  'test/integration/recipes-barriers.test.ts > DistributedBarrier > holds up who waits until it is removed, and nobody when there is none',
 ]);
 
 /** What this file needs of a test, or of the file or block around it. */
