@@ -50,12 +50,14 @@ export function readBackup(file: ReadableFile, gzip: Gzip): Backup {
  * The restored member must win the next election. Members that have a quorum without it would keep their data.
  * @throws CommandRefusal
  */
-export function requireRestorable({ ensemble: view }: ServerView): void {
+export function requireRestorable({ ensemble: view, config }: ServerView): void {
   if (view === undefined) return;
-  const { ensemble, self, leader } = view;
+  const { ensemble, self, leader, reign } = view;
   if (!ensemble.isVoter(self) || ensemble.weightOf(self) === 0)
     throw new CommandRefusal(409, 'This server can not lead: restore a voting member');
-  if (leader === undefined || ensemble.hasQuorum((voter) => voter === self)) return;
+  // A running learner would keep its local sessions, whose watches would miss the restore.
+  const leavesSessions = config.localSessionsEnabled && [...(reign?.learners ?? [])].length > 0;
+  if (leader === undefined || (ensemble.hasQuorum((voter) => voter === self) && !leavesSessions)) return;
   const remedy = 'Stop the other members, restore this one, and start the others one at a time';
   throw new CommandRefusal(409, `The ensemble has a leader. ${remedy}`);
 }
@@ -83,6 +85,8 @@ export function installBackup({ tree, lastZxid }: Backup, options: RestoreOption
   database.deleteOrphans();
   // The backup may come from another ensemble. The latest list of this one may be only in the log, which is discarded.
   const members = former.ensemble?.proposed ?? former.ensemble?.ensemble;
+  // Clear the znode first: another ensemble's list can have the same version, and would then stay.
+  tree.setConfig(Buffer.alloc(0), 0);
   tree.setConfig(Buffer.from(members?.text ?? ''), 0, toZxid(members?.version ?? 0n));
   const writer = new SnapshotWriter({
     ...{ database, disk: snapshotDisk, compressor: compressorOf(config.snapshotCompression, gzip) },
