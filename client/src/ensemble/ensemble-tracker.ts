@@ -23,6 +23,8 @@ export class EnsembleTracker {
   /** The connect string that was last passed to the provider. */
   #lastSet: string | undefined;
   #named: string | undefined;
+  /** Whether a server with a quorum has supplied a list. */
+  #hasCommittedList = false;
   /** The current session and its watcher. */
   #watched: { readonly zk: ZooKeeper; readonly watcher: (event: WatchedEvent) => void } | undefined;
 
@@ -39,7 +41,7 @@ export class EnsembleTracker {
   /** Call this on every connection. A failed read is repeated on the next one. */
   read(zk: ZooKeeper): void {
     zk.getConfig({ watcher: this.#watcherFor(zk) }).then(
-      ({ data }) => this.#onConfig(data.toString()),
+      ({ data }) => this.#onConfig(data.toString(), { isReadOnly: zk.state === 'CONNECTED_READ_ONLY' }),
       (error) => this.#logger.debug(`the configuration of the ensemble could not be read: ${describeError(error)}`),
     );
   }
@@ -55,9 +57,12 @@ export class EnsembleTracker {
     return this.#watched.watcher;
   }
 
-  #onConfig(config: string): void {
+  #onConfig(config: string, { isReadOnly }: { readonly isReadOnly: boolean }): void {
+    // A read-only server may show an outdated list, or one that was never committed.
+    if (isReadOnly && this.#hasCommittedList) return;
     const hosts = toHostList(config);
     if (hosts === undefined) return;
+    this.#hasCommittedList = !isReadOnly;
     const before = this.#provider.getConnectionString();
     const slash = before.indexOf('/');
     const connectString = slash === -1 ? hosts : hosts + before.slice(slash);
