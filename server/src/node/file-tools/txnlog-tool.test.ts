@@ -161,7 +161,15 @@ describe('zktxnlog', () => {
     expect(await txnlogTool(['-c', '-z', '9', path], tool.output)).toBe(0);
     expect(tool.complaints).toEqual(['This log does not contain zxid 9']);
     expect(existsSync(`${path}.chopped9`)).toBe(false);
-    expect(await txnlogTool(['-c', '-z', '2a', path], tool.output)).toBe(2);
+    expect(await txnlogTool(['-c', '-z', '2a', path], tool.output)).toBe(1);
+  });
+
+  test.each([['-r'], ['-c', '-z', '1']])('%s fails with the exit codes of TxnLogToolkit', async (...flags) => {
+    const path = join(tool.folder, 'text');
+    expect(await txnlogTool(flags, tool.output)).toBe(1);
+    expect(await txnlogTool([...flags, path], tool.output)).toBe(1);
+    writeFileSync(path, 'This is not a transaction log.');
+    expect(await txnlogTool([...flags, path], tool.output)).toBe(2);
   });
 
   test.each([['-d'], ['--dump'], ['-dump']])('takes %s for what it does anyway', async (flag) => {

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { JuteReader, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { codeOf, JuteReader, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
 import { VERSION } from '../../admin/version.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
 import { zxidOfRecord } from '../../storage/txn-log-format.ts';
@@ -44,12 +44,14 @@ const FLAGS = {
   version: { type: 'boolean' },
 } as const;
 
+type Parsed = ReturnType<typeof parseTool<typeof FLAGS>>;
+
 /** The polling interval of `--follow`. */
 const FOLLOW_EVERY_MS = 200;
 
 /** Runs the command. @returns the exit code */
 export async function txnlogTool(words: readonly string[], output: ToolOutput): Promise<number> {
-  let parsed: ReturnType<typeof parseTool<typeof FLAGS>>;
+  let parsed: Parsed;
   try {
     parsed = parseTool(words, FLAGS);
   } catch (error) {
@@ -62,18 +64,31 @@ export async function txnlogTool(words: readonly string[], output: ToolOutput): 
     return ToolExit.OK;
   }
   const modes = [flags.verify, flags.follow, flags.recover, flags.chop].filter((isGiven) => isGiven === true);
-  if (path === undefined || modes.length > 1) return refuse(output);
-  if (others.length > 0 && (flags.follow || flags.recover || flags.chop)) return refuse(output, 'one file at a time');
-  if (path === '-' && modes.length > 0 && !flags.verify) return refuse(output, 'standard input can only be read');
-  const { yes: isForced = false, verbose: isVerbose = false, zxid } = flags;
-  if (flags.recover) return attempt(output, () => recoverLog(path, { isForced, isVerbose }, output));
-  if (flags.chop) {
-    if (zxid === undefined || !/^(\d+|0x[0-9a-f]+)$/i.test(zxid))
-      return refuse(output, '--chop needs --zxid, in decimal or as 0x…');
-    return attempt(output, () => chopLog(path, BigInt(zxid), output));
-  }
+  if (modes.length > 1) return refuse(output);
+  if (flags.recover || flags.chop) return copy(parsed, output);
+  if (path === undefined) return refuse(output);
+  if (flags.follow && others.length > 0) return refuse(output, 'one file at a time');
+  if (flags.follow && path === '-') return refuse(output, 'standard input can only be read');
   if (flags.follow) return attempt(output, () => follow(path, output));
   return readAll(paths, flags.verify === true ? verify : dump, output);
+}
+
+/** The exit code of `TxnLogToolkit` for a file that is not a log. Its other failures have 1, also invalid arguments. */
+const NOT_A_LOG = 2;
+
+/** Runs `--recover` or `--chop`, with the exit codes of `TxnLogToolkit`. */
+async function copy({ values: flags, positionals: [path, ...others] }: Parsed, output: ToolOutput): Promise<number> {
+  const { yes: isForced = false, verbose: isVerbose = false, zxid = '' } = flags;
+  try {
+    if (path === undefined || others.length > 0) throw new ToolError(`name one file\n${USAGE}`);
+    if (path === '-') throw new ToolError(`standard input can only be read\n${USAGE}`);
+    if (flags.recover) return await recoverLog(path, { isForced, isVerbose }, output);
+    if (!/^(\d+|0x[0-9a-f]+)$/i.test(zxid)) throw new ToolError(`--chop needs --zxid, in decimal or as 0x…\n${USAGE}`);
+    return await chopLog(path, BigInt(zxid), output);
+  } catch (error) {
+    output.complain(toErrorMessage(error));
+    return codeOf(error) === 'LOG_UNREADABLE' ? NOT_A_LOG : ToolExit.FAILED;
+  }
 }
 
 function refuse({ complain }: ToolOutput, problem?: string): number {
