@@ -7,6 +7,11 @@ describe('completeConfig', () => {
     expect(config).toMatchObject({ admin: undefined, prometheus: undefined });
   });
 
+  test('takes the four-letter words as an array from plain JavaScript', () => {
+    const config = completeConfig({ dataDir: './data', clientPort: 0, fourLetterWords: ['ruok'] as never });
+    expect(config.fourLetterWords.has('ruok')).toBe(true);
+  });
+
   test('fills in the defaults around what is given', () => {
     const config = completeConfig({ dataDir: './data', clientPort: 0, tickTimeMs: 100, maxSessionTimeoutMs: 5000 });
     expect(config).toMatchObject({ dataLogDir: './data', minSessionTimeoutMs: 200, maxSessionTimeoutMs: 5000 });

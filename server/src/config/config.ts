@@ -342,7 +342,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     inboundBytesMax: options.inboundBytesMax ?? 256 * MIB,
     outboundBytesMax: options.outboundBytesMax ?? 256 * MIB,
     logQueuedBytesMax: options.logQueuedBytesMax ?? 64 * MIB,
-    fourLetterWords: options.fourLetterWords ?? new Set(['srvr']),
+    fourLetterWords: new Set(options.fourLetterWords ?? ['srvr']),
     preallocateBytes: options.preallocateBytes ?? PREALLOCATE_BYTES_DEFAULT,
     logFileBytesMax: options.logFileBytesMax,
     forceSync: options.forceSync ?? true,
