@@ -58,7 +58,10 @@ describe('storage', () => {
     await (await (await server.start()).connect()).create('/a');
     await server.stop();
     for (const file of [...filesIn(server.dataDir, 'snapshot.'), ...filesIn(server.dataLogDir, 'log.1')]) rmSync(file);
-    await expect(server.start()).rejects.toMatchObject({ code: 'SNAPSHOT_NEEDED' });
+    await expect(server.start()).rejects.toMatchObject({
+      code: 'SNAPSHOT_NEEDED',
+      message: expect.stringContaining('start once with snapshot.trust.empty=true'),
+    });
     set(server, 'snapshot.trust.empty=true');
     expect(await (await server.start()).names()).toEqual(['a']);
   });

@@ -183,6 +183,7 @@ describe('zkserver start-foreground', () => {
     expect(await server.ended).toBe(4);
     other.close();
     expect(server.output()).toMatch(/zoo\.cfg:8: admin\.serverPort: the AdminServer on 127\.0\.0\.1:\d+ .*EADDRINUSE/);
+    expect(server.output()).toContain('set admin.serverPort, or admin.enableServer=false');
   });
 
   it('refuses a data folder that is missing where it may not be made', async () => {

@@ -24,8 +24,8 @@ export class AdminServerError extends Error {
   /** The key of zoo.cfg that sets the port. */
   readonly key: string;
 
-  constructor(key: string, what: string, cause: unknown) {
-    super(`${what} can't be started: ${toError(cause).message}`, { cause });
+  constructor(key: string, what: string, cause: unknown, advice?: string) {
+    super(`${what} can't be started: ${toError(cause).message}${advice === undefined ? '' : `; ${advice}`}`, { cause });
     this.key = key;
   }
 }
@@ -52,7 +52,8 @@ export async function startAdminServer(
   try {
     return await HttpEndpoint.listen(config, route, https, intercept);
   } catch (error) {
-    throw new AdminServerError('admin.serverPort', `the AdminServer on ${config.host}:${config.port}`, error);
+    const advice = 'set admin.serverPort, or admin.enableServer=false';
+    throw new AdminServerError('admin.serverPort', `the AdminServer on ${config.host}:${config.port}`, error, advice);
   }
 }
 

@@ -40,7 +40,7 @@ import type { QuorumAuthentication } from './quorum-authentication.ts';
 import type { QuorumMetrics } from './quorum-metrics.ts';
 import { QuorumStream, type QuorumStreamOwner } from './quorum-stream.ts';
 import { Reachability } from './reachability.ts';
-import { whyNotWith } from './reconfiguration.ts';
+import { votersWarning, whyNotWith } from './reconfiguration.ts';
 import { RelayedLinks } from './relayed-links.ts';
 import type { StoredHistory } from './stored-history.ts';
 
@@ -320,6 +320,8 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (message.kind === 'learnerInfo') this.#servers.set(link, message.learner);
     this.#options.metrics?.onReceived(message, this.#servers.get(link));
     const { isDynamic, committed } = this.#peer.membership;
+    const warning = votersWarning(message, committed);
+    if (warning !== undefined) this.#runLog.warn(warning);
     const reason = isDynamic ? undefined : whyNotWith(message, committed);
     if (reason === undefined) this.step({ kind: 'message', link, message });
     else this.#user.onFailure(new Error(reason));

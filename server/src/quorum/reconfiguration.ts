@@ -14,6 +14,16 @@ export function whyNotWith(message: QuorumMessage, own: Ensemble): string | unde
   return `the members of the ensemble were changed by a reconfiguration, which this server can't follow: set reconfigEnabled=true, or write the new list into its zoo.cfg (${list})`;
 }
 
+/** @returns a warning if the leader's static list has other voters than `own` */
+export function votersWarning(message: QuorumMessage, own: Ensemble): string | undefined {
+  const theirs = message.kind === 'newLeader' ? parseEnsemble(message.configuration) : undefined;
+  if (theirs?.version !== 0n || votersOf(theirs) === votersOf(own)) return undefined;
+  const advice = 'finish the rolling restart before you change another voter';
+  return `this server's list has the voters ${votersOf(own)}, and the leader's has ${votersOf(theirs)}: ${advice}`;
+}
+
+const votersOf = ({ voters }: Ensemble): string => voters.toSorted((a, b) => a - b).join(', ');
+
 function configurationIn(message: QuorumMessage): string | undefined {
   switch (message.kind) {
     case 'newLeader':

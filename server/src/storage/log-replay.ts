@@ -277,7 +277,7 @@ class History {
     const missing =
       this.#start.kind === 'snapshot'
         ? `the newest snapshot that can be used is of zxid ${toHex(this.last)}: transactions are missing between them`
-        : 'there is no snapshot that comes before them';
+        : 'there is no snapshot that comes before them. If they hold the whole history, as after ZooKeeper 3.4, start once with snapshot.trust.empty=true';
     throw new StorageError('SNAPSHOT_NEEDED', `the logs start at zxid ${toHex(zxid)}, and ${missing}`, { file });
   }
 

@@ -52,6 +52,10 @@ export class StoredMembership {
     this.membership = new Membership({ self, ensemble, reader, formerSelf });
     this.membership.onRecovered(listsIn(database));
     this.#warnIfUnlisted(ensemble);
+    if (reader !== undefined && ensemble.undialable !== undefined) {
+      const advice = 'reconfig needs its name there, with quorumListenOnAllIPs=true';
+      runLog.warn(`the others can't dial the wildcard address of server ${ensemble.undialable}: ${advice}`);
+    }
   }
 
   /** Where the client port belongs. */
