@@ -58,7 +58,8 @@ function beginUpload({ adminUrl }: ConfiguredServer, bytes: Uint8Array) {
     ([response]) => (response as IncomingMessage).resume().statusCode,
     () => 'closed',
   );
-  upload.write(bytes);
+  // The server may reset an unfinished upload after its answer, when `once` no longer listens.
+  upload.on('error', () => undefined).write(bytes);
   return { upload, outcome };
 }
 

@@ -83,6 +83,6 @@ describe.skipIf(missing !== undefined)('observers write, sync and read', () => {
     expect(await exchange(connect(ensemble.port, HOST), 'ruok')).toBe('');
     expect(await askOverTls(ensemble.port, ofServer, 'no SASL packet')).toBe('');
     await expect.poll(() => follower.output()).toContain('on the quorum port is refused');
-    expect(await follower.monitored('auth_failed_count')).toBeGreaterThan(0);
+    await expect.poll(() => follower.monitored('auth_failed_count')).toBeGreaterThan(0);
   });
 });
