@@ -1,5 +1,6 @@
 /** What an ensemble is judged by: writers that remember what was acknowledged, and the trees of all servers, compared. */
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { type CuratorFramework, connect, ExponentialBackoffRetry, NodeExistsError } from 'zookeeper-client-ts';
 import { joinPath, operations } from 'zookeeper-protocol-ts';
@@ -27,9 +28,11 @@ export class Writers implements AsyncDisposable {
   readonly #clients: readonly CuratorFramework[];
   readonly #work: readonly Promise<void>[];
   readonly #acknowledged: string[] = [];
+  readonly #pauseMs: number;
   #isStopping = false;
 
-  private constructor(folder: string, clients: readonly CuratorFramework[], dataBytes: number) {
+  private constructor(folder: string, clients: readonly CuratorFramework[], dataBytes: number, pauseMs: number) {
+    this.#pauseMs = pauseMs;
     this.#clients = clients;
     this.#work = clients.map((client, writer) => this.#write(client, `${folder}/${writer}-`, dataBytes));
     // Who is still to wait for them will hear of it there.
@@ -38,12 +41,12 @@ export class Writers implements AsyncDisposable {
 
   /**
    * @param folder a znode of their own
-   * @param options `dataBytes` in each of those that they write in it
+   * @param options `dataBytes` in each of those that they write in it; `pauseMs` after each write
    */
-  static async start(connectString: string, folder: string, { dataBytes = 8 } = {}): Promise<Writers> {
+  static async start(connectString: string, folder: string, { dataBytes = 8, pauseMs = 0 } = {}): Promise<Writers> {
     const clients = await Promise.all(Array.from({ length: WRITERS }, () => connectThrough(connectString)));
     await clients[0]?.create(folder);
-    return new Writers(folder, clients, dataBytes);
+    return new Writers(folder, clients, dataBytes, pauseMs);
   }
 
   /** So many are acknowledged by now. */
@@ -80,6 +83,7 @@ export class Writers implements AsyncDisposable {
         if (!(error instanceof NodeExistsError)) throw error;
       }
       this.#acknowledged.push(path);
+      if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 }
