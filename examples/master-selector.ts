@@ -8,7 +8,7 @@
  * before it gives up by itself (5000).
  */
 import { CreateMode, CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
-import { LeaderSelector } from 'zookeeper-recipes-ts';
+import { LeaderSelector, UnknownContenderError } from 'zookeeper-recipes-ts';
 
 const connectString = process.env.CONNECT ?? 'localhost:2181';
 const name = process.env.NAME ?? `process ${process.pid}`;
@@ -31,6 +31,12 @@ async function compete(): Promise<void> {
     .connectionTimeoutMs(3000)
     .retryPolicy(new ExponentialBackoffRetry(1000, 3))
     .build();
+  client.on('error', (error) => {
+    // The selector reports znodes in its path that don't compete. This program creates some itself, below.
+    const isOwn =
+      error instanceof UnknownContenderError && error.children.every((child) => child.startsWith('create_order'));
+    if (!isOwn) console.error(error);
+  });
 
   const selector = new LeaderSelector(
     client,

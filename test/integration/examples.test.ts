@@ -126,6 +126,7 @@ describe('the main job', () => {
     expect(heir).not.toBe(killed);
     expect(output).toMatch(/watch the election at http:\/\/127\.0\.0\.1:\d+\/\n/);
     expect(output.match(/joined with \/MASTER_SELECTOR\/create_order\d{10}/g)).toHaveLength(3);
+    expect(output).not.toContain('UnknownContenderError');
     expect(output).toMatch(/session 0x[0-9a-f]+ expires/);
     expect(output).toMatch(/took over \d+ ms after \w+ gave up/);
   });
