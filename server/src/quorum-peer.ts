@@ -110,8 +110,8 @@ export class QuorumPeer {
   /** Consecutive attempts to lead or follow that were abandoned. Reset when a role is established. */
   #failures = 0;
   #nextLink = 1;
-  /** The last revision of the membership that was output. */
-  #revision = 0;
+  /** The last revision of the membership that was output. A dynamic one is output at the start too. */
+  #revision: number | undefined;
   /** The last committed list that is durable. */
   #saved: Ensemble | undefined;
   /**
@@ -142,6 +142,7 @@ export class QuorumPeer {
     this.#abstainsWhileEmpty = abstainsWhileEmpty;
     this.#counterMax = counterMax;
     this.membership = membership;
+    this.#revision = membership.isDynamic ? undefined : membership.revision;
     this.#saved = membership.isDynamic ? undefined : membership.committed;
     this.#timing = timing;
     this.#epochs = epochs;

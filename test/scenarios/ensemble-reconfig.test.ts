@@ -81,6 +81,9 @@ class Stage {
     await this.world.runFor(SETTLE_MS);
   }
 
+  /** For code that runs in {@link at}. */
+  readonly pause = (ms: number) =>
+    new Promise<void>((resolve) => this.world.running('client')?.clock.after(ms, resolve));
   readonly write = (server: number | string) => this.at(server, (client) => client.setData('/', 'written'));
   readonly mode = (id: number) => this.#servers.get(id)?.view().mode;
   readonly list = (id: number) => this.#servers.get(id)?.view().ensemble?.ensemble;
@@ -272,6 +275,23 @@ it('a leader that died alone with its proposal rejoins, although the proposed vo
   expect(stage.list(3)?.voters).toEqual([1, 2, 3]);
 });
 
+it('a new voter with the longest history is elected, and completes the change', async () => {
+  const stage = await new Stage().begin([1, 2, 3], [4, 5]);
+  const { network } = stage.world;
+  await stage.at(3, async (client) => {
+    await client.exists('/');
+    for (const name of ['s1', 's2', 's4', 's5']) network.block(name, 's3');
+    const change = client.reconfig({ newMembers: lines(3, 4, 5) });
+    await stage.pause(50);
+    network.partition(['s3'], ['s1', 's2']);
+    void Promise.allSettled([change, client.create('/only-on-4-and-5')]);
+    await stage.pause(50);
+  });
+  stage.stop(3);
+  await stage.world.runFor(SETTLE_MS);
+  expect([stage.mode(5), stage.list(1)?.voters]).toEqual(['leader', [3, 4, 5]]);
+});
+
 it('a server that cannot store a list stops, and the others go on', async () => {
   const stage = await new Stage().begin();
   stage.folder(1).inject({ operation: 'rename', code: 'EIO' });
@@ -287,7 +307,7 @@ it('a leader that was the only voter needs a lease once it has grown', async () 
   const read = stage.at(1, async (client) => {
     await client.exists('/');
     stage.world.network.partition(['s1'], ['s2', 's3']);
-    await new Promise<void>((resolve) => stage.world.running('client')?.clock.after(500, resolve));
+    await stage.pause(500);
     await client.exists('/');
   });
   await expect(read).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
