@@ -502,3 +502,10 @@ test('request_throttle=false turns the request throttle off, whatever its limit'
   expect(configOf('request_throttle_max_requests=5\n').requestThrottleMaxRequests).toBe(5);
   expect(configOf('request_throttle_max_requests=5\nrequest_throttle=false\n').requestThrottleMaxRequests).toBe(0);
 });
+
+test('a server line that names the TLS port opens no plain port', () => {
+  const tls = ['secureClientPort=2281', 'ssl.keyStore.location=/k.pem', 'ssl.trustStore.location=/t.pem'];
+  const text = ['dataDir=/data', ...tls, 'server.1=a:1:2;2281', 'server.2=b:1:2;2281'].join('\n');
+  const { config } = parseZooCfg(text, { file: 'zoo.cfg', readMyid: () => '1' });
+  expect(config).toMatchObject({ clientPort: -1, secureClientPort: 2281 });
+});
