@@ -23,24 +23,13 @@ describe('a four-letter word', () => {
     expect(answer('ruok', whitelisting())).toContain('not in the whitelist');
   });
 
-  test.each([
-    'conf',
-    'cons',
-    'crst',
-    'dirs',
-    'dump',
-    'hash',
-    'mntr',
-    'srst',
-    'srvr',
-    'stat',
-    'wchc',
-    'wchp',
-    'wchs',
-  ])('%s says that the server does not serve, when it does not', (word) => {
-    const view = viewWith({ mode: undefined });
-    expect(answer(word, view)).toBe('This ZooKeeper instance is not currently serving requests\n');
-  });
+  test.each(['conf', 'cons', 'crst', 'dirs', 'dump', 'hash', 'mntr', 'srst', 'srvr', 'stat', 'wchc', 'wchp', 'wchs'])(
+    '%s says that the server does not serve, when it does not',
+    (word) => {
+      const view = viewWith({ mode: undefined });
+      expect(answer(word, view)).toBe('This ZooKeeper instance is not currently serving requests\n');
+    },
+  );
 
   test.each(['ruok', 'envi', 'gtmk', 'stmk'])('%s is answered even then', (word) => {
     expect(answer(word, viewWith({ mode: undefined }))).not.toContain('not currently serving');
