@@ -5,7 +5,7 @@ import { Search } from '../../console/src/view/search.ts';
 
 vi.mock('node:timers/promises', () => ({ setTimeout: vi.fn() }));
 
-it('a search visits 5,000 znodes a second, however fast the server is', async () => {
+it('a search visits 5,000 znodes a second, however fast the server is, and lists 200 matches', async () => {
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
   onTestFinished(() => clock.mockRestore());
@@ -19,10 +19,11 @@ it('a search visits 5,000 znodes a second, however fast the server is', async ()
   };
   const search = new Search(
     Object({ connected: true, zookeeper }),
-    { path: '/', text: '', includesData: false },
+    { path: '/', text: 'n', includesData: false },
     () => undefined,
   );
   await search.run();
-  expect(search.status).toMatchObject({ state: 'done', visited: 5000 });
+  expect(search.status).toMatchObject({ state: 'done', visited: 5000, matching: 4999 });
+  expect(search.status.matches).toEqual(children.slice(0, 200).map((name) => `/${name}`));
   expect(now / 1000).toBeCloseTo(1, 1);
 });

@@ -153,6 +153,27 @@ it.each([
   expect(countsAt(stage, 's1')).toEqual([count, 0]);
 });
 
+it('a local session ends when its server restarts', async () => {
+  const stage = await Stage.start({ zooCfg: BOTH });
+  const session = sessionOf(await stage.open('s1'));
+  stage.restart('s1');
+  await stage.untilQuorum();
+  await expect(stage.open('s1', session)).rejects.toThrow(SessionExpiredError);
+});
+
+it('a new local session may miss the latest write, but not after sync', async () => {
+  const stage = await Stage.start({ zooCfg: BOTH });
+  const writer = await stage.open('s3');
+  stage.world.network.block('s3', 's1');
+  await stage.run(() => writer.create('/a'));
+  const zk = await stage.open('s1');
+  expect(await stage.run(() => zk.exists('/a'))).toBeUndefined();
+  const synced = stage.clients.act(() => zk.sync('/').then(() => zk.exists('/a')));
+  await stage.world.runFor(100);
+  stage.world.network.heal();
+  expect(await stage.run(() => synced)).toBeDefined();
+});
+
 it('a standalone server makes global sessions only', async () => {
   const stage = await Stage.start({ zooCfg: BOTH, voters: 1 });
   await stage.open('s1');

@@ -208,6 +208,21 @@ describe('recipes on a read-only server', () => {
     expect((await stage.run(acquire)).sessionId).toBe(held.sessionId);
   });
 
+  it('the wait for a lock and for a leadership continues until there is a quorum', async () => {
+    const stage = await start();
+    await loseQuorum(stage);
+    const client = await stage.connect('s1');
+    const latch = new LeaderLatch(client, '/latch');
+    const settled = vi.fn();
+    await stage.run(async () => void latch.start());
+    void stage.clients.act(() => codesOf([new InterProcessMutex(client, '/lock').acquire()]).then(settled));
+    await stage.world.runFor(6 * SESSION_MS);
+    expect([latch.hasLeadership, settled.mock.calls]).toEqual([false, []]);
+    stage.restart('s2');
+    await stage.until(() => latch.hasLeadership && settled.mock.calls.length > 0);
+    expect(settled).toHaveBeenCalledWith(['OK']);
+  });
+
   it('a barrier that this server has never seen holds', async () => {
     const stage = await start();
     const [owner, waiter] = [await stage.connect('s2'), await stage.connect('s1')];

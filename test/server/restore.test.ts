@@ -11,6 +11,7 @@ import { listsIn } from '../../server/src/quorum/membership/ensemble-text.ts';
 import { StoredHistory } from '../../server/src/quorum/stored-history.ts';
 import { readEpochs } from '../../server/src/storage/epoch-files.ts';
 import { apply, createTxn, snapshotOf, steppedDisk } from '../../server/src/storage/snapshot.fixture.ts';
+import { snapshotsIn } from '../../server/src/storage/snapshot-format.ts';
 import { recordOf } from '../../server/src/storage/txn-log.fixture.ts';
 import { World } from '../simulator/world.ts';
 
@@ -73,6 +74,17 @@ it.each(['', MEMBERS])(
     expect([...seen]).toEqual([false, true]);
   },
 );
+
+it('a restore deletes the old snapshots', async () => {
+  const world = new World({ seed: 1 });
+  const { options } = await recover(world, '');
+  for (const epoch of [5n, 7n]) {
+    const done = vi.fn();
+    installBackup(backupAfter(epoch << 32n), { ...options, former: viewWith({}) }, done);
+    await world.runUntil(() => done.mock.calls.length > 0);
+    expect(snapshotsIn(options.snapshotDisk.list()).map(({ zxid }) => zxid >> 32n)).toEqual([epoch + 1n]);
+  }
+});
 
 it('a backup from the end of all epochs is refused', () => {
   expect(() => backupAfter(0x7fff_ffffn << 32n)).toThrow('leaves no room');

@@ -68,6 +68,7 @@ it.each<[string, Tree, object[]]>([
     [{ kind: 'queue', waiting: 0 }],
   ],
   ['a negative counter', { '/n': Buffer.of(255, 255, 255, 254) }, [{ value: '-2' }]],
+  ['no counter in 3, 5 or 9 bytes', { '/a': Buffer.alloc(3), '/b': Buffer.alloc(5), '/c': Buffer.alloc(9) }, []],
   ['no counter in settings', { '/port': '8080', '/flag': 'true', '/accounts/limit': '5' }, []],
   ['no value of a secret counter', { '/secret': Buffer.of(0, 1, 2, 3) }, [{ value: '••••••' }]],
   ['no barrier in an empty folder for barriers', { '/barriers': '' }, []],
@@ -101,4 +102,13 @@ it('examines 10,000 znodes at most, and says so', () => {
   );
   const { recipes, omissions } = surveyOf(tree);
   expect([recipes.size, omissions]).toEqual([9990, [expect.stringContaining('Only 10,000 znodes')]]);
+});
+
+it.each([
+  [2000, []],
+  [2001, [expect.stringContaining('/a: only 2,000 of its children')]],
+])('examines 2,000 of %i children, and says if there are more', (length, expected) => {
+  const tree = Object.fromEntries(Array.from({ length }, (_, index) => [`/a/${index}`, Buffer.alloc(4)]));
+  const { recipes, omissions } = surveyOf(tree);
+  expect([recipes.size, omissions]).toEqual([2000, expected]);
 });

@@ -19,3 +19,12 @@ it('gives a busy znode one line in ten seconds, until it calms down', () => {
   expect(linesOfPeriod(0)).toEqual([]);
   expect(linesOfPeriod(1)).toEqual(['Data changed: version 41, 0 B']);
 });
+
+it('drops old lines, and tells a page that has missed them', () => {
+  const history = new History(Object(), () => undefined);
+  const { cursor } = history;
+  for (let line = 0; line < 5000; line++) history.add({ topic: 'znode', text: `${line}` });
+  const texts = history.since(cursor).map(({ text }) => text);
+  expect(texts).not.toContain('0');
+  expect([texts[0], texts.at(-1)]).toEqual([expect.stringContaining('may have missed changes'), '4999']);
+});

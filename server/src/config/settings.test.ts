@@ -166,3 +166,7 @@ describe('a list of servers in a file of its own', () => {
     expect(() => withList(list, more)).toThrow(why);
   });
 });
+
+test.each(['localSessionsEnabled', 'localSessionsUpgradingEnabled'])('a standalone server warns of %s', (key) => {
+  expect(parse(`${ALONE}${key}=true`).warnings).toEqual([expect.stringContaining(`${key}: has no effect`)]);
+});

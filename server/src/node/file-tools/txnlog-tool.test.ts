@@ -172,6 +172,13 @@ describe('zktxnlog', () => {
     expect(await txnlogTool([...flags, path], tool.output)).toBe(2);
   });
 
+  test('exits with 1 for a chop without a zxid, and for a dump of a file that is not a log', async () => {
+    const path = writeLog('log.1', entries(1n));
+    expect(await txnlogTool(['--chop', path], tool.output)).toBe(1);
+    writeFileSync(path, 'This is not a transaction log.');
+    expect(await txnlogTool([path], tool.output)).toBe(1);
+  });
+
   test.each([['-d'], ['--dump'], ['-dump']])('takes %s for what it does anyway', async (flag) => {
     expect(await txnlogTool([flag, writeLog('log.1', entries(1n))], tool.output)).toBe(0);
     expect(tool.printed).toHaveLength(3);
