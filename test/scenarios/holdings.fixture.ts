@@ -64,7 +64,9 @@ export class Holdings {
   constructor(run: RecipeWorld, rules: HoldingRules) {
     this.#run = run;
     this.#rules = rules;
+    run.afterEachTransaction(() => this.#noteDue());
     run.afterEach((hasChanged) => {
+      // Recovery changes the tree too.
       if (hasChanged) this.#noteDue();
       for (const holding of this.#open) this.#checkSignal(holding);
     });

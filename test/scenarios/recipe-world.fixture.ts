@@ -232,6 +232,22 @@ export class RecipeWorld {
   }
   #hasChanged = false;
 
+  /** Shows each state of the tree. One event can apply several transactions, and answer reads between them. */
+  afterEachTransaction(observe: () => void): void {
+    let observed: Server['database'] | undefined;
+    this.afterEach(() => {
+      const { database } = this.#server;
+      if (database === observed) return;
+      observed = database;
+      const apply = database.apply.bind(database);
+      database.apply = (txn) => {
+        const applied = apply(txn);
+        observe();
+        return applied;
+      };
+    });
+  }
+
   /** The names of a znode's children on the server. */
   childrenOf(path: string): string[] {
     const { tree } = this.#server.database;
@@ -296,6 +312,8 @@ export class RecipeWorld {
   async #quiet(): Promise<void> {
     const areConnected = () => this.actors.every((actor) => isDead(actor) || actor.client.connected);
     await this.until('R-CONN: everybody is connected', areConnected);
+    // Clients may not have noticed a restart yet. The checks read the tree, so the server must have recovered it.
+    if (!this.isServing) await this.world.runFor(RECOVERED_WITHIN_MS);
     for (const { wire } of this.actors) {
       for (const { direction, kind } of wire.struck) {
         // What was asked for has its effect, and who has asked is not told.
