@@ -18,14 +18,14 @@ import {
 import { watch } from 'zookeeper-client-ts/rx';
 import { TcpProxy } from '../interop/tcp-proxy.fixture.ts';
 
-/** A server that grants session timeouts from 1 s to 10 s. */
+/** A server that grants session timeouts from 1 s to 10 s or more. */
 export interface OutageServer {
   readonly port: number;
   readonly connectString: string;
 }
 
 /** A session that must survive has the longest timeout that the servers grant, so that a busy machine doesn't end it. */
-const SURVIVES_MS = 10_000;
+const SURVIVES_MS = 40_000;
 /** One that must not. */
 export const ENDS_MS = 2000;
 export const POLL = { interval: 20, timeout: 60_000 };

@@ -14,9 +14,9 @@ import { RawConnection } from './raw-connection.ts';
 export const SESSION_MS = 20_000;
 
 /** A client that goes on through elections. */
-export const connectThrough = (connectString: string): Promise<CuratorFramework> =>
+export const connectThrough = (connectString: string, sessionTimeoutMs = SESSION_MS): Promise<CuratorFramework> =>
   connect(connectString, {
-    sessionTimeoutMs: SESSION_MS,
+    sessionTimeoutMs,
     connectionTimeoutMs: 10_000,
     retry: new ExponentialBackoffRetry(20, 29, 500),
   });

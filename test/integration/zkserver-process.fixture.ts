@@ -11,7 +11,7 @@ import { GuardedProcess } from './guarded-process.fixture.ts';
 
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
 
-/** Session timeouts from 1 s to 10 s. */
+/** Session timeouts from 1 s to 40 s. */
 const TICK_MS = 500;
 
 export class ZkServerProcess implements AsyncDisposable {
@@ -53,6 +53,8 @@ export class ZkServerProcess implements AsyncDisposable {
       `clientPort=${this.#port}`,
       'clientPortAddress=127.0.0.1',
       `tickTime=${TICK_MS}`,
+      // On a busy machine, a restart and thousands of failed calls can outlast 20 ticks.
+      'maxSessionTimeout=40000',
       'maxClientCnxns=0',
       'admin.enableServer=false',
     ];

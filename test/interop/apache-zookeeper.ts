@@ -26,6 +26,9 @@ export const HTTP_JARS = [
   ...['servlet-api', 'jackson-core', 'jackson-databind', 'jackson-annotations'],
 ].map((name) => `/usr/share/java/${name}.jar`);
 
+/** A session timeout that outlasts the start of a JVM on a busy machine. Pass it as `maxSessionTimeout` too. */
+export const OUTLASTS_RESTART_MS = 40_000;
+
 export interface ApacheZooKeeperOptions {
   /** 500 by default: session timeouts from 1 s to 10 s. */
   readonly tickTimeMs?: number;

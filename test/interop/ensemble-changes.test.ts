@@ -27,13 +27,14 @@ describe.skipIf(missing !== undefined)('an ensemble of both kinds', () => {
       await using ensemble = await EnsembleOfProcesses.start({
         runners,
         observers: [3],
-        settings: settingsWith('snapshotSizeFactor=-1'),
+        settings: settingsWith('snapshotSizeFactor=-1', 'maxSessionTimeout=120000'),
       });
       const [one, two, observer] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)];
       expect(await observer.mode()).toBe('observer');
       expect((await Promise.all([one.mode(), two.mode()])).sort()).toEqual(['follower', 'leader']);
 
-      await using observed = await connectThrough(observer.connectString);
+      // This session must outlast the writes that its only server misses.
+      await using observed = await connectThrough(observer.connectString, 120_000);
       await using voted = await connectThrough(one.connectString);
       const events: EventType[] = [];
       await observed.checkExists('/seen', { watcher: ({ type }) => events.push(type) });

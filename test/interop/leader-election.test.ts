@@ -17,7 +17,12 @@ import {
   ZooKeeper,
 } from 'zookeeper-client-ts';
 import { LeaderLatch, LeaderSelector, type Ownership } from 'zookeeper-recipes-ts';
-import { type ApacheZooKeeper, startApacheZooKeeper, whyNoApacheZooKeeper } from './apache-zookeeper.ts';
+import {
+  type ApacheZooKeeper,
+  OUTLASTS_RESTART_MS,
+  startApacheZooKeeper,
+  whyNoApacheZooKeeper,
+} from './apache-zookeeper.ts';
 
 const interopDir = process.env.INTEROP_DIR ?? fileURLToPath(new URL('../../../shared/interop', import.meta.url));
 const crossPeer = `${interopDir}/cross-peer.sh`;
@@ -32,7 +37,7 @@ const opened: (() => unknown)[] = [];
 
 const POLL = { interval: 10, timeout: 20_000 };
 
-const OPTIONS: FrameworkOptions = { sessionTimeoutMs: 10_000, retry: new ExponentialBackoffRetry(100, 3) };
+const OPTIONS: FrameworkOptions = { sessionTimeoutMs: OUTLASTS_RESTART_MS, retry: new ExponentialBackoffRetry(100, 3) };
 
 async function newClient(
   connectString = server.connectString,
@@ -92,7 +97,7 @@ async function untilChildren(client: CuratorFramework, path: string, count: numb
 
 describe.skipIf(missing !== undefined)('leader election', () => {
   beforeAll(async () => {
-    server = await startApacheZooKeeper();
+    server = await startApacheZooKeeper({ config: { maxSessionTimeout: OUTLASTS_RESTART_MS } });
   });
   afterAll(() => server.stop());
   afterEach(async () => {

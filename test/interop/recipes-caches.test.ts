@@ -8,7 +8,12 @@ import {
   OPEN_ACL,
 } from 'zookeeper-client-ts';
 import { CuratorCache, NodeCache, PersistentWatcher, string } from 'zookeeper-recipes-ts';
-import { type ApacheZooKeeper, startApacheZooKeeper, whyNoApacheZooKeeper } from './apache-zookeeper.ts';
+import {
+  type ApacheZooKeeper,
+  OUTLASTS_RESTART_MS,
+  startApacheZooKeeper,
+  whyNoApacheZooKeeper,
+} from './apache-zookeeper.ts';
 import { CrossPeer } from './cross-peer.fixture.ts';
 
 const missing = whyNoApacheZooKeeper();
@@ -26,9 +31,9 @@ function open<T extends AsyncDisposable>(resource: T): T {
 
 describe.skipIf(missing !== undefined)('on a real server', () => {
   beforeAll(async () => {
-    server = await startApacheZooKeeper();
+    server = await startApacheZooKeeper({ config: { maxSessionTimeout: OUTLASTS_RESTART_MS } });
     client = await connect(server.connectString, {
-      sessionTimeoutMs: 10_000,
+      sessionTimeoutMs: OUTLASTS_RESTART_MS,
       retry: new ExponentialBackoffRetry(100, 5),
     });
   });

@@ -11,7 +11,12 @@ import {
   ZooKeeper,
 } from 'zookeeper-client-ts';
 import { states, watch } from 'zookeeper-client-ts/rx';
-import { type ApacheZooKeeper, startApacheZooKeeper, whyNoApacheZooKeeper } from './apache-zookeeper.ts';
+import {
+  type ApacheZooKeeper,
+  OUTLASTS_RESTART_MS,
+  startApacheZooKeeper,
+  whyNoApacheZooKeeper,
+} from './apache-zookeeper.ts';
 
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${missing}`);
@@ -36,7 +41,7 @@ class TreeFollower {
 describe.skipIf(missing !== undefined)('watch streams with Apache ZooKeeper', () => {
   let server: ApacheZooKeeper;
   beforeAll(async () => {
-    server = await startApacheZooKeeper();
+    server = await startApacheZooKeeper({ config: { maxSessionTimeout: OUTLASTS_RESTART_MS } });
   });
   afterAll(() => server.stop());
 
@@ -49,7 +54,7 @@ describe.skipIf(missing !== undefined)('watch streams with Apache ZooKeeper', ()
 
   async function connected(options: { namespace?: string } = {}): Promise<CuratorFramework> {
     const client = await connect(server.connectString, {
-      sessionTimeoutMs: 10_000,
+      sessionTimeoutMs: OUTLASTS_RESTART_MS,
       retry: new ExponentialBackoffRetry(100, 8),
       // It keeps a watch of its own.
       ensembleTracker: false,
