@@ -335,6 +335,10 @@ describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
     await runSeeds({ name: 'a semaphore mutex is', file, covers: LOCK_MARKS, run: runSemaphoreMutex });
   });
 
+  it('tokens rise although a semaphore mutex loses its turn before the grant', async () => {
+    await runSemaphoreMutex(9400813);
+  });
+
   it('a mutex, a writer and a semaphore mutex at one path exclude each other', async () => {
     await runSeeds({ name: 'several kinds', file, covers: LOCK_MARKS, run: runMixedLocks });
   });
