@@ -18,3 +18,7 @@ it('an ensemble whose members change loses nothing, and stays one', { timeout: s
     run: (seed) => liveEnsemble(seed, profile),
   });
 });
+
+it('a leader accepts a proposed voter that has a later epoch, but lacks the change', async () => {
+  await liveEnsemble(109579, QUICK_CHANGES);
+});

@@ -391,7 +391,7 @@ export class Leader {
     { lastZxid, currentEpoch }: Extract<QuorumMessage, { kind: 'ackEpoch' }>,
   ): Output[] {
     if (learner.phase !== 'epoch') return this.#refuse(learner.link, 'it was not asked to accept an epoch');
-    if (currentEpoch !== undefined && this.#isAhead(currentEpoch, lastZxid)) {
+    if (currentEpoch !== undefined && this.#isAhead(learner.id, currentEpoch, lastZxid)) {
       return this.#refuse(learner.link, `it is ahead of its leader: epoch ${currentEpoch}, zxid ${toHex(lastZxid)}`);
     }
     learner.phase = 'accepted';
@@ -402,7 +402,11 @@ export class Leader {
     return this.#accept();
   }
 
-  #isAhead(epoch: Epoch, zxid: Zxid): boolean {
+  #isAhead(id: ServerId, epoch: Epoch, zxid: Zxid): boolean {
+    // A proposed voter that lacks the change has never counted in a quorum of that list, whatever its epoch. It is no
+    // candidate either, so refusing it could leave nobody to lead. The committed voters vouch for this history.
+    const { committed, proposed } = this.#membership;
+    if (proposed?.isVoter(id) && !committed.isVoter(id) && zxid < proposed.version) return false;
     if (this.#phase.kind === 'broadcast') return false;
     return epoch > this.#epochs.current || (epoch === this.#epochs.current && zxid > this.#history.lastLogged);
   }
