@@ -13,6 +13,8 @@ describe('parseZooCfg', () => {
     expect(config).toEqual({
       serverId: 1,
       ensemble: undefined,
+      leaderServes: true,
+      reachabilityCheckEnabled: true,
       authSchemes: new Set(),
       requiredAuthSchemes: [],
       initLimit: 10,
