@@ -339,6 +339,10 @@ describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
     await runSemaphoreMutex(9400813);
   });
 
+  it('a semaphore mutex that has lost its turn does not wait for its own exclusion', async () => {
+    await runSemaphoreMutex(9400358);
+  });
+
   it('a mutex, a writer and a semaphore mutex at one path exclude each other', async () => {
     await runSeeds({ name: 'several kinds', file, covers: LOCK_MARKS, run: runMixedLocks });
   });

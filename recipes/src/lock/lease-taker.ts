@@ -126,7 +126,10 @@ export class LeaseTaker {
       try {
         if ((await this.#makeLeases()) && (await this.#exclude())) {
           // Without the turn, a waiter's lease may be older than our exclusion, and its token lower than ours.
-          if (this.#parts.exclusion !== undefined && !this.#turn?.isHeld()) continue;
+          if (this.#parts.exclusion !== undefined && !this.#turn?.isHeld()) {
+            await this.#giveBack();
+            continue;
+          }
           const granted = this.#grant();
           if (granted !== undefined) {
             // Short leases end faster than turns pass, so offer the free ones to this client's waiters.
