@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
+import { LostWorkersReporter } from './test/lost-workers-reporter.ts';
 import { MixedSequencer } from './test/mixed-sequencer.ts';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -38,6 +39,7 @@ export default defineConfig({
     // The slow files mostly wait, so two cores have room for four of them.
     maxWorkers: 4,
     sequence: { sequencer: MixedSequencer },
+    reporters: ['default', new LostWorkersReporter()],
     // What `--changed` can't see: tests read these files, and don't import them.
     forceRerunTriggers: [...configDefaults.forceRerunTriggers, '**/protocol/fixtures/**'],
     projects: [
