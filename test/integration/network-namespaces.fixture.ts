@@ -67,6 +67,8 @@ export class NetworkNamespaces implements AsyncDisposable {
   }
 
   async #release(): Promise<void> {
+    // The kernel removes a namespace's devices some time after its last process. The next test needs this name and its addresses now.
+    spawnSync('ip', ['link', 'delete', OWN_DEVICE]);
     await Promise.all(this.#holders.map((holder) => holder.end('SIGKILL')));
   }
 
@@ -81,9 +83,8 @@ export class NetworkNamespaces implements AsyncDisposable {
       run([...this.prefixOf(id), 'ip', 'link', 'set', 'lo', 'up']);
     }
     // And this process, which talks to all of them.
-    const own = `zk-test-${process.pid}`.slice(0, INTERFACE_NAME_MAX);
-    this.#plugIn('port-test', own, process.pid);
-    this.#giveAddresses(254, own);
+    this.#plugIn('port-test', OWN_DEVICE, process.pid);
+    this.#giveAddresses(254, OWN_DEVICE);
   }
 
   #giveAddresses(id: number, device: string, prefix: readonly string[] = []): void {
@@ -118,6 +119,7 @@ async function untilApart({ pid }: GuardedProcess): Promise<void> {
 }
 
 const INTERFACE_NAME_MAX = 15;
+const OWN_DEVICE = `zk-test-${process.pid}`.slice(0, INTERFACE_NAME_MAX);
 
 function run([command = '', ...words]: readonly string[]): void {
   const { status, stderr } = spawnSync(command, words);
