@@ -67,8 +67,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'index tls',
   ],
   client: [
-    'connection-state errors name-suggestions on-abort',
-    'call-site logger retry usage-warnings',
+    'connection-state errors listener-list name-suggestions',
+    'call-site logger on-abort retry usage-warnings',
     'event-source schema',
     'session',
     'diagnostics tls',

@@ -4,6 +4,7 @@
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
+import { ListenerList } from './listener-list.ts';
 import { debugLogger, describeError, type Logger } from './logger.ts';
 import { checkEventName } from './usage-warnings.ts';
 
@@ -13,7 +14,7 @@ const defaultLogger = debugLogger('zookeeper:listener');
 export type EventArguments = Record<string, readonly unknown[]>;
 
 export class EventSource<Events extends EventArguments> {
-  readonly #registrations = new Map<keyof Events, Set<Registration>>();
+  readonly #listeners = new Map<keyof Events, ListenerList<Listener>>();
   readonly #logger: Logger | undefined;
   readonly #report: ((error: unknown) => void) | undefined;
   readonly #names: ReadonlySet<string> | undefined;
@@ -36,15 +37,15 @@ export class EventSource<Events extends EventArguments> {
   on<Name extends keyof Events>(name: Name, listener: (...args: Events[Name]) => void): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     if (this.#names !== undefined) checkEventName(name, this.#names, this.on);
-    const registration: Registration = { listener: listener as Registration['listener'] };
-    const registrations = this.#registrations.get(name) ?? new Set();
-    this.#registrations.set(name, registrations.add(registration));
-    return () => void registrations.delete(registration);
+    const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
+    this.#listeners.set(name, listeners);
+    const entry = listeners.add(listener as Listener);
+    return () => void entry.remove();
   }
 
   /** Whether anybody listens. */
   has(name: keyof Events): boolean {
-    return (this.#registrations.get(name)?.size ?? 0) > 0;
+    return this.#listeners.get(name)?.isEmpty === false;
   }
 
   /**
@@ -56,13 +57,12 @@ export class EventSource<Events extends EventArguments> {
 
   /** Like {@link emit}, but resolves when all async listeners have finished. */
   async emitAndWait<Name extends keyof Events>(name: Name, ...args: Events[Name]): Promise<void> {
-    const registrations = this.#registrations.get(name);
-    if (registrations === undefined) return;
+    const listeners = this.#listeners.get(name);
+    if (listeners === undefined) return;
     const report = name === 'error' ? undefined : this.#report;
     const working: Promise<void>[] = [];
-    for (const registration of [...registrations]) {
-      if (!registrations.has(registration)) continue;
-      const result = callListener({ logger: this.#logger, report }, registration.listener, ...args);
+    for (const listener of listeners) {
+      const result = callListener({ logger: this.#logger, report }, listener, ...args);
       if (result !== undefined) working.push(result);
     }
     await Promise.all(working);
@@ -71,11 +71,8 @@ export class EventSource<Events extends EventArguments> {
 
 shareClasses({ EventSource });
 
-/** One call of `on`. A function that is added twice has two registrations. */
-interface Registration {
-  // The signatures of `on` and `emit` ensure that the arguments match the event.
-  readonly listener: (...args: readonly unknown[]) => void;
-}
+/** The signatures of `on` and `emit` ensure that the arguments match the event. */
+type Listener = (...args: readonly unknown[]) => void;
 
 /** The destination for errors that listeners throw. */
 export interface Hearing {

@@ -1,5 +1,12 @@
+import { ListenerList } from './listener-list.ts';
+
+interface Waiters {
+  readonly callbacks: ListenerList;
+  readonly listener: () => void;
+}
+
 /** The callbacks of each signal. An entry is removed with its last callback. */
-const waiting = new WeakMap<AbortSignal, { readonly callbacks: Set<{ run(): void }>; readonly listener: () => void }>();
+const waiting = new WeakMap<AbortSignal, Waiters>();
 
 /**
  * Calls `run` once when the signal aborts, unless it has already aborted. Returns a function that cancels this. All
@@ -7,24 +14,23 @@ const waiting = new WeakMap<AbortSignal, { readonly callbacks: Set<{ run(): void
  * signal.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
-  const callback = { run };
-  let waiters = waiting.get(signal);
-  if (waiters === undefined) {
-    const callbacks = new Set([callback]);
-    const listener = (): void => {
-      waiting.delete(signal);
-      for (const each of [...callbacks]) if (callbacks.delete(each)) each.run();
-    };
-    waiters = { callbacks, listener };
-    waiting.set(signal, waiters);
-    signal.addEventListener('abort', listener, { once: true });
-  } else {
-    waiters.callbacks.add(callback);
-  }
-  const { callbacks, listener } = waiters;
+  const waiters = waiting.get(signal) ?? listenTo(signal);
+  const entry = waiters.callbacks.add(run);
   return () => {
-    if (!callbacks.delete(callback) || callbacks.size > 0 || waiting.get(signal)?.callbacks !== callbacks) return;
+    if (!entry.remove() || !waiters.callbacks.isEmpty || waiting.get(signal) !== waiters) return;
     waiting.delete(signal);
-    signal.removeEventListener('abort', listener);
+    signal.removeEventListener('abort', waiters.listener);
   };
+}
+
+function listenTo(signal: AbortSignal): Waiters {
+  const callbacks = new ListenerList();
+  const listener = (): void => {
+    waiting.delete(signal);
+    for (const run of callbacks) run();
+  };
+  const waiters = { callbacks, listener };
+  waiting.set(signal, waiters);
+  signal.addEventListener('abort', listener, { once: true });
+  return waiters;
 }

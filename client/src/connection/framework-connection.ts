@@ -41,6 +41,7 @@ import {
   ZooKeeperError,
 } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
+import { ListenerList } from '../listener-list.ts';
 import { debugLogger, describeError, type Logger, toDetails } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
 import { isRetryable, type RetryPolicy } from '../retry.ts';
@@ -53,7 +54,6 @@ import { optionNames } from '../usage-warnings.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
 import { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
-import { CloseListeners } from './close-listeners.ts';
 import { ConnectionLog } from './connection-log.ts';
 import { type Authorization, Credentials } from './credentials.ts';
 
@@ -174,7 +174,7 @@ export class FrameworkConnection {
   /** Callbacks of the calls that wait for a connection. */
   readonly #connectionWaiters = new Set<() => void>();
   /** Each pending promise of this object has a listener here that rejects it. */
-  readonly #closeListeners = new CloseListeners();
+  readonly #closeListeners = new ListenerList();
   /** Background tasks that have not started, oldest first. Each failed call adds at most one. */
   readonly #background: Attempt<void>[] = [];
   /** The number of running background tasks. */
@@ -233,8 +233,13 @@ export class FrameworkConnection {
 
   /** @throws IllegalStateError before `start`, ClientClosedError after `close` */
   assertStarted(): void {
-    if (this.#lifecycle === 'LATENT') throw new IllegalStateError('the client has not been started');
-    if (this.#lifecycle === 'STOPPED') throw new ClientClosedError('the client is closed');
+    if (this.#lifecycle !== 'STARTED') throw this.#lifecycleError();
+  }
+
+  #lifecycleError(): Error {
+    return this.#lifecycle === 'LATENT'
+      ? new IllegalStateError('the client has not been started')
+      : new ClientClosedError('the client is closed');
   }
 
   start(): void {
@@ -259,7 +264,7 @@ export class FrameworkConnection {
     const closed = this.#handle?.close() ?? Promise.resolve();
     this.#closed = closed;
     this.#closedInTime = this.#withinClosingTime(closed);
-    this.#closeListeners.run();
+    for (const interrupt of this.#closeListeners) interrupt();
     publishClient(() => ({ client: this.#identity, status: 'closed' }));
     this.#events.emit('lifecycle', 'STOPPED');
     return closed;
@@ -609,12 +614,21 @@ export class FrameworkConnection {
    * rejects with `ClientClosedError`, aborting with the signal's reason, and `operationTimeoutMs` with
    * `OperationTimeoutError`. None of these waits for a running attempt, so attempts should pass the signal on.
    */
-  async retry<T>(attempt: Attempt<T>, { signal }: { signal?: AbortSignal | undefined } = {}): Promise<T> {
-    if (this.#lifecycle === 'STOPPED') await this.whenClosed();
-    this.assertStarted();
-    checkSignal(signal);
+  retry<T>(attempt: Attempt<T>, { signal }: { signal?: AbortSignal | undefined } = {}): Promise<T> {
     const { operationTimeoutMs } = this.#options;
-    if (operationTimeoutMs === undefined) return this.#retry(attempt, signal);
+    if (this.#lifecycle !== 'STARTED') return this.#refuse();
+    return operationTimeoutMs === undefined
+      ? this.#retry(attempt, signal)
+      : this.#retryWithin(operationTimeoutMs, attempt, signal);
+  }
+
+  async #refuse(): Promise<never> {
+    if (this.#lifecycle === 'STOPPED') await this.whenClosed();
+    throw this.#lifecycleError();
+  }
+
+  async #retryWithin<T>(operationTimeoutMs: number, attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+    checkSignal(signal);
     const limit = new AbortController();
     const timer = startLimit(this.clock, operationTimeoutMs, () =>
       limit.abort(this.#operationTimeout(operationTimeoutMs)),
@@ -637,6 +651,7 @@ export class FrameworkConnection {
   }
 
   async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+    checkSignal(signal);
     const startedAt = this.clock.now();
     let attemptNumber = 0;
     let needsQuorum = false;
@@ -651,7 +666,7 @@ export class FrameworkConnection {
         attemptNumber++;
         return await this.#interruptible(signal, (resolve, reject) => {
           attempt(this.zookeeper, attemptNumber).then(resolve, reject);
-          return () => undefined;
+          return undefined;
         });
       } catch (cause) {
         // An earlier attempt may have been applied, so a read-only server's refusal is not the outcome of the call.
@@ -696,27 +711,27 @@ export class FrameworkConnection {
 
   /**
    * A promise that is settled by what `begin` starts, by the signal, or by closing the client. `begin` must not settle
-   * it before it has returned. It returns a cleanup function, which is called exactly once.
+   * it before it has returned. It may return a cleanup function, which is called exactly once.
    */
   #interruptible<T>(
     signal: AbortSignal | undefined,
-    begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void,
+    begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => (() => void) | undefined,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.assertStarted();
       signal?.throwIfAborted();
-      const finish = (settle: () => void) => {
-        if (!this.#closeListeners.remove(interruption)) return;
+      const finish = (): boolean => {
+        if (!interruption.remove()) return false;
         stopWaiting?.();
-        cleanUp();
-        settle();
+        cleanUp?.();
+        return true;
       };
       const onClose = () =>
-        finish(() => void this.whenClosed().then(() => reject(new ClientClosedError('the client was closed'))));
-      const onAborted = () => finish(() => reject(signal?.reason));
+        finish() && void this.whenClosed().then(() => reject(new ClientClosedError('the client was closed')));
+      const onAborted = () => finish() && reject(signal?.reason);
       const cleanUp = begin(
-        (value) => finish(() => resolve(value)),
-        (error) => finish(() => reject(error)),
+        (value) => finish() && resolve(value),
+        (error) => finish() && reject(error),
       );
       const interruption = this.#closeListeners.add(onClose);
       const stopWaiting = signal === undefined ? undefined : onAbort(signal, onAborted);

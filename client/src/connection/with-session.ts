@@ -73,13 +73,22 @@ export class BoundSession {
   retry<T>(connection: FrameworkConnection, attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.signal.throwIfAborted();
-      const inSession: Attempt<T> = async (zk, attemptNumber) => {
+      const inSession: Attempt<T> = (zk, attemptNumber) => {
         this.#endUnlessIn(zk);
         this.signal.throwIfAborted();
-        return await attempt(zk, attemptNumber);
+        return Promise.resolve(attempt(zk, attemptNumber));
       };
       const stopWaiting = onAbort(this.signal, () => reject(this.signal.reason));
-      connection.retry(inSession, { signal }).finally(stopWaiting).then(resolve, reject);
+      connection.retry(inSession, { signal }).then(
+        (result) => {
+          stopWaiting();
+          resolve(result);
+        },
+        (error: unknown) => {
+          stopWaiting();
+          reject(error);
+        },
+      );
     });
   }
 

@@ -216,7 +216,8 @@ async function createProtected(scope: OperationScope, path: string, request: Cre
   const parent = parentOf(path);
   const target = toProtectedPath(path, id);
   // The reply is needed even after an abort, because it names the znode to delete.
-  const unsignalled = { ...request, options: { ...request.options, signal: undefined } };
+  const unsignalled =
+    signal === undefined ? request : { ...request, options: { ...request.options, signal: undefined } };
   let latest: Promise<CreatedZnode> | undefined;
   let outcomeUnknown = false;
 

@@ -36,7 +36,9 @@ export async function getZnodeChildren(
   const target = { path: scope.namespace.toServer(path), type: WatcherType.Children };
   scope.schemaSet?.checkWatch(path, isWatching(options));
   const { replyBytesMax } = options;
-  return readZnode(scope, target, options, (zk, call) => zk.getChildren(target.path, { ...call, replyBytesMax }));
+  return await readZnode(scope, target, options, (zk, { watcher, signal }) =>
+    zk.getChildren(target.path, { watcher, signal, replyBytesMax }),
+  );
 }
 
 /** Fluent form of {@link ReadOptions} for getChildren; `forPath` runs it. */

@@ -23,12 +23,18 @@ export const toProtectedPath = (path: string, id: string): string =>
 
 /** A random UUID (version 4). The randomness is injected, so that simulations are reproducible. */
 export function randomUuid(random: () => number): string {
-  const digits = Array.from({ length: 32 }, () => Math.floor(random() * 16));
-  digits[12] = 4;
-  digits[16] = 8 + ((digits[16] ?? 0) & 3);
-  const hex = digits.map((digit) => digit.toString(16)).join('');
-  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
+  const codes: number[] = [];
+  for (let at = 0; at < 32; at++) {
+    const digit = Math.floor(random() * 16);
+    if (at === 8 || at === 12 || at === 16 || at === 20) codes.push(DASH);
+    // The digits of the version and the variant.
+    codes.push(HEX_DIGITS.charCodeAt(at === 12 ? 4 : at === 16 ? 8 + (digit & 3) : digit));
+  }
+  return String.fromCharCode(...codes);
 }
+
+const HEX_DIGITS = '0123456789abcdef';
+const DASH = '-'.charCodeAt(0);
 
 /** A znode that was found by its id. */
 export interface ProtectedZnode {

@@ -43,7 +43,7 @@ export async function readZnode<T>(
 ): Promise<T> {
   checkWatcher(watcher);
   const given = watcher ?? (watched ? scope.defaultWatcher : undefined);
-  if (given === undefined) return scope.retry((zk) => read(zk, { watcher: undefined, signal }), signal);
+  if (given === undefined) return await scope.retry((zk) => read(zk, { watcher: undefined, signal }), signal);
   const onServer = toServerWatcher(scope, given);
   const result = await scope.retry((zk) => read(zk, { watcher: onServer, signal }), signal);
   scope.watcherRecord?.add({ path, type, watcher: onServer });

@@ -54,6 +54,9 @@ function checked<Options extends object>(call: string, options: Options, names: 
   }
 }
 
+/** V8 has no fast path for an object literal that adds properties after a spread. */
+const toOp = (options: object, op: TransactionOp): TransactionOp => Object.assign({}, options, op);
+
 /** One operation of a transaction. Made by `client.op`. Paths are the user's. */
 export type TransactionOp =
   | ({ readonly kind: 'create'; readonly path: string } & TransactionCreateOptions)
@@ -70,29 +73,16 @@ export type TransactionOp =
  * Makes the operations of a transaction. They belong to no client: the one that runs them adds namespace and defaults.
  */
 export const transactionOp = {
-  create: (path: string, options: TransactionCreateOptions = {}): TransactionOp => ({
-    ...checked('create(path, options)', options, CREATE_OPTIONS),
-    kind: 'create',
-    path,
-  }),
+  create: (path: string, options: TransactionCreateOptions = {}): TransactionOp =>
+    toOp(checked('create(path, options)', options, CREATE_OPTIONS), { kind: 'create', path }),
   /** Without data, the client's default data is written. */
-  setData: (path: string, data?: Uint8Array | string, options: NewDataOptions = {}): TransactionOp => ({
-    ...checked('setData(path, data, options)', options, SET_DATA_OPTIONS),
-    kind: 'setData',
-    path,
-    data,
-  }),
-  delete: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp => ({
-    ...checked('delete(path, options)', options, VERSION_OPTIONS),
-    kind: 'delete',
-    path,
-  }),
+  setData: (path: string, data?: Uint8Array | string, options: NewDataOptions = {}): TransactionOp =>
+    toOp(checked('setData(path, data, options)', options, SET_DATA_OPTIONS), { kind: 'setData', path, data }),
+  delete: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp =>
+    toOp(checked('delete(path, options)', options, VERSION_OPTIONS), { kind: 'delete', path }),
   /** Fails the transaction unless the znode exists, and has this version if one is given. */
-  check: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp => ({
-    ...checked('check(path, options)', options, VERSION_OPTIONS),
-    kind: 'check',
-    path,
-  }),
+  check: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp =>
+    toOp(checked('check(path, options)', options, VERSION_OPTIONS), { kind: 'check', path }),
 } as const;
 
 /**

@@ -19,6 +19,11 @@ export class Deliveries {
     this.#clock = clock;
   }
 
+  /** Whether a later turn of the event loop will deliver more. */
+  get hasBacklog(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** `run` must not throw. */
   add(kind: Delivery['kind'], run: () => void): void {
     this.#waiting.push({ kind, run });

@@ -11,6 +11,8 @@ import type { HostAddress, Ports } from './transport.ts';
 
 /** Callbacks to the owner of the session. */
 export interface SessionHandler {
+  /** Whether received replies or events still wait for their delivery. */
+  hasBacklog?(): boolean;
   /**
    * Reports each change of connection or session once. Disconnected comes once per outage, and after a failed first
    * attempt.

@@ -85,6 +85,11 @@ export type SessionState =
 
 /** Requests of one tick leave in one write, unless they come to more than this. */
 const WRITE_BYTES_MAX = 1 << 20;
+/**
+ * Alternating replies and events need a turn of the event loop for each pair. The requests of this many turns share one
+ * write. A higher limit would leave the server idle meanwhile.
+ */
+const FLUSH_TURNS_MAX = 32;
 
 /**
  * Header, length and stat around the data of a znode: what could be written in one request can be read in one reply.
@@ -551,12 +556,13 @@ export class Session {
 
   // Sending.
 
-  #askFlush(): void {
+  #askFlush(turnsLeft = FLUSH_TURNS_MAX): void {
     if (this.#flushAsked || this.#phase.kind !== 'connected') return;
     this.#flushAsked = true;
     this.#ports.clock.soon(() => {
       this.#flushAsked = false;
-      this.#flush();
+      if (turnsLeft > 1 && this.#handler.hasBacklog?.()) this.#askFlush(turnsLeft - 1);
+      else this.#flush();
     });
   }
 

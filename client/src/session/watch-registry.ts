@@ -164,6 +164,7 @@ export class WatchRegistry {
    * server that keeps several modes sends that event too, so a persistent watcher is notified twice.
    */
   unspokenChildrenChange(type: EventType, path: string): string | undefined {
+    if (this.#madeRecursive.size === 0) return undefined;
     if ((type !== EventType.NodeCreated && type !== EventType.NodeDeleted) || path === '/') return undefined;
     const parent = parentOf(path);
     return this.#madeRecursive.has(parent) ? parent : undefined;
@@ -193,7 +194,7 @@ export class WatchRegistry {
     }
     addAll(persistent.get(path), taken);
     // A recursive watch learns of children from their own events.
-    if (type !== EventType.NodeChildrenChanged) {
+    if (type !== EventType.NodeChildrenChanged && persistentRecursive.size > 0) {
       for (const at of pathAndAncestors(path)) addAll(persistentRecursive.get(at), taken);
     }
     return [...taken];
@@ -330,6 +331,7 @@ function removeFrom(watches: Watches, path: string, watcher: Watcher | undefined
 }
 
 function takeFrom(watches: Watches, path: string, into: Set<Watcher>): void {
+  if (watches.size === 0) return;
   addAll(watches.get(path), into);
   watches.delete(path);
 }

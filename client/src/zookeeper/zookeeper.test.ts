@@ -643,3 +643,15 @@ test('credentials are accepted, or end the session', async () => {
   expect(await refused).toMatchObject({ code: 'AUTH_FAILED' });
   expect(zk.state).toBe('AUTH_FAILED');
 });
+
+test('requests that follow alternating events and replies share writes, 32 turns at most', async () => {
+  const { machine, zk } = connect();
+  const xids = Array.from({ length: 40 }, (_, index) => index + 1);
+  for (const xid of xids) void zk.getData(`/${xid}`, { watcher: () => undefined }).then(() => zk.sync(`/${xid}`));
+  await machine.settle();
+  const before = machine.link.writes.length;
+  machine.link.receiveOnly(...xids.flatMap((xid) => [gotData(xid, ''), notified(`/${xid}`)]));
+  await machine.settle();
+  expect(machine.link.writes.length - before).toBe(2);
+  expect(sentPaths(machine).slice(xids.length)).toEqual(xids.map((xid) => `/${xid}`));
+});

@@ -251,6 +251,7 @@ export class ZooKeeper implements AsyncDisposable {
       handler: {
         onState: (state) => this.#onState(state),
         onConnectionFailure: (address, error) => this.#onConnectionFailure(hostName(address), error),
+        hasBacklog: () => this.#deliveries.hasBacklog,
         onEvent: (event) => this.#watcherCalls.onEvent(event),
         watchesToRestore: (relativeZxid) => {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
@@ -412,12 +413,11 @@ export class ZooKeeper implements AsyncDisposable {
     const onRefused = (code: number) => {
       throw createRefusal(code, { path, chroot: this.#chroot });
     };
-    const outcome = { path, options, onOk, onRefused };
     if (create.type === OpCode.createTTL) {
-      return this.#call({ operation: operations.createTTL, request: create.request, ...outcome });
+      return this.#call({ operation: operations.createTTL, request: create.request, path, options, onOk, onRefused });
     }
     const operation = create.type === OpCode.createContainer ? operations.createContainer : operations.create2;
-    return this.#call({ operation, request: create.request, ...outcome });
+    return this.#call({ operation, request: create.request, path, options, onOk, onRefused });
   }
 
   /** Deletes a znode without children. */
@@ -698,11 +698,22 @@ export class ZooKeeper implements AsyncDisposable {
     checkWatcher(plan.options.watcher);
     const { path } = plan.request;
     this.#watching.set(path, (this.#watching.get(path) ?? 0) + 1);
-    return this.#call(plan).finally(() => {
+    const onSettled = (): void => {
       const left = (this.#watching.get(path) ?? 0) - 1;
       if (left > 0) this.#watching.set(path, left);
       else this.#watching.delete(path);
-    });
+    };
+    // `finally` would create two more promises.
+    return this.#call(plan).then(
+      (result) => {
+        onSettled();
+        return result;
+      },
+      (error: unknown) => {
+        onSettled();
+        throw error;
+      },
+    );
   }
 
   async #forgetOnServer(path: string, type: WatcherType, options: CallOptions): Promise<void> {
