@@ -152,8 +152,12 @@ const silentSignals = new WeakMap<Clock, AbortSignal>();
 
 /** A signal that never fires. Waits without a limit share it, because signals are expensive to create. */
 function silentSignalOf(clock: Clock): AbortSignal {
-  const signal = silentSignals.get(clock) ?? new AbortController().signal;
+  const known = silentSignals.get(clock);
+  if (known !== undefined) return known;
+  const { signal } = new AbortController();
   silentSignals.set(clock, signal);
+  // Otherwise each wait would add and remove the signal's event listener.
+  onAbort(signal, () => undefined);
   return signal;
 }
 

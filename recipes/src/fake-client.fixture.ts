@@ -224,8 +224,9 @@ export class FakeClient {
   async whenClosed(): Promise<void> {}
 
   create(): FakeCreateBuilder;
-  create(path: string, options: { data: string }): Promise<unknown>;
-  create(path?: string, { data = '' } = {}): FakeCreateBuilder | Promise<unknown> {
+  create(path: string, options: { data: string; protect?: boolean }): Promise<unknown>;
+  create(path?: string, { data = 'default', protect = false } = {}): FakeCreateBuilder | Promise<unknown> {
+    if (path !== undefined && protect) return this.create().withProtection().forPath(path, data);
     if (path !== undefined) return this.#execute('create', path, () => this.#servers.create(path, data));
     return new FakeCreateBuilder((path, data = 'default', { mode, isProtected }) => {
       const prefix = isProtected ? '_c_00000000-0000-4000-8000-000000000000-' : '';

@@ -33,17 +33,26 @@ async function consume(workers: number, jobs: number, options: OnMessageOptions)
   return { requests: requests.length / jobs, shares: got.map(({ length }) => length / jobs), locksMax };
 }
 
+it('a free lock takes four requests', async () => {
+  const run = await connected();
+  await run.perform(() => run.client.create('/lock'));
+  const mutex = new InterProcessMutex(run.client, '/lock');
+  const requests = countRequests();
+  await run.perform(async () => (await mutex.acquire()).release());
+  expect(requests).toHaveLength(4);
+});
+
 it('a worker acknowledges a job and locks the next in one transaction, and keeps to its prefetch', async () => {
   const { requests, locksMax } = await consume(1, 100, {});
   expect(requests).toBeLessThan(3.1);
   expect(locksMax).toBe(1);
 });
 
-it.each(['at-least-once', 'at-most-once'] as const)(
-  'ten times as many workers need at most a fifth more requests per job, %s',
-  async (delivery) => {
-    const few = await consume(2, 100, { delivery });
-    expect((await consume(20, 1000, { delivery })).requests).toBeLessThan(1.2 * few.requests);
+it.each<OnMessageOptions>([{ delivery: 'at-least-once' }, { delivery: 'at-most-once' }, { prefetch: 8 }])(
+  'ten times as many workers need at most a fifth more requests per job, %o',
+  async (options) => {
+    const few = await consume(2, 100, options);
+    expect((await consume(20, 1000, options)).requests).toBeLessThan(1.2 * few.requests);
   },
 );
 

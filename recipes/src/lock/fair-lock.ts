@@ -70,18 +70,25 @@ interface FairLockOptions extends LockOptions, PlainNameOption {
   readonly placeFor?: (options: LockAcquireOptions) => Promise<OwnedZnode> | undefined;
 }
 
-interface LockGrant {
+class LockGrant {
   readonly znode: OwnedZnode;
   readonly lock: FairLock;
   readonly log: OwnershipLog | undefined;
+
+  constructor(znode: OwnedZnode, lock: FairLock, log: OwnershipLog | undefined) {
+    this.znode = znode;
+    this.lock = lock;
+    this.log = log;
+  }
 }
 
-/** The grants of all locks, by handle. */
-const grants = new WeakMap<Ownership, LockGrant>();
+/** Undefined unless `held` is the handle of a lock. */
+const grantOf = (held: Ownership | undefined): LockGrant | undefined =>
+  held?.origin instanceof LockGrant ? held.origin : undefined;
 
 /** Returns the lock that the holder of `held` may re-enter. */
 export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
-  const lock = held && grants.get(held)?.lock;
+  const lock = grantOf(held)?.lock;
   return held === undefined || lock === undefined ? [] : [{ lock, held }];
 }
 
@@ -90,13 +97,13 @@ export class FairLock implements InterProcessLock<Ownership> {
   readonly #client: CuratorFramework;
   readonly #options: FairLockOptions;
   readonly #recipe: GrantingRecipe | undefined;
-  readonly #events: EventSource<LockEvents>;
+  /** Created on first use, because programs may create a lock object per call. */
+  #events: EventSource<LockEvents> | undefined;
   /** The handles that have not ended. */
   readonly #held = new Set<Ownership>();
 
   constructor(client: CuratorFramework, path: string, options: FairLockOptions) {
     checkRecipe(client, path);
-    this.#events = eventsOf(client, ['revoke']);
     this.path = path;
     this.#client = client;
     this.#options = options;
@@ -116,7 +123,7 @@ export class FairLock implements InterProcessLock<Ownership> {
    * Returns a function that removes the listener.
    */
   on<Name extends keyof LockEvents>(name: Name, listener: (...args: LockEvents[Name]) => void): () => void {
-    return this.#events.on(name, listener);
+    return this.#openEvents().on(name, listener);
   }
 
   /**
@@ -160,7 +167,7 @@ export class FairLock implements InterProcessLock<Ownership> {
   /** Returns the caller's ownership of this lock, from `owner` or from the enclosing `using`. */
   holdOf(owner: Ownership | undefined): Ownership | undefined {
     if (owner === undefined) return heldInScope(this, (other) => other instanceof FairLock && other.#admitsTo(this));
-    const grant = grants.get(owner);
+    const grant = grantOf(owner);
     if (grant === undefined) return undefined;
     return grant.lock.#admitsTo(this) ? owner : undefined;
   }
@@ -185,9 +192,7 @@ export class FairLock implements InterProcessLock<Ownership> {
     const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
     return waitForLock(
       { client, path: this.path, recipe: this.#recipe, signal, timeoutMs, undo, findFirst: () => this.#findFirst() },
-      async (signal) =>
-        (await this.#enter({ owner, signal }, askedAt)) ??
-        this.#stand((contender) => contender[method]({ signal }), askedAt),
+      (signal) => this.#enter({ owner, signal }, askedAt) ?? this.#stand(method, signal, askedAt),
     );
   }
 
@@ -197,49 +202,50 @@ export class FairLock implements InterProcessLock<Ownership> {
   }
 
   /** Grants the lock to a caller that owns it already. Undefined for other callers. */
-  async #enter(options: LockAcquireOptions, askedAt: number): Promise<Ownership | undefined> {
+  #enter(options: LockAcquireOptions, askedAt: number): Promise<Ownership> | undefined {
     const own = this.holdOf(options.owner);
-    const grant = own && grants.get(own);
+    const grant = grantOf(own);
     if (own !== undefined && grant !== undefined) {
       own.signal.throwIfAborted();
       const again = grant.znode.share();
       grant.log?.addHandle(again);
-      return this.#note(again, { ...grant, lock: this });
+      return Promise.resolve(this.#note(again, new LockGrant(grant.znode, this, grant.log)));
     }
-    const place = await this.#options.placeFor?.(options);
-    if (place !== undefined) {
-      const granted = place.grant();
-      if (granted !== undefined) return this.#noteWon(place, granted, askedAt);
-      await place.delete().catch(this.#report);
-      throw new OwnershipLostError(place.path, 'LOST');
-    }
+    const placing = this.#options.placeFor?.(options);
+    if (placing !== undefined) return placing.then((place) => this.#grantAtOnce(place, askedAt));
     if (options.owner === undefined) return undefined;
     throw new RecipeStateError(`${options.owner.path} is not an owner of the lock at ${this.path}`, {
       path: this.path,
     });
   }
 
-  async #stand<Granted extends Ownership | undefined>(
-    acquire: (contender: Contender) => Promise<Granted>,
-    askedAt: number,
-  ): Promise<Granted> {
+  async #grantAtOnce(place: OwnedZnode, askedAt: number): Promise<Ownership> {
+    const granted = place.grant();
+    if (granted !== undefined) return this.#noteWon(place, granted, askedAt);
+    await place.delete().catch(this.#report);
+    throw new OwnershipLostError(place.path, 'LOST');
+  }
+
+  async #stand(method: 'acquire' | 'tryAcquire', signal: AbortSignal, askedAt: number): Promise<Ownership | undefined> {
+    // The caller may still add a `revoke` listener or abort in this tick.
+    await undefined;
     let isRevoked = false;
     let granted: Ownership | undefined;
     const tellIfRevoked = () => {
-      if (isRevoked && granted !== undefined) this.#events.emit('revoke', granted);
+      if (isRevoked && granted !== undefined) this.#events?.emit('revoke', granted);
     };
     const contender = new Contender(this.#client, this.path, {
       lineName: this.#options.lineName,
       plainName: this.#options.plainName,
       id: '',
-      data: this.#options.data ?? (this.#events.has('revoke') ? '' : this.#client.lockData),
+      data: this.#options.data ?? (this.#events?.has('revoke') ? '' : this.#client.lockData),
       report: this.#report,
       onData: (data) => {
         isRevoked = isRevocation(data);
         tellIfRevoked();
       },
     });
-    const ownership = await acquire(contender);
+    const ownership = await contender[method]({ signal });
     if (ownership !== undefined && contender.znode !== undefined) {
       granted = this.#noteWon(contender.znode, ownership, askedAt);
       tellIfRevoked();
@@ -250,17 +256,22 @@ export class FairLock implements InterProcessLock<Ownership> {
   #noteWon(znode: OwnedZnode, held: Ownership, askedAt: number): Ownership {
     const recipe = this.#recipe;
     const log = recipe && OwnershipLog.start(this.#client, held, { recipe, askedAt });
-    return this.#note(held, { znode, lock: this, log });
+    return this.#note(held, new LockGrant(znode, this, log));
   }
 
   #note(held: Ownership, grant: LockGrant): Ownership {
-    grants.set(held, grant);
+    held.origin = grant;
     if (held.isHeld()) this.#held.add(held);
     held.onEnd(() => this.#held.delete(held));
     return held;
   }
 
-  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
+  #openEvents(): EventSource<LockEvents> {
+    this.#events ??= eventsOf(this.#client, ['revoke']);
+    return this.#events;
+  }
+
+  readonly #report = (error: unknown): void => emitError(this.#openEvents(), this.#client, error);
 }
 
 /** The former name, which programs may still import. */

@@ -19,8 +19,10 @@ export function waitForLock<Grant>(
   options: LockWait<Grant>,
   wait: (signal: AbortSignal) => Promise<Grant>,
 ): Promise<Grant> {
-  const { recipe, signal } = options;
+  const { recipe, signal, timeoutMs } = options;
   if (recipe === undefined) return withinTime(options, wait);
+  if (signal === undefined && timeoutMs === undefined)
+    return traceWait(recipe, signal, () => withinTime(options, wait));
   return traceWait(recipe, signal, () => withinTime(options, (limit) => nameFirstOnTimeout(options, limit, wait)));
 }
 

@@ -24,7 +24,12 @@ export class InterProcessMutex extends FairLock {
   constructor(client: CuratorFramework, path: string, options: MutexOptions = {}) {
     checkOptions('new InterProcessMutex(client, path, options)', options, OPTIONS);
     checkPlainName(options.plainName);
-    super(client, path, { ...options, lineName: 'lock-', recipe: 'InterProcessMutex' });
+    super(client, path, {
+      data: options.data,
+      plainName: options.plainName,
+      lineName: 'lock-',
+      recipe: 'InterProcessMutex',
+    });
   }
 }
 

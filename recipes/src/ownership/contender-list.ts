@@ -48,6 +48,8 @@ export interface Ahead {
 const NAMES_FOR_A_REQUEST = 3;
 /** Keeps the request that checks several contenders far below the servers' size limit. */
 const CHECKED_NAMES_MAX = 256;
+/** A single contender checks only once, so it would not learn in time whether one request can check several names. */
+const CHECKED_NAMES_ALONE_MAX = 2;
 /** Each call of {@link ContenderList.offerLeases} may cost this many listed names, on average. */
 const NAMES_FOR_A_CALL = 10;
 
@@ -68,7 +70,7 @@ export class ContenderList {
   /** In the order in which they have joined. */
   readonly #waiting: Waiter[] = [];
   /** Our contenders that joined through this list, except those that have left or may have downgraded. */
-  #ours = new Map<string, Waiter>();
+  readonly #ours = new Map<string, Waiter>();
   #list: KnownList | undefined;
   #listing: Promise<KnownList> | undefined;
   /** The calls of {@link offerLeases} since it last listed the line. */
@@ -203,7 +205,7 @@ export class ContenderList {
     this.#listing = undefined;
   }
 
-  /** Reads the list from the server. */
+  /** Reads the list from the server. A caller that no longer needs it may ignore a rejection. */
   list(): Promise<KnownList> {
     const listing = this.#read();
     this.#listing = listing;
@@ -220,7 +222,7 @@ export class ContenderList {
   async #read(): Promise<KnownList> {
     const names = await childrenOf(this.#client, this.#path);
     const list = new KnownList(lineUp(names, 'lock-', this.#plainName));
-    this.#ours = new Map([...this.#ours].filter(([name, { isWaiting }]) => isWaiting || list.has(name)));
+    for (const { name, isWaiting } of this.#ours.values()) if (!isWaiting && !list.has(name)) this.#ours.delete(name);
     return list;
   }
 
@@ -236,8 +238,10 @@ export class ContenderList {
   /** Checks whether the waiter's known predecessors still exist: by name or with a new list, whichever is shorter. */
   async #lookForOthers(waiter: Waiter, list: KnownList, signal: AbortSignal): Promise<void> {
     const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
-    // A single contender checks only once, so it would not learn in time whether one request can check several names.
-    const others = list.allInWayOf(waiter, Math.min(worthAList, this.#isShared ? CHECKED_NAMES_MAX : 2));
+    const others = list.allInWayOf(
+      waiter,
+      Math.min(worthAList, this.#isShared ? CHECKED_NAMES_MAX : CHECKED_NAMES_ALONE_MAX),
+    );
     if (others === undefined) return this.forget();
     for (const name of await this.#missing.among(others, signal)) this.#noteGone(name);
   }
@@ -253,20 +257,23 @@ export class KnownList {
   readonly #places = new Map<string, number>();
   /** For each contender, the index of the nearest earlier one that is not a reader, or -1. */
   readonly #beforeReader: number[] = [];
-  readonly #gone = new Set<string>();
+  /** By index. */
+  readonly #isGone: boolean[] = [];
   /** All contenders before this index have left. */
   #front = 0;
 
   constructor({ names, strangers }: Line) {
     this.names = names;
     this.strangers = strangers;
-    const lineNames = names.map(lineNameOf);
-    this.kinds = new Set([...new Set(lineNames)].map((lineName) => kindOf[lineName]));
+    const kinds = new Set<string>();
+    this.kinds = kinds;
     let nearest = -1;
     names.forEach((name, place) => {
+      const lineName = lineNameOf(name);
+      kinds.add(kindOf[lineName]);
       this.#places.set(name, place);
       this.#beforeReader.push(nearest);
-      if (lineNames[place] !== '__READ__') nearest = place;
+      if (lineName !== '__READ__') nearest = place;
     });
   }
 
@@ -275,7 +282,8 @@ export class KnownList {
   }
 
   noteGone(name: string): void {
-    this.#gone.add(name);
+    const place = this.#places.get(name);
+    if (place !== undefined) this.#isGone[place] = true;
   }
 
   /** Records that a waiter has been granted. */
@@ -287,7 +295,7 @@ export class KnownList {
   /** Whether `name` blocks the waiter, and is not known to be gone. */
   isInWay(name: string, waiter: Waiter): boolean {
     const [place, own] = [this.#places.get(name), this.#places.get(waiter.name)];
-    if (place === undefined || own === undefined || this.#gone.has(name)) return false;
+    if (place === undefined || own === undefined || this.#isGone[place]) return false;
     return this.#front <= place && place < own && !(waiter.lineName === '__READ__' && lineNameOf(name) === '__READ__');
   }
 
@@ -295,7 +303,7 @@ export class KnownList {
   *fromFront(): Generator<string, void> {
     for (let place = this.#front; place < this.names.length; place++) {
       const name = this.names[place];
-      if (name !== undefined && !this.#gone.has(name)) yield name;
+      if (name !== undefined && !this.#isGone[place]) yield name;
     }
   }
 
@@ -315,7 +323,7 @@ export class KnownList {
     const before = (place: number) => (lineName === '__READ__' ? (this.#beforeReader[place] ?? -1) : place - 1);
     for (let place = before(this.#places.get(name) ?? 0); place >= this.#front; place = before(place)) {
       const other = this.names[place];
-      if (other !== undefined && !this.#gone.has(other)) yield other;
+      if (other !== undefined && !this.#isGone[place]) yield other;
     }
   }
 }

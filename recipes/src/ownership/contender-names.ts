@@ -53,6 +53,7 @@ export function isBefore(one: string, other: string): boolean {
 
 /** Returns the prefix of a contender's name, after `_c_<uuid>-`. */
 export function lineNameOf(name: string): LineName {
+  if (name.endsWith('lock-', name.length - 10) && anySequential.test(name)) return 'lock-';
   if (/__READ__-?[0-9]+$/i.test(name)) return '__READ__';
   if (/__WRIT__-?[0-9]+$/i.test(name)) return '__WRIT__';
   return /latch-[0-9-]+$/i.test(name) ? 'latch-' : 'lock-';

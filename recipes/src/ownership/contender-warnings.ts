@@ -36,15 +36,15 @@ export class ContenderWarnings {
   checkList({ strangers: children, kinds }: KnownList): void {
     const strangers = children.filter((name) => !SEMAPHORE_FOLDERS.includes(name));
     reportUnknownChildren(this.#own.report, UnknownContenderError, this.#path, strangers);
-    // A plain name says nothing about its kind.
-    if (this.#own.plainName === undefined) this.#warnOfKinds(new Set([kindOf[this.#own.lineName], ...kinds]));
+    // The list includes our own kind. A plain name says nothing about its kind.
+    if (this.#own.plainName === undefined) this.#warnOfKinds(kinds);
   }
 
   /** Checks the contender that ours waits for. */
   checkAhead(name: string, data: Uint8Array): void {
     if (this.#own.plainName === undefined && !name.startsWith('_c_')) this.#warnOfOlderProgram(name);
     // Only the data distinguish a semaphore mutex from a mutex.
-    const isOfSemaphore = Buffer.from(SEMAPHORE_MUTEX).equals(data);
+    const isOfSemaphore = data.length === SEMAPHORE_MUTEX.length && Buffer.from(SEMAPHORE_MUTEX).equals(data);
     if (isOfSemaphore === (this.#own.data === SEMAPHORE_MUTEX)) return;
     const other = isOfSemaphore ? this.#own.lineName : lineNameOf(name);
     this.#warnOfKinds(new Set([kindOf[other], 'a semaphore mutex']));

@@ -122,27 +122,12 @@ export class Contender {
    * created within the client's retry policy. Our znode has then been deleted, or will be as soon as a server is there.
    */
   acquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership> {
-    return this.#awake(signal, async (view) => {
-      for (;;) {
-        const look = await this.#nextLook(view, signal);
-        if (look.kind === 'granted') return look.ownership;
-        if (look.kind === 'behind') await this.#waitBehind(look, signal);
-        else if (look.kind === 'nothing') await this.#wakeUp.sleep(look);
-      }
-    });
+    return this.#contend(signal, { waits: true });
   }
 
   /** Like {@link acquire}, but leaves and resolves to undefined instead of waiting for a holder or a connection. */
   tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
-    return this.#awake(signal, async (view) => {
-      for (;;) {
-        const look = await this.#nextLook(view, signal);
-        if (look.kind === 'granted') return look.ownership;
-        if (look.kind === 'again') continue;
-        await this.leave();
-        return undefined;
-      }
-    });
+    return this.#contend(signal, { waits: false });
   }
 
   /**
@@ -176,8 +161,10 @@ export class Contender {
       .catch(() => undefined);
   }
 
-  /** Runs `acquire` with wake-ups for state changes and the signal. Leaves the line if it fails. */
-  async #awake<T>(signal: AbortSignal, acquire: (view: ContenderList) => Promise<T>): Promise<T> {
+  /** Checks the line after each wake-up, until our turn. Leaves the line if it fails, or if it must not wait. */
+  #contend(signal: AbortSignal, options: { readonly waits: true }): Promise<Ownership>;
+  #contend(signal: AbortSignal, options: { readonly waits: false }): Promise<Ownership | undefined>;
+  async #contend(signal: AbortSignal, { waits }: { readonly waits: boolean }): Promise<Ownership | undefined> {
     const stop = [
       this.#client.on('state', this.#readAgain),
       this.#client.on('lifecycle', this.#readAgain),
@@ -187,7 +174,19 @@ export class Contender {
     this.#view = view;
     if (this.#znode !== undefined) this.#waiter = this.#toWaiter(this.#znode);
     try {
-      return await acquire(view);
+      for (;;) {
+        // Any event from here on ends the next sleep.
+        this.#wakeUp.clear();
+        signal.throwIfAborted();
+        const look = await this.#look(view, signal);
+        signal.throwIfAborted();
+        if (look.kind === 'granted') return look.ownership;
+        if (look.kind === 'again') continue;
+        if (!waits) break;
+        await (look.kind === 'behind' ? this.#waitBehind(look, signal) : this.#wakeUp.sleep(look));
+      }
+      await this.leave();
+      return undefined;
     } catch (error) {
       // The caller must see the first error, not one from the cleanup.
       await this.leave().catch(this.#options.report);
@@ -200,15 +199,6 @@ export class Contender {
     }
   }
 
-  async #nextLook(view: ContenderList, signal: AbortSignal): Promise<Look> {
-    // Any event from here on ends the next sleep.
-    this.#wakeUp.clear();
-    signal.throwIfAborted();
-    const look = this.#isOnline() ? await this.#look(view, signal) : { kind: 'nothing' as const };
-    signal.throwIfAborted();
-    return look;
-  }
-
   #isOnline(): boolean {
     const { lifecycle, connected, state } = this.#client;
     if (lifecycle === 'STOPPED')
@@ -217,6 +207,7 @@ export class Contender {
   }
 
   async #look(view: ContenderList, signal: AbortSignal): Promise<Look> {
+    if (!this.#isOnline()) return { kind: 'nothing' };
     try {
       return this.#waiter === undefined
         ? await this.#join(view, signal)
@@ -240,8 +231,6 @@ export class Contender {
     const creating = this.#create(signal);
     // A create under a plain name is sent later, so the list would not show it.
     const listing = view.isForOne && plainName === undefined ? view.list() : undefined;
-    // If the create fails, the list and its error do not matter.
-    listing?.catch(() => undefined);
     const znode = new OwnedZnode(this.#client, await creating, { id, onData });
     this.#znode = znode;
     const list = await listing;
@@ -250,21 +239,21 @@ export class Contender {
     view.join(waiter);
     if (waiter.behind !== undefined) return this.#conclude(znode, waiter.behind);
     // A list that shows the new znode also confirms that it exists.
-    return this.#lookFrom(waiter, { view, signal, isSeen: list?.has(waiter.name) ?? false });
+    return await this.#lookFrom(waiter, { view, signal, isSeen: list?.has(waiter.name) ?? false });
   }
 
   #create(signal: AbortSignal): Promise<CreatedZnode> {
     const { lineName, plainName, data, report } = this.#options;
     const path = this.#path;
     if (plainName !== undefined) return joinUnderPlainName(this.#client, { path, plainName, data, signal, report });
-    return this.#client
-      .create()
-      .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
-      .creatingParentContainersIfNeeded()
-      .withProtection()
-      .withSignal(signal)
-      .storingStat()
-      .forPath(joinPath(path, lineName), data);
+    return this.#client.create(joinPath(path, lineName), {
+      mode: CreateMode.EPHEMERAL_SEQUENTIAL,
+      data,
+      containers: true,
+      protect: true,
+      storingStat: true,
+      signal,
+    });
   }
 
   async #lookFrom(waiter: PresentWaiter, { view, signal, isSeen }: LookOptions): Promise<Look> {

@@ -3,8 +3,8 @@
  *
  * What must always hold:
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
- * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. There is
- *   one watch at a time. A waiter sets it in advance (`confirm`).
+ * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership.
+ *   There is one watch at a time. A waiter may set it in advance (`confirm`).
  * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
  *   deletion cannot hit another client's znode.
  */
@@ -14,6 +14,7 @@ import {
   type CuratorFramework,
   EventType,
   hasCode,
+  onAbort,
   type SessionId,
   type WatchedEvent,
   type ZnodeData,
@@ -108,9 +109,11 @@ export class OwnedZnode {
 
   /**
    * Returns a new handle, and ends earlier ones. The caller must have just confirmed the znode: by {@link confirm}, by
-   * a list, or by an event while it {@link isWatched}. A missing watch is requested now, and the handle ends if the
-   * znode is gone. Returns undefined if the znode was abandoned or belongs to an earlier session, whose znodes the
-   * server may still show (CURATOR-604, 696). The handle has already ended if the connection broke meanwhile.
+   * a list, or by an event while it {@link isWatched}. A missing watch is requested now, and the handle ends
+   * if the znode is gone.
+   *
+   * Returns undefined if the znode was abandoned or belongs to an earlier session, whose znodes the server may still
+   * show (CURATOR-604, 696). The handle has already ended if the connection broke meanwhile.
    */
   grant(): Ownership | undefined {
     this.#endGrant();
@@ -146,9 +149,7 @@ export class OwnedZnode {
       sessionId: this.sessionId,
       id: this.#id,
       // A handle of an earlier grant must not delete the znode, which now belongs to the current handles.
-      release: async () => {
-        if (this.#handles.delete(handle) && this.#handles.size === 0) await this.delete();
-      },
+      release: () => (this.#handles.delete(handle) && this.#handles.size === 0 ? this.delete() : Promise.resolve()),
     });
     this.#handles.add(handle);
     if (this.#base !== undefined) bases.set(handle, this.#base);
@@ -161,6 +162,7 @@ export class OwnedZnode {
   }
 
   #endGrant(): void {
+    if (this.#handles.size === 0) return;
     this.#end('RELEASED');
     this.#handles.clear();
   }
@@ -169,9 +171,10 @@ export class OwnedZnode {
     return [...this.#handles].some((handle) => handle.isHeld());
   }
 
-  async #delete(): Promise<void> {
+  #delete(): Promise<void> {
     this.#endGrant();
-    await Promise.all([deleteNowOrLater(this.#client, this.path), this.#base?.release()]);
+    const deletion = deleteNowOrLater(this.#client, this.path);
+    return this.#base === undefined ? deletion : Promise.all([deletion, this.#base.release()]).then(() => undefined);
   }
 
   /** Undefined if there is no such znode. */
@@ -216,6 +219,15 @@ export class OwnedZnode {
 /** A client's deletions share one signal until it fires, because signals are expensive to create. */
 const outages = new WeakMap<CuratorFramework, AbortController>();
 
+function nextOutageOf(client: CuratorFramework): AbortController {
+  const known = outages.get(client);
+  if (known !== undefined) return known;
+  const outage = new AbortController();
+  outages.set(client, outage);
+  onAbort(outage.signal, () => outages.delete(client));
+  return outage;
+}
+
 /**
  * Deletes a znode whose name only we use. While disconnected, resolves at once and deletes it after the reconnect.
  * Rejects only with server errors.
@@ -224,9 +236,7 @@ export async function deleteNowOrLater(client: CuratorFramework, path: string): 
   // A closed client has closed its session, and the server has deleted its ephemerals with it.
   if (client.lifecycle === 'STOPPED') return;
   // Do not make the caller wait through an outage: the client finishes the deletion in the background.
-  const last = outages.get(client);
-  const offline = last?.signal.aborted === false ? last : new AbortController();
-  outages.set(client, offline);
+  const offline = nextOutageOf(client);
   const onState = () => {
     if (!canWrite(client)) offline.abort(new ConnectionLossError('not connected: the znode is deleted later'));
   };

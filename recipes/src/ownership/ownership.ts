@@ -23,11 +23,11 @@ import {
   type MultiResult,
   type SessionId,
   shareClasses,
-  type Timer,
   type TransactionOp,
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { LeaseWatch } from './lease-watch.ts';
 
 /**
  * Why an ownership ended:
@@ -113,8 +113,8 @@ export class Ownership implements AsyncDisposable {
   #controller: AbortController | undefined;
   readonly #endListeners: ((reason: OwnershipLostReason) => void)[] = [];
   readonly #deleteZnode: () => Promise<void>;
-  readonly #subscriptions: readonly (() => void)[];
-  #leaseTimer: Timer | undefined;
+  readonly #stopWatching: (() => void) | undefined;
+  #origin: unknown;
   #endReason: OwnershipLostReason | undefined;
   #released: Promise<void> | undefined;
 
@@ -141,11 +141,8 @@ export class Ownership implements AsyncDisposable {
     this.id = id;
     this.#deleteZnode = release;
     Object.defineProperty(this, 'signal', Ownership.#signalProperty);
-    this.#subscriptions = [
-      client.on('state', () => this.#endIfInDoubt()),
-      client.on('lifecycle', () => this.#endIfInDoubt()),
-    ];
-    this.#watchLease();
+    this.#endIfInDoubt();
+    if (this.#endReason === undefined) this.#stopWatching = LeaseWatch.of(client).add(() => this.#endIfInDoubt());
   }
 
   /**
@@ -215,8 +212,7 @@ export class Ownership implements AsyncDisposable {
     if (this.#endReason !== undefined) return;
     // Set this first: the signal's listeners must see the end, and must not re-enter this method.
     this.#endReason = reason;
-    this.#leaseTimer?.cancel();
-    for (const unsubscribe of this.#subscriptions) unsubscribe();
+    this.#stopWatching?.();
     try {
       for (const listener of this.#endListeners.splice(0)) listener(reason);
     } finally {
@@ -228,6 +224,15 @@ export class Ownership implements AsyncDisposable {
   onEnd(listener: (reason: OwnershipLostReason) => void): void {
     if (this.#endReason === undefined) this.#endListeners.push(listener);
     else listener(this.#endReason);
+  }
+
+  /** For recipes: their record of this grant. In a `WeakMap`, it would survive until a full garbage collection. */
+  get origin(): unknown {
+    return this.#origin;
+  }
+
+  set origin(origin: unknown) {
+    this.#origin = origin;
   }
 
   #fireIfEnded(): void {
@@ -249,14 +254,6 @@ export class Ownership implements AsyncDisposable {
     if (state === undefined || this.#client.isErrorState(state)) return 'SUSPENDED';
     if (sessionId !== this.sessionId) return 'LOST';
     return clock.now() < leaseEnd ? undefined : 'LEASE_ENDED';
-  }
-
-  /** Every reply extends the lease, so check again when the currently known end arrives. */
-  #watchLease(): void {
-    this.#endIfInDoubt();
-    if (this.#endReason !== undefined) return;
-    const { leaseEnd, clock } = this.#client;
-    this.#leaseTimer = clock.after(leaseEnd - clock.now(), () => this.#watchLease());
   }
 }
 

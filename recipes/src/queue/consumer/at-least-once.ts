@@ -88,9 +88,9 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
         client.getData(itemPath),
       ]);
     let reads: ReturnType<typeof read> | undefined;
-    const ops = [
-      client.op.check(itemPath),
-      client.op.create(lock.path, { mode: 'EPHEMERAL', data: this.#id, compressed: false }),
+    const ops: TransactionOp[] = [
+      { kind: 'check', path: itemPath },
+      { kind: 'create', path: lock.path, mode: 'EPHEMERAL', data: this.#id, compressed: false },
     ];
     // The reads follow without waiting for the reply, unless a competitor may make them useless.
     const onSent = () => {
@@ -102,6 +102,7 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
     });
     // After a lost reply the lock may be ours.
     const isFutile = () => isSentOnce && view?.isTaken(lock.item.name) === true;
+    if (view?.isLive) this.#batches.widen();
     const [locking] = await Promise.allSettled([this.#batches.transaction(ops, { onSent, isFutile })]);
     stopListening();
     if (locking.status === 'fulfilled' && locking.value === 'dropped') return seenLocked;
@@ -272,7 +273,8 @@ class ItemLock<T> {
 
   settle(settlement: Settlement, { attempts: before, version }: ReadState): Promise<void> {
     const { client, limit } = this.#scope;
-    const { attempts, ...counted } = countAttempt(settlement, { before, limit, now: client.clock.wallTime() });
+    const counted = countAttempt(settlement, { before, limit, now: client.clock.wallTime() });
+    const { attempts } = counted;
     if (attempts.failed === 0) return this.end(storeAgain(this.#scope, this.item, counted));
     const data = encodeItems(counted.requeued, attempts);
     const storing = storeAgain(this.#scope, this.item, { ...counted, requeued: [] });

@@ -280,7 +280,7 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
         return;
       }
       const waitMs = view.waitMsFor(item);
-      // After a collision one attempt goes first: a whole batch would probably collide again.
+      // After a collision attempts go one at a time: a whole batch would probably collide again.
       const isProbing = view.hasJustCollided && this.#pending.some(({ messages }) => messages === undefined);
       if (item === undefined || isProbing) return this.#wakeUp.sleep();
       if (waitMs > 0) return this.#wakeUp.sleep({ timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
@@ -386,10 +386,11 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     const { path, items, held } = taken;
     const hasErrorPath = this.#queue.errorPath !== undefined;
     slot.held = held;
-    // The messages of a deleted znode can be settled independently.
-    const znodes = held === undefined ? items.map((item) => [item]) : [items];
     const settle = (settlement: Settlement) => this.#settle(slot, taken, settlement);
-    slot.messages = znodes.flatMap((items) => new ZnodeInHand({ path, held, settle, items, hasErrorPath }).messages);
+    const toMessages = (items: TakenItem<T>['items']) =>
+      new ZnodeInHand({ path, held, settle, items, hasErrorPath }).messages;
+    // The messages of a deleted znode can be settled independently.
+    slot.messages = held === undefined ? items.flatMap((item) => toMessages([item])) : [...toMessages(items)];
     slot.storeAgain = (count) =>
       items.slice(-count).map(({ payload }) => taken.settle({ requeued: [payload], rejected: [], isUntried: true }));
     if (this.#end !== undefined) return this.#giveBack(slot);
@@ -402,7 +403,8 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
 
   #settle(slot: Slot<T>, { held, settle }: TakenItem<T>, settlement: Settlement): Promise<void> {
     const { view, acknowledged } = slot.session;
-    if (slot.handedOutAt !== undefined) view.onWorked(slot.handedOutAt);
+    const takesBatches = held !== undefined && this.#options.prefetch > 1;
+    if (slot.handedOutAt !== undefined) view.onWorked(slot.handedOutAt, { takesBatches });
     const settling = settle(settlement);
     // A message that is stored again may have to come next.
     if (held?.isHeld() && settlement.requeued.length + settlement.rejected.length === 0) {
@@ -502,8 +504,9 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
     if (held !== undefined) this.#track(held.release());
   }
 
+  /** `work` must not reject. */
   #track(work: Promise<void>): void {
-    const tracked = work.finally(() => {
+    const tracked = work.then(() => {
       this.#work.delete(tracked);
       this.#tellIfOver();
     });

@@ -38,7 +38,7 @@ export interface DeliveryScope<T> {
   /** The consumer has deleted the item. Called before `onLeft`. */
   readonly onDeleted?: (name: string) => void;
   /** What is known of other consumers. It saves requests for items that they get. */
-  readonly view?: Pick<QueueView, 'isContended' | 'isTaken'>;
+  readonly view?: Pick<QueueView, 'isContended' | 'isLive' | 'isTaken'>;
 }
 
 /** An item that this consumer has taken. */

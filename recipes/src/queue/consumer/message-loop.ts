@@ -172,7 +172,8 @@ export class MessageLoop<T> {
     }
     span?.end();
     this.#calls.delete(call);
-    const settling = this.#settle(message, verdict).finally(() => this.#settling.delete(settling));
+    const settling = this.#settle(message, verdict);
+    void settling.then(() => this.#settling.delete(settling));
     this.#settling.add(settling);
     if (verdict === 'requeue' && this.#options.hasLimit) return await settling;
     // The znode is deleted, so a requeued message exists only in memory until it is stored.

@@ -36,6 +36,11 @@ export class TransactionBatches {
     this.#client = client;
   }
 
+  /** Restores the full batch size. For callers whose `isFutile` explains refusals, which makes them cheap. */
+  widen(): void {
+    this.#joined = JOINED_MAX;
+  }
+
   /** Applies the operations, or none. Resolves to `dropped` if they were futile. */
   transaction(ops: readonly TransactionOp[], { onSent, isFutile }: BatchOptions = {}): Promise<'dropped' | undefined> {
     return new Promise((resolve, reject) => {
@@ -57,8 +62,10 @@ export class TransactionBatches {
   /** Never rejects. */
   async #sendJoined(members: readonly Member[]): Promise<void> {
     if (members.length === 0) return;
+    const joined: TransactionOp[] = [];
+    for (const { ops } of members) joined.push(...ops);
     try {
-      await this.#client.transaction(members.flatMap(({ ops }) => ops));
+      await this.#client.transaction(joined);
       if (members.length === this.#joined) this.#joined = Math.min(this.#joined * 2, JOINED_MAX);
     } catch (error) {
       if (members.length > 1 && isZooKeeperError(error) && !isRetryable(error) && error.operationCodes) {

@@ -38,7 +38,7 @@ export function countAttempt(
 ): Settlement & { readonly attempts: Attempts } {
   const { requeued, rejected, isUntried } = settlement;
   if (isUntried) return { ...settlement, attempts: before };
-  if (limit === undefined || requeued.length === 0) return { ...settlement, attempts: NO_ATTEMPTS };
+  if (limit === undefined || requeued.length === 0) return { requeued, rejected, attempts: NO_ATTEMPTS };
   const failed = before.failed + 1;
   if (failed >= limit.maxAttempts) return { requeued: [], rejected: [...rejected, ...requeued], attempts: NO_ATTEMPTS };
   // 2^22 ms are more than an hour.

@@ -84,12 +84,12 @@ export class ZnodeInHand<T> {
     this.#options = options;
     this.messages = items.map(({ value, trace }, index) => ({
       value,
-      ...(trace && { trace }),
       path,
       held,
       ack: () => this.#decide(index, 'ack'),
       requeue: () => this.#decide(index, 'requeue'),
       reject: () => this.#decide(index, 'reject'),
+      ...(trace && { trace }),
     }));
   }
 

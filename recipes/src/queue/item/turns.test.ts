@@ -6,7 +6,7 @@ import { Turns } from './turns.ts';
 function pauseMs({ collisions, gapMs }: { collisions: number; gapMs: number }): number {
   let now = 0;
   // Nothing else of the clock is used.
-  const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 });
+  const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 }, () => 0);
   for (let count = 0; count < collisions; count++) {
     now += 100;
     turns.onCollision(now - 100);
@@ -26,4 +26,34 @@ it('a pause takes a second at most if nobody takes items', () => {
 
 it('a pause beside busy clients lasts for more items after each collision, and ten seconds at most', () => {
   expect([1, 2, 20].map((collisions) => pauseMs({ collisions, gapMs: 10 }))).toEqual([480, 1_920, 10_000]);
+});
+
+/** A client that has had an instant job, and then collides at time 1. */
+function afterCollision({ backlog = 5_000, takesBatches = true }): Turns {
+  const turns = new Turns({ clock: { now: () => 1 } as Clock, random: () => 0.5 }, () => backlog);
+  turns.onWorked(0, { takesBatches });
+  turns.onCollision(0);
+  return turns;
+}
+
+it.each([
+  [{ takesBatches: false }, 32],
+  [{ backlog: 50 }, 32],
+  [{ backlog: 100 }, 132],
+  [{ backlog: 5_000 }, 1_056],
+])('only batches in a long backlog lengthen a turn: %o', (situation, expected) => {
+  const turns = afterCollision(situation);
+  let items = 0;
+  for (; turns.remainingMs() > 0; items++) turns.onTakenByOther();
+  expect(items).toBe(expected);
+});
+
+it('batches resume after two new successes in a long backlog, and after any success in a short one', () => {
+  const waits = (turns: Turns) =>
+    [0, 1, 1].map((startedAt) => {
+      turns.onSuccess(startedAt);
+      return turns.hasJustCollided;
+    });
+  expect(waits(afterCollision({ backlog: 5_000 }))).toEqual([true, true, false]);
+  expect(waits(afterCollision({ backlog: 50 }))).toEqual([false, false, false]);
 });

@@ -6,6 +6,8 @@
  * - The pause stands still while others take items without a break. An attempt would only collide then.
  * - The pause ends when others have had their turn, which is a number of items. That number grows with each collision.
  *   So collisions become rare however many clients there are, and the client with the fewest turns comes next.
+ * - A collision wastes a whole batch. So in a long backlog, a client with batches leaves longer turns once it has had
+ *   a job. Its batches resume after two successes, because the loser of the first item still takes other items.
  * - Pauses cost nothing while the queue is the bottleneck. They do when the jobs are: see `onWorked`.
  *
  * All times are by the monotonic clock.
@@ -27,6 +29,10 @@ const TURN_ATTEMPTS = 2;
 const BREAK_ATTEMPTS = 4;
 /** After its k-th collision, a client leaves about k² times this many items to the others. */
 const TURN_ITEMS = 32;
+/** Batches add the backlog to a turn, up to this many items. Longer turns would share the jobs unevenly. */
+const EXTRA_ITEMS_MAX = 1_024;
+/** In a shorter backlog, an even share matters more than the cost of collisions. */
+const LONG_BACKLOG_ITEMS = 64;
 /** The longest pause, however busy the others are. */
 const PAUSE_MS_MAX = 10_000;
 
@@ -41,11 +47,15 @@ interface Pause {
 export class Turns {
   readonly #client: Pick<CuratorFramework, 'clock' | 'random'>;
   readonly #backoff: Backoff;
+  readonly #countFree: () => number;
   /** The longest of the recent collisions. Some end at a read, long before the competitor's write would. */
   #attemptMs = 1;
   /** How many more collisions cause no pause. */
   #eagerAttempts = 0;
   #hasLongJobs = false;
+  #takesBatches = false;
+  /** How many more attempts must succeed before the next batch. */
+  #successesDue = 0;
   /** The collisions that caused a pause, since the client was last idle or had a long job. */
   #collisions = 0;
   /** Successes one after the other since the last pause. */
@@ -56,9 +66,16 @@ export class Turns {
   #widenedAt = Number.NEGATIVE_INFINITY;
   #changedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(client: Pick<CuratorFramework, 'clock' | 'random'>) {
+  /** @param countFree returns the number of free items in the queue */
+  constructor(client: Pick<CuratorFramework, 'clock' | 'random'>, countFree: () => number) {
+    this.#countFree = countFree;
     this.#client = client;
     this.#backoff = new Backoff(client, WIDENING);
+  }
+
+  /** Whether a batch would probably collide. */
+  get hasJustCollided(): boolean {
+    return this.#successesDue > 0;
   }
 
   /** How long the next attempt has to wait. Ask again after that time, and after {@link onTakenByOther}. */
@@ -67,7 +84,8 @@ export class Turns {
     const { clock, random } = this.#client;
     const now = clock.now();
     if (this.#pause === 'due') {
-      const itemsLeft = TURN_ITEMS * Math.max(this.#collisions, 1) ** 2 * (0.5 + random());
+      const extraItems = this.#takesBatches && this.#isCautious ? Math.min(this.#countFree(), EXTRA_ITEMS_MAX) : 0;
+      const itemsLeft = (TURN_ITEMS * Math.max(this.#collisions, 1) ** 2 + extraItems) * (0.5 + random());
       this.#pause = { startedAt: now, takenAt: now, endsAt: now + this.#backoff.drawPauseMs(), itemsLeft };
     }
     if (now < this.#pause.endsAt) return Math.ceil(this.#pause.endsAt - now);
@@ -100,7 +118,8 @@ export class Turns {
    * The client has finished a job. A pause would waste a worker whose jobs take longer than attempts, so it may
    * compete without pauses for about as long as it has worked.
    */
-  onWorked(jobMs: number): void {
+  onWorked(jobMs: number, { takesBatches }: { readonly takesBatches: boolean }): void {
+    this.#takesBatches = takesBatches;
     this.#eagerAttempts = Math.min(Math.floor(jobMs / this.#attemptMs), EAGER_ATTEMPTS_MAX);
     this.#hasLongJobs = this.#eagerAttempts > 1;
     if (!this.#hasLongJobs) return;
@@ -109,6 +128,7 @@ export class Turns {
   }
 
   onCollision(startedAt: number): void {
+    this.#successesDue = this.#isCautious ? 2 : 1;
     if (startedAt < this.#widenedAt) return;
     const now = this.#client.clock.now();
     this.#attemptMs = Math.max(now - startedAt, this.#attemptMs * ATTEMPT_DECAY, 1);
@@ -130,10 +150,17 @@ export class Turns {
   }
 
   onSuccess(startedAt: number): void {
+    // The rest of a batch that has collided says nothing about the competitor.
+    if (!this.#isCautious || startedAt >= this.#widenedAt) this.#successesDue = Math.max(this.#successesDue - 1, 0);
     if (startedAt < this.#changedAt) return;
     this.#successes++;
     this.#backoff.onSuccess();
     this.#changedAt = this.#client.clock.now();
+  }
+
+  /** Workers with long jobs collide often, and caution would leave them idle. */
+  get #isCautious(): boolean {
+    return !this.#hasLongJobs && this.#countFree() >= LONG_BACKLOG_ITEMS;
   }
 
   #shorten(): void {

@@ -65,7 +65,6 @@ export class QueueView {
   #outages = 0;
   #isOutdated = true;
   #isContended = false;
-  #hasJustCollided = false;
   #needsEveryChange = false;
   #refreshing: Promise<void> | undefined;
   /** Events that arrived while a list was under way. The list may be older than they are. */
@@ -74,7 +73,7 @@ export class QueueView {
   private constructor(client: CuratorFramework, queue: ViewedQueue) {
     this.#client = client;
     this.#queue = queue;
-    this.#turns = new Turns(client);
+    this.#turns = new Turns(client, () => this.items.freeCount);
     this.#stopListening = [client.on('state', this.#onState), client.on('lifecycle', this.#onOutage)];
   }
 
@@ -123,9 +122,14 @@ export class QueueView {
     return this.#isContended;
   }
 
-  /** Whether the last attempt has lost its item to another client. */
+  /** Whether events show what competitors take. */
+  get isLive(): boolean {
+    return this.#mode === 'live';
+  }
+
+  /** Whether a recent attempt has lost its item to another client. */
   get hasJustCollided(): boolean {
-    return this.#hasJustCollided && this.#mode === 'live';
+    return this.#turns.hasJustCollided && this.isLive;
   }
 
   /** Whether no other consumer is known, in this client or in another one. */
@@ -168,20 +172,22 @@ export class QueueView {
 
   /** An attempt has got its item. @param startedAt by the monotonic clock */
   onSuccess(startedAt: number): void {
-    this.#hasJustCollided = false;
     this.#turns.onSuccess(startedAt);
   }
 
   /** An attempt has found its item locked or gone. */
   onCollision(startedAt: number): void {
     this.#isContended = true;
-    this.#hasJustCollided = true;
     this.#turns.onCollision(startedAt);
   }
 
-  /** The program has finished a message. @param startedAt when it received the message, by the monotonic clock */
-  onWorked(startedAt: number): void {
-    this.#turns.onWorked(this.#client.clock.now() - startedAt);
+  /**
+   * The program has finished a message.
+   * @param startedAt when it received the message, by the monotonic clock
+   * @param options.takesBatches whether its consumer locks several items together
+   */
+  onWorked(startedAt: number, { takesBatches = false } = {}): void {
+    this.#turns.onWorked(this.#client.clock.now() - startedAt, { takesBatches });
   }
 
   /** Ends a claim. Unless the item is gone, it returns to its place. */
