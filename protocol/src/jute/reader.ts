@@ -9,10 +9,10 @@ import { MarshallingError } from '../marshalling-error.ts';
  * names the type and the offset. It never causes a crash or an allocation beyond the input's size.
  */
 export class JuteReader {
-  readonly #bytes: Buffer;
-  readonly #view: DataView;
-  readonly #start: number;
-  readonly #end: number;
+  #bytes: Buffer;
+  #view: DataView;
+  #start: number;
+  #end: number;
   #at: number;
 
   /** @param part the part of the bytes that is read, and a view of all of them, which many readers may share */
@@ -24,6 +24,15 @@ export class JuteReader {
     this.#at = this.#start;
   }
 
+  /** Starts again on another input, so that one reader can serve many records. `view` must cover all of `bytes`. */
+  moveTo(bytes: Buffer, view: DataView, start: number, end: number): void {
+    this.#bytes = bytes;
+    this.#view = view;
+    this.#start = start;
+    this.#end = end;
+    this.#at = start;
+  }
+
   /** Bytes read so far. */
   get offset(): number {
     return this.#at - this.#start;
@@ -32,6 +41,21 @@ export class JuteReader {
   /** Bytes left. */
   get remaining(): number {
     return this.#end - this.#at;
+  }
+
+  /** The whole input, for callers that read a field in place. It may hold other records too. */
+  get bytes(): Buffer {
+    return this.#bytes;
+  }
+
+  /** The same memory as {@link bytes}. */
+  get view(): DataView {
+    return this.#view;
+  }
+
+  /** The index of the next unread byte in {@link bytes}. */
+  get position(): number {
+    return this.#at;
   }
 
   readByte(): number {
@@ -102,6 +126,13 @@ export class JuteReader {
   /** Skips `count` bytes. */
   skip(count: number): void {
     this.#advance(count, 'skipped part');
+  }
+
+  /** Skips a buffer or a string. @returns its length in bytes; -1 for null */
+  skipBuffer(): number {
+    const length = this.#readLength('buffer');
+    if (length > 0) this.#at += length;
+    return length;
   }
 
   /** What is left, which stays unread. */

@@ -23,6 +23,16 @@ export class JuteWriter {
     return this.#end - this.#start;
   }
 
+  /** The memory that is being written. Any write may replace it. */
+  get view(): DataView {
+    return this.#view;
+  }
+
+  /** Appends `count` bytes, which the caller must fill. @returns their index in {@link view}; read `view` afterwards */
+  reserve(count: number): number {
+    return this.#grow(count);
+  }
+
   writeByte(value: number): void {
     const at = this.#grow(1);
     this.#view.setInt8(at, value);
