@@ -9,6 +9,7 @@ import { repairLogs, replayLogs } from '../storage/log-replay.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { recordOf } from '../storage/txn-log.fixture.ts';
 import { TxnLog } from '../storage/txn-log.ts';
+import { Batch } from '../zab/batch.ts';
 import { FileDisk } from './file-disk.ts';
 import { SystemClock } from './time/system-clock.ts';
 
@@ -86,6 +87,45 @@ describe('FileDisk', () => {
     expect(disk.list()).toEqual(['a']);
   });
 
+  test('allocates ahead of small writes, without changing the size or other bytes', async () => {
+    writeFileSync(join(folder, 'a'), 'old contents');
+    const file = new FileDisk(folder).open('a');
+    const expected = Buffer.alloc(300_000);
+    expected.write('old contents');
+    const write = (offset: number, length: number) => {
+      expected.fill('x', offset, offset + length);
+      return new Promise((resolve) => file.write(offset, Buffer.alloc(length, 'x'), resolve));
+    };
+    await new Promise((resolve) => file.truncate(expected.length, resolve));
+    await write(0, 2);
+    await write(20, 2);
+    await write(100_000, 100_000);
+    await write(99_000, 2);
+    await write(299_000, 2);
+    expect(readFileSync(join(folder, 'a')).equals(expected)).toBe(true);
+    file.close();
+  });
+
+  test('a write succeeds on a disk that is too full to allocate ahead', async () => {
+    const file = new FileDisk(folder).open('a');
+    await new Promise((resolve) => file.truncate(100_000, resolve));
+    const { writeSync } = fs;
+    const spy = vi.spyOn(fs, 'writeSync');
+    spy.mockImplementationOnce(writeSync).mockImplementationOnce(() => {
+      throw new Error('ENOSPC');
+    });
+    syncBuiltinESMExports();
+    try {
+      expect(await new Promise((resolve) => file.write(0, Buffer.from('x'), resolve))).toBeNull();
+      expect(spy.mock.calls[1]?.slice(2)).toEqual([0, 64 * 1024, 1]);
+      expect(spy.mock.results[1]?.type).toBe('throw');
+    } finally {
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+      file.close();
+    }
+  });
+
   test('names the file that could not be written', async () => {
     const error = Object.assign(new Error('ENOSPC: no space left on device, fdatasync'), { syscall: 'fdatasync' });
     vi.spyOn(fs, 'fdatasync').mockImplementation((_, done) => done(error));
@@ -143,7 +183,7 @@ describe('FileDisk', () => {
       },
     });
     for (let zxid = 1n; zxid <= 100n; zxid++) {
-      log.append(toZxid(zxid), recordOf(zxid, 3000));
+      log.append(Batch.of({ zxid: toZxid(zxid), bytes: recordOf(zxid, 3000) }));
       if (zxid % 30n === 0n) log.roll();
       log.flush();
     }
@@ -157,7 +197,7 @@ describe('FileDisk', () => {
     const replayed = replayLogs(
       recovered,
       { kind: 'beginning' },
-      { apply: (txn) => void applied.push(txn.header.zxid) },
+      { apply: ({ stamp }) => void applied.push(stamp.zxid) },
     );
     expect(replayed).toMatchObject({
       lastZxid: 100n,

@@ -163,10 +163,19 @@ function problemOf(error: unknown): string {
  */
 const WRITTEN_AT_ONCE_MAX = 64 * 1024;
 
+/**
+ * Extending a file leaves a hole. The first sync of each block in it must also store the block's allocation, which takes
+ * more writes to the disk. So a write of less than a block allocates the next blocks too, by filling them with zeros.
+ */
+const BLOCK_BYTES = 4096;
+const ZEROS = new Uint8Array(16 * BLOCK_BYTES);
+
 class OpenFile implements DiskFile {
   readonly #path: string;
   readonly #descriptor: number;
   #size: number;
+  /** Nothing was written from here to the end of the file. */
+  #holeStart: number;
   readonly #ofFolder: Operations;
   /** The descriptor stays open after `close` until these operations have finished in the thread pool. */
   readonly #operations: Operations;
@@ -178,6 +187,7 @@ class OpenFile implements DiskFile {
     this.#operations = new Operations(path);
     this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, mode);
     this.#size = fs.fstatSync(this.#descriptor).size;
+    this.#holeStart = this.#size;
   }
 
   get size(): number {
@@ -199,8 +209,19 @@ class OpenFile implements DiskFile {
   write(offset: number, bytes: Uint8Array, done: Done): void {
     const finished = this.#begin(done);
     if (finished === undefined) return;
+    const end = offset + bytes.length;
+    const entersHole = end > this.#holeStart;
+    if (entersHole) this.#holeStart = end;
     if (bytes.length <= WRITTEN_AT_ONCE_MAX) nextTick(finished, this.#writeNow(offset, bytes));
     else this.#writeFrom(offset, bytes, finished);
+    if (entersHole && bytes.length < BLOCK_BYTES) this.#allocateAhead();
+  }
+
+  /** Changes neither size nor contents, so a failure is harmless. The write that needs the space will report it. */
+  #allocateAhead(): void {
+    const zeros = ZEROS.subarray(0, Math.max(0, this.#size - this.#holeStart));
+    this.#writeNow(this.#holeStart, zeros);
+    this.#holeStart += zeros.length;
   }
 
   /** @returns why it failed */
@@ -236,8 +257,10 @@ class OpenFile implements DiskFile {
     const finished = this.#begin(done);
     if (finished === undefined) return;
     fs.ftruncate(this.#descriptor, size, (error) => {
-      if (!error) this.#size = size;
-      finished(error);
+      if (error) return finished(error);
+      this.#size = size;
+      this.#holeStart = Math.min(this.#holeStart, size);
+      finished(null);
     });
   }
 
