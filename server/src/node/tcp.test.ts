@@ -45,6 +45,17 @@ describe('TcpNetwork', () => {
     expect(first.toString()).toBe('abc');
   });
 
+  test('counts the bytes of a turn as queued, and reports when they have left', async () => {
+    const queued: number[] = [];
+    const address = await listen('127.0.0.1', (stream) => {
+      stream.write(Buffer.from('abc'));
+      queued.push(stream.queuedBytes);
+      return { ...silent, onDrain: () => queued.push(stream.queuedBytes) };
+    });
+    dial('127.0.0.1', address.port);
+    await expect.poll(() => queued, { timeout: 10_000 }).toEqual([3, 0]);
+  });
+
   test('sends what is written first before the last bytes of a stream that is closed in the same turn', async () => {
     const streams: Stream[] = [];
     const address = await listen('127.0.0.1', (stream) => {

@@ -10,12 +10,12 @@ import type {
   Millis,
   Network,
   Stream,
-  StreamHandler,
   TlsAcceptor,
   TlsReport,
 } from '../ports.ts';
 import { addressesOf } from './name-lookup.ts';
-import { clearTimeout, nextTick, setTimeout } from './time/real-timers.ts';
+import { TcpStream } from './tcp-stream.ts';
+import { clearTimeout, setTimeout } from './time/real-timers.ts';
 import type { TlsContext } from './tls/tls-context.ts';
 import type { TlsContexts } from './tls/tls-contexts.ts';
 
@@ -208,93 +208,3 @@ export const remoteOf = ({ remoteAddress: host, remotePort: port }: net.Socket):
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 export const withoutMapping = (host: string): string =>
   /^::ffff:\d+\./.test(host) ? host.slice('::ffff:'.length) : host;
-
-/** How long a closed stream may stall, and how long it waits for the client after all bytes are sent. */
-const LINGER_MS = 2000;
-/** The total time that a closed stream may take to send. Its buffers no longer count toward any memory limit. */
-const LINGER_MAX_MS = 10_000;
-
-class TcpStream implements Stream {
-  readonly remote: Address;
-  readonly tls: TlsReport | undefined;
-  readonly #socket: net.Socket;
-  #handler: StreamHandler | undefined;
-  /** This side closed the stream. Writes are ignored, and the handler receives only `onClose`. */
-  #ended = false;
-  #error: Error | undefined;
-
-  constructor(socket: net.Socket, remote: Address, tls: TlsReport | undefined) {
-    this.tls = tls;
-    this.#socket = socket;
-    this.remote = remote;
-  }
-
-  /** Starts reading. Without a handler it destroys the stream, unless `close` is already sending the last bytes. */
-  attach(handler: StreamHandler | undefined): void {
-    holdProcess(this.#socket);
-    if (handler === undefined && !this.#ended) this.destroy();
-    this.#handler = handler;
-    this.#socket.on('error', (error) => {
-      this.#error = error;
-    });
-    this.#socket.on('close', () => {
-      letGo(this.#socket);
-      this.#handler?.onClose(this.#error);
-    });
-    this.#socket.on('data', (bytes) => {
-      if (!this.#ended) this.#handler?.onBytes(bytes);
-    });
-  }
-
-  get queuedBytes(): number {
-    return this.#socket.writableLength;
-  }
-
-  write(bytes: Uint8Array): void {
-    if (this.#ended) return;
-    // Send all writes of one turn in one system call.
-    if (this.#socket.writableCorked === 0) {
-      this.#socket.cork();
-      nextTick(() => this.#socket.uncork());
-    }
-    this.#socket.write(bytes, this.#onWritten);
-  }
-
-  /** Used instead of Node's `drain`, which fires only after the queue has exceeded Node's own high-water mark. */
-  readonly #onWritten = (): void => {
-    if (!this.#ended && this.#socket.writableLength === 0) this.#handler?.onDrain();
-  };
-
-  pause(): void {
-    this.#socket.pause();
-  }
-
-  resume(): void {
-    this.#socket.resume();
-  }
-
-  /**
-   * Half-closes the socket and waits, for a limited time, until the peer closes. A full close with unread input would
-   * reset the connection, and the client could lose the last reply.
-   */
-  close(): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    const socket = this.#socket;
-    socket.resume();
-    socket.setTimeout(LINGER_MS, () => socket.destroy());
-    let cut = setTimeout(() => socket.destroy(), LINGER_MAX_MS);
-    socket.once('close', () => clearTimeout(cut));
-    const onEnded = (): void => {
-      clearTimeout(cut);
-      if (!socket.destroyed) cut = setTimeout(() => socket.destroy(), LINGER_MS);
-    };
-    // Wait a tick, or the last bytes would overtake this turn's earlier writes to other streams.
-    nextTick(() => socket.end(onEnded));
-  }
-
-  destroy(): void {
-    this.#ended = true;
-    this.#socket.destroy();
-  }
-}
