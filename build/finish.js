@@ -1,10 +1,11 @@
 /**
  * The last step of `npm run build`, after `tsc -b`. It prepares each package's `dist` for publishing: it removes output
- * whose source is gone, and marks `dist/commonjs` as CommonJS. It also bundles the console's page.
+ * whose source is gone, and marks `dist/commonjs` as CommonJS. It also bundles the console's page and `zkserver`.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { build } from 'rolldown';
 import { buildConsolePage } from './console-page.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -23,3 +24,11 @@ for (const name of ['protocol', 'client', 'recipes', 'server']) {
 }
 
 await buildConsolePage('console/dist/page');
+
+// Node loads a few large files much faster than hundreds of small ones.
+await build({
+  input: join(root, 'server/dist/node/zkserver/main.js'),
+  platform: 'node',
+  external: [/^node-forge\b/],
+  output: { dir: join(root, 'server/dist/zkserver'), keepNames: true, comments: { jsdoc: false } },
+});

@@ -11,6 +11,7 @@ import { standardError } from '../run-log-output.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
+import { tuneV8 } from './v8-tuning.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
 /** The configuration when no file is given. */
@@ -46,6 +47,7 @@ export async function startForeground(
   if (config?.tls ?? config?.quorumTls ?? config?.admin?.tls ?? config?.prometheus?.tls) {
     process.on('SIGHUP', () => void server.reloadCertificates());
   }
+  tuneV8();
   void tellStarter({ kind: 'serving' });
   const failure = await Promise.race([server.failed, interruption]);
   try {

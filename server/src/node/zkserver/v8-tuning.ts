@@ -1,0 +1,59 @@
+import { Socket } from 'node:net';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+
+const MB = 1024 * 1024;
+
+const INLINED_BYTES = {
+  'max-inlined-bytecode-size': 1000,
+  'max-inlined-bytecode-size-small': 60,
+  'max-inlined-bytecode-size-cumulative': 8000,
+  'max-inlined-bytecode-size-absolute': 10_000,
+};
+
+/**
+ * Adjusts V8 for a server. This affects the whole process, so only the command calls it. It sets only numbers that V8
+ * reads anew for each decision.
+ */
+export function tuneV8(versions: { readonly node: string } = process.versions): void {
+  if ('bun' in versions || 'deno' in versions) return;
+  if (versions.node.startsWith('20.')) {
+    // Code that runs once a turn would stay unoptimized for many thousands of writes. Later versions lack this flag.
+    flag('interrupt-budget', /interrupt.budget/)(15_000);
+    shareSocketShapes();
+  }
+  // A write passes through a hundred small functions. With V8's limits, a fifth of their time goes into the calls.
+  for (const [name, bytes] of Object.entries(INLINED_BYTES)) flag(name, /inlin/)(bytes);
+  const setYoungFactor = flag('semi-space-growth-factor', /semi.space/);
+  const setOldPercent = flag('heap-growing-percent', /heap.growing/);
+  new PerformanceObserver(() => {
+    const spaces = getHeapSpaceStatistics();
+    const bytesOf = (name: string): number => spaces.find((space) => space.space_name === name)?.space_size ?? 0;
+    // The young generation doubles, up to 16 MB. A burst of sessions would grow it further, and an idle process keeps
+    // that memory. V8 reads `--max-semi-space-size` only at its start.
+    setYoungFactor(bytesOf('new_space') < 12 * MB ? 2 : 1);
+    // New buffers count toward the old generation's limit. With a small heap, they would cause several full collections
+    // a second. 0 is V8's own rule.
+    setOldPercent(bytesOf('old_space') < 32 * MB ? 400 : 0);
+  }).observe({ entryTypes: ['gc'] });
+}
+
+/** Returns the setter of a flag. It does nothing if the operator passed a flag that matches `overriddenBy`. */
+function flag(name: string, overriddenBy: RegExp): (value: number) => void {
+  const isOverridden = overriddenBy.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
+  let current: number | undefined;
+  return (value) => {
+    if (isOverridden || value === current) return;
+    current = value;
+    setFlagsFromString(`--${name}=${value}`);
+  };
+}
+
+/**
+ * Node's `Socket` copies its options with a spread, and then adds properties. While that spread has seen few shapes,
+ * Node 20 creates new hidden classes for each copy: 1 KB of garbage in the old generation per connection. After many
+ * shapes it takes the generic path, which shares them. These sockets are never opened.
+ */
+function shareSocketShapes(): void {
+  for (let i = 0; i < 32; i++) new Socket({ [`shape${i}`]: true });
+}
