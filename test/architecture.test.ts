@@ -89,9 +89,11 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   server: [
-    'ensemble fifo invariant ports',
+    'byte-range ensemble fifo invariant ports',
     'membership',
     'election session tree zab',
+    'txn-record',
+    'apply-report',
     'database quorum-peer watch',
     'observer request storage',
     'config',
@@ -110,8 +112,31 @@ const layers: Record<PackageName, readonly string[]> = {
 const core = /^protocol\/|^server\/src\/(?!node\/|testing\/)|^client\/src\/session\//;
 /** Agreement and the replicated state are functions of their inputs. Each of the two imports only from its own list. */
 const pure = {
-  agreement: ['election', 'zab', 'observer', 'quorum-peer', 'ensemble', 'membership', 'fifo', 'invariant', 'ports'],
-  'the replicated state': ['tree', 'session', 'watch', 'request', 'database', 'fifo', 'invariant', 'ports'],
+  agreement: [
+    'election',
+    'zab',
+    'observer',
+    'quorum-peer',
+    'ensemble',
+    'membership',
+    'byte-range',
+    'fifo',
+    'invariant',
+    'ports',
+  ],
+  'the replicated state': [
+    'tree',
+    'session',
+    'watch',
+    'request',
+    'txn-record',
+    'apply-report',
+    'database',
+    'byte-range',
+    'fifo',
+    'invariant',
+    'ports',
+  ],
 };
 
 const FOLDER_FILES_MAX = 25;

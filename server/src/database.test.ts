@@ -75,9 +75,7 @@ describe('create', () => {
     const { tree, apply } = databaseAfter(create('/p', { acl: READ_ACL }));
     const { error, node, changes } = apply(create('/p/a'));
     expect([error, node]).toEqual([0, tree.find('/p/a')]);
-    expect(changes).toEqual([
-      { type: EventType.NodeCreated, bytes: 4, path: '/p/a', acl: OPEN_ACL, parentAcl: READ_ACL },
-    ]);
+    expect(changes).toEqual([{ type: EventType.NodeCreated, path: '/p/a', acl: OPEN_ACL, parentAcl: READ_ACL }]);
   });
 
   it('gives every kind of znode its owner', () => {
@@ -120,7 +118,7 @@ describe('delete, setData and setACL', () => {
   it('tell of new data, and of a new ACL nothing', () => {
     const { tree, apply } = databaseAfter(create('/a'));
     const written = apply(setData('/a', 1));
-    expect(written.changes).toEqual([{ type: EventType.NodeDataChanged, bytes: 3, path: '/a', acl: OPEN_ACL }]);
+    expect(written.changes).toEqual([{ type: EventType.NodeDataChanged, path: '/a', acl: OPEN_ACL }]);
     expect(written.node).toBe(tree.find('/a'));
     const restricted = apply({ type: OpCode.setACL, path: '/a', acl: READ_ACL, version: 1 });
     expect(restricted).toMatchObject({ error: 0, changes: [], node: tree.find('/a') });

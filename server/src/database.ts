@@ -1,25 +1,23 @@
 import {
-  type Acl,
   ErrorCode,
   EventType,
   OpCode,
   type SessionId,
-  type Stat,
   type Txn,
-  type TxnBody,
   type TxnDigest,
-  type TxnHeader,
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { type Applied, ApplyReport } from './apply-report.ts';
 import { assert, assertNever } from './invariant.ts';
-import { endsSession } from './session/session-end.ts';
+import { SESSION_ENDS } from './session/session-end.ts';
 import { CONFIG_PATH, DataTree } from './tree/data-tree.ts';
 import { CONTAINER_OWNER, NO_OWNER, ttlOwner } from './tree/owner.ts';
 import { Quotas } from './tree/quota.ts';
-import { quotaAclOf } from './tree/read-access.ts';
+import { Stamp } from './tree/stamp.ts';
 import { DIGEST_VERSION } from './tree/tree-digest.ts';
-import type { Znode } from './tree/znode.ts';
+import { ZnodePath } from './tree/znode-path.ts';
+import { type TxnFields, TxnRecord } from './txn-record.ts';
 
 /**
  * The replicated state: the tree, the sessions and the last applied zxid (Apache ZooKeeper's `ZKDatabase` and
@@ -37,7 +35,8 @@ export class Database {
   readonly sessions: Map<SessionId, number>;
   /** Closing sessions whose ephemerals are partly deleted. See `session/session-end.ts`. */
   readonly #endingSessions = new Set<SessionId>();
-  #lastZxid: Zxid;
+  /** {@link lastZxid} without a BigInt. It changes in place. */
+  readonly last: Stamp;
   /** A fuzzy snapshot may hold parts of transactions up to this zxid. Undefined if that zxid is unknown. */
   readonly #digestsCountFrom: Zxid | undefined;
   #formerConfig: ConfigText | undefined;
@@ -50,13 +49,13 @@ export class Database {
     this.tree = tree;
     this.quotas = new Quotas(tree);
     this.sessions = sessions;
-    this.#lastZxid = lastZxid;
+    this.last = Stamp.of(lastZxid);
     this.#digestsCountFrom = contents.tree === undefined ? ZERO_ZXID : contents.digestsCountFrom;
   }
 
   /** The zxid of the last applied transaction, or of the snapshot. */
   get lastZxid(): Zxid {
-    return this.#lastZxid;
+    return this.last.zxid;
   }
 
   /** The text of `/zookeeper/config` before the last reconfiguration that was applied, and now. */
@@ -84,22 +83,25 @@ export class Database {
     return this.#digestLog;
   }
 
-  /** Applies the next transaction. Its bytes may be reused afterwards. */
+  /** {@link applyRecord} for a decoded transaction, with a full report. */
   apply(txn: Txn): Applied {
-    const { header, body } = txn;
-    if (header.zxid <= this.#lastZxid) {
-      assert(false, 'TREE-4: the zxid of an applied transaction rises', { zxid: header.zxid, last: this.#lastZxid });
+    const isNested = txn.body.type === OpCode.multi && txn.body.txns.some(({ type }) => type === OpCode.multi);
+    assert(!isNested, 'a multi transaction inside a multi transaction');
+    const report = new ApplyReport();
+    this.applyRecord(TxnRecord.of(txn), report);
+    return report.toApplied(txn);
+  }
+
+  /** Applies the next transaction. Its bytes may be reused afterwards. */
+  applyRecord(record: TxnRecord, report?: ApplyReport): void {
+    const { stamp } = record;
+    if (stamp.compare(this.last) <= 0) {
+      assert(false, 'TREE-4: the zxid of an applied transaction rises', { zxid: stamp.zxid, last: this.lastZxid });
     }
-    const changes: Change[] = [];
-    if (body.type === OpCode.multi) {
-      const results = this.#applyMulti(header, body.txns, changes);
-      if (endsSession(txn) && this.sessions.has(header.sessionId)) this.#endingSessions.add(header.sessionId);
-      this.#advance(txn);
-      return { txn, error: ErrorCode.OK, changes, node: undefined, results };
-    }
-    const { error, node } = this.#applyBody(header, body, changes);
-    this.#advance(txn);
-    return { txn, error, changes, node, results: undefined };
+    report?.clear();
+    const error = this.#applyBody(record, record.body, report);
+    if (report !== undefined) report.error = error;
+    this.#advance(record);
   }
 
   /**
@@ -110,137 +112,118 @@ export class Database {
   deleteOrphans(): SessionId[] {
     const gone = [...this.tree.sessionsWithEphemerals()].filter((sessionId) => !this.sessions.has(sessionId));
     for (const sessionId of gone) {
-      for (const path of this.tree.ephemeralsOf(sessionId)) this.#delete(path, this.#lastZxid, []);
+      for (const path of this.tree.ephemeralsOf(sessionId)) this.#delete(ZnodePath.of(path), this.last, undefined);
     }
     return gone;
   }
 
-  #advance({ header, digest }: Txn): void {
-    this.#lastZxid = header.zxid;
+  #advance({ stamp, digest }: TxnRecord): void {
+    this.last.setZxid(stamp.epoch, stamp.counter);
     if (digest !== undefined) this.#compare(digest);
-    if (BigInt.asUintN(DIGEST_LOG_BITS, header.zxid) !== 0n) return;
+    if (stamp.counter % DIGEST_LOG_INTERVAL !== 0) return;
     if (this.#digestLog.length === DIGEST_LOG_ENTRIES_MAX) this.#digestLog.shift();
-    this.#digestLog.push({ zxid: header.zxid, digest: this.tree.digest });
+    this.#digestLog.push({ zxid: stamp.zxid, digest: this.tree.digest });
   }
 
   #compare({ version, treeDigest }: TxnDigest): void {
-    const isWhole = this.#digestsCountFrom !== undefined && this.#lastZxid > this.#digestsCountFrom;
+    const isWhole = this.#digestsCountFrom !== undefined && this.lastZxid > this.#digestsCountFrom;
     if (!isWhole || version !== DIGEST_VERSION) return;
     if (BigInt.asUintN(64, treeDigest) !== this.tree.digest) this.#digestMismatches++;
   }
 
   /** Applies all parts, or none if one of them is an error. */
-  #applyMulti(header: TxnHeader, parts: readonly TxnBody[], changes: Change[]): AppliedPart[] {
+  #applyMulti(record: TxnRecord, report: ApplyReport | undefined): void {
+    const { parts } = record.body;
     const failed = parts.some((part) => part.type === OpCode.error);
-    return parts.map((body) => {
-      if (failed) {
-        // The parts before the failed one are logged unchanged, and report OK.
-        const error = body.type === OpCode.error ? body.err : ErrorCode.OK;
-        return { body, error, stat: undefined };
-      }
-      const { error, node } = this.#applyBody(header, body, changes);
-      // Take the Stat now, before the next part changes it.
-      return { body, error, stat: node === undefined ? undefined : this.tree.stat(node) };
-    });
+    for (const part of parts) {
+      // The parts before the failed one are logged unchanged, and report OK.
+      const error = failed && part.type !== OpCode.error ? ErrorCode.OK : this.#applyBody(record, part, report);
+      report?.onPart(error, this.tree);
+    }
+    if (record.cxid === SESSION_ENDS && this.sessions.has(record.sessionId)) this.#endingSessions.add(record.sessionId);
   }
 
-  #applyBody(header: TxnHeader, body: TxnBody, changes: Change[]): Outcome {
+  /** @returns the error code */
+  #applyBody(record: TxnRecord, body: TxnFields, report: ApplyReport | undefined): number {
+    const { stamp } = record;
     switch (body.type) {
       case OpCode.create:
       case OpCode.create2:
-        return this.#create(header, body, body.ephemeral ? header.sessionId : NO_OWNER, changes);
+        return this.#create(body, body.ephemeral ? record.sessionId : NO_OWNER, stamp, report);
       case OpCode.createContainer:
-        return this.#create(header, body, CONTAINER_OWNER, changes);
+        return this.#create(body, CONTAINER_OWNER, stamp, report);
       case OpCode.createTTL:
-        return this.#create(header, body, ttlOwner(body.ttlMs), changes);
+        return this.#create(body, ttlOwner(body.ttlMs), stamp, report);
       case OpCode.delete:
       case OpCode.deleteContainer:
-        return this.#delete(body.path, header.zxid, changes) ? DONE : NO_NODE;
+        return this.#delete(body.path, stamp, report) ? ErrorCode.OK : ErrorCode.NO_NODE;
       case OpCode.setData:
-        return this.#setData(header, body, changes);
+        return this.#setData(body, stamp, report);
       case OpCode.reconfig:
         this.#formerConfig = this.#config();
-        return this.#setData(header, body, changes);
+        return this.#setData(body, stamp, report);
       case OpCode.setACL: {
-        const node = this.tree.find(body.path);
-        if (node === undefined) return NO_NODE;
+        const node = this.tree.findAt(body.path);
+        if (node === undefined) return ErrorCode.NO_NODE;
         this.tree.setAcl(node, body.acl, body.version);
-        return { error: ErrorCode.OK, node };
+        if (report !== undefined) report.node = node;
+        return ErrorCode.OK;
       }
       case OpCode.check:
-        return DONE;
+        return ErrorCode.OK;
       case OpCode.createSession:
-        this.sessions.set(header.sessionId, body.timeoutMs);
-        return DONE;
+        this.sessions.set(record.sessionId, body.timeoutMs);
+        return ErrorCode.OK;
       case OpCode.closeSession:
-        this.#closeSession(header, body.paths ?? [], changes);
-        return DONE;
+        this.#closeSession(record, body.paths, report);
+        return ErrorCode.OK;
       case OpCode.error:
-        return { error: body.err, node: undefined };
+        return body.err;
       case OpCode.multi:
-        assert(false, 'a multi transaction inside a multi transaction');
-        return DONE;
+        this.#applyMulti(record, report);
+        return ErrorCode.OK;
       default:
-        return assertNever(body);
+        return assertNever(body.type);
     }
   }
 
-  #create(header: TxnHeader, body: CreateBody, owner: bigint, changes: Change[]): Outcome {
-    const { path, data, acl, parentCversion } = body;
-    const { zxid, time } = header;
-    const node = this.tree.create({ path, data, acl, owner, parentCversion, zxid, time });
-    if (node === undefined) return this.tree.find(path) === undefined ? NO_NODE : NODE_EXISTS;
-    this.quotas.onCreated(path, data?.length ?? 0);
-    changes.push({
-      type: EventType.NodeCreated,
-      bytes: data?.length ?? 0,
-      path,
-      acl: this.tree.aclOf(node),
-      quotaAcl: quotaAclOf(this.tree, path),
-      parentAcl: this.tree.parentAclOf(node),
-    });
-    return { error: ErrorCode.OK, node };
+  #create(body: TxnFields, owner: bigint, stamp: Stamp, report: ApplyReport | undefined): ErrorCode {
+    const { path, data } = body;
+    const node = this.tree.createAt(body, owner, stamp);
+    if (node === undefined) return this.tree.findAt(path) === undefined ? ErrorCode.NO_NODE : ErrorCode.NODE_EXISTS;
+    if (!this.quotas.isEmpty || path.isReserved) this.quotas.onCreated(path.toString(), data.length);
+    report?.onWritten(EventType.NodeCreated, body, node, this.tree);
+    return ErrorCode.OK;
   }
 
-  #delete(path: string, zxid: Zxid, changes: Change[]): boolean {
-    const node = this.tree.find(path);
-    if (node === undefined) return this.tree.delete(path, zxid);
-    changes.push({
-      type: EventType.NodeDeleted,
-      path,
-      acl: this.tree.aclOf(node),
-      quotaAcl: quotaAclOf(this.tree, path),
-      parentAcl: this.tree.parentAclOf(node),
-    });
+  #delete(path: ZnodePath, stamp: Stamp, report: ApplyReport | undefined): boolean {
+    const node = this.tree.findAt(path);
+    if (node === undefined) return this.tree.deleteAt(path, stamp);
+    report?.beforeDelete(path, node, this.tree);
     const bytes = this.tree.dataLength(node);
-    this.tree.delete(path, zxid);
-    this.quotas.onDeleted(path, bytes);
+    this.tree.deleteAt(path, stamp);
+    if (!this.quotas.isEmpty) this.quotas.onDeleted(path.toString(), bytes);
     return true;
   }
 
-  #setData(header: TxnHeader, body: SetDataBody, changes: Change[]): Outcome {
-    const node = this.tree.find(body.path);
-    if (node === undefined) return NO_NODE;
+  #setData(body: TxnFields, stamp: Stamp, report: ApplyReport | undefined): ErrorCode {
+    const { path, data } = body;
+    const node = this.tree.findAt(path);
+    if (node === undefined) return ErrorCode.NO_NODE;
     const formerBytes = this.tree.dataLength(node);
-    this.tree.setData(node, body.data, body.version, header.zxid, header.time);
-    this.quotas.onDataChanged(body.path, this.tree.dataLength(node) - formerBytes);
-    changes.push({
-      type: EventType.NodeDataChanged,
-      bytes: body.data?.length ?? 0,
-      path: body.path,
-      acl: this.tree.aclOf(node),
-      quotaAcl: quotaAclOf(this.tree, body.path),
-    });
-    return { error: ErrorCode.OK, node };
+    this.tree.setDataAt(node, data, body.version, stamp);
+    if (!this.quotas.isEmpty) this.quotas.onDataChanged(path.toString(), data.length - formerBytes);
+    report?.onWritten(EventType.NodeDataChanged, body, node, this.tree);
+    return ErrorCode.OK;
   }
 
   /**
    * Deletes a session and its ephemerals. The leader's list comes first, even paths that are missing here, so that a
    * replay gives the same pzxids. Any remaining ephemerals follow, so that none outlives its session.
    */
-  #closeSession({ sessionId, zxid }: TxnHeader, paths: readonly string[], changes: Change[]): void {
-    for (const path of paths) this.#delete(path, zxid, changes);
-    for (const path of this.tree.ephemeralsOf(sessionId)) this.#delete(path, zxid, changes);
+  #closeSession({ sessionId, stamp }: TxnRecord, paths: readonly string[], report: ApplyReport | undefined): void {
+    for (const path of paths) this.#delete(ZnodePath.of(path), stamp, report);
+    for (const path of this.tree.ephemeralsOf(sessionId)) this.#delete(ZnodePath.of(path), stamp, report);
     this.sessions.delete(sessionId);
     this.#endingSessions.delete(sessionId);
   }
@@ -267,69 +250,5 @@ export interface DigestLogEntry {
   readonly digest: bigint;
 }
 
-/** A digest is kept for each zxid whose low 7 bits are zeros. */
-const DIGEST_LOG_BITS = 7;
+const DIGEST_LOG_INTERVAL = 128;
 const DIGEST_LOG_ENTRIES_MAX = 1024;
-
-/** The result of applying a transaction. */
-export interface Applied {
-  readonly txn: Txn;
-  /**
-   * 0, the code of an error transaction, or NODE_EXISTS or NO_NODE in a replay. A multi always has 0, like its reply
-   * header, and reports errors in `results`.
-   */
-  readonly error: number;
-  /** The changes that may fire watches, in order. */
-  readonly changes: readonly Change[];
-  /** The znode that was created or changed, for the reply. Its slot is good until the next transaction is applied. */
-  readonly node: Znode | undefined;
-  /** For a multi: one result per part. */
-  readonly results: readonly AppliedPart[] | undefined;
-}
-
-/** The result of one part of a multi. */
-export interface AppliedPart {
-  readonly body: TxnBody;
-  readonly error: number;
-  /** The Stat of the created or changed znode, before the next part ran. */
-  readonly stat: Stat | undefined;
-}
-
-/** Something that happened to one znode. The ACLs of that moment decide who is notified. */
-export type Change = {
-  readonly path: string;
-  readonly acl: readonly Acl[];
-  /** The size of the written data. */
-  readonly bytes?: number;
-  /** For the znodes of a quota: the ACL of the limited znode. */
-  readonly quotaAcl?: readonly Acl[] | undefined;
-} & (
-  | {
-      readonly type: typeof EventType.NodeCreated | typeof EventType.NodeDeleted;
-      /** Decides who receives the parent's NodeChildrenChanged event. */
-      readonly parentAcl: readonly Acl[];
-    }
-  | { readonly type: typeof EventType.NodeDataChanged }
-);
-
-interface Outcome {
-  readonly error: number;
-  readonly node: Znode | undefined;
-}
-
-interface CreateBody {
-  readonly path: string;
-  readonly data: Uint8Array | null;
-  readonly acl: readonly Acl[] | null;
-  readonly parentCversion: number;
-}
-
-interface SetDataBody {
-  readonly path: string;
-  readonly data: Uint8Array | null;
-  readonly version: number;
-}
-
-const DONE: Outcome = { error: ErrorCode.OK, node: undefined };
-const NO_NODE: Outcome = { error: ErrorCode.NO_NODE, node: undefined };
-const NODE_EXISTS: Outcome = { error: ErrorCode.NODE_EXISTS, node: undefined };

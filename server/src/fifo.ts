@@ -20,6 +20,11 @@ export class Fifo<T> implements Iterable<T> {
     this.#ring[this.#place(this.#length++)] = item;
   }
 
+  /** Replaces the oldest item. There must be one. */
+  replaceOldest(item: T): void {
+    this.#ring[this.#head] = item;
+  }
+
   /** Returns the oldest item without removing it. */
   peek(): T | undefined {
     return this.#ring[this.#head];

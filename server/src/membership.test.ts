@@ -1,10 +1,12 @@
 /** The rules that only an Apache leader or a rare crash can exercise. The simulator covers the others. */
+
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, toEpoch } from 'zookeeper-protocol-ts';
 import type { Ensemble } from './ensemble.ts';
 import { Membership } from './membership.ts';
 import { parseEnsemble } from './quorum/membership/ensemble-text.ts';
 import { type Input, QuorumPeer } from './quorum-peer.ts';
+import { Batch } from './zab/batch.ts';
 import { type QuorumMessage, writeMessage } from './zab/messages.ts';
 import { ensembleOf, kindsOf, link, server, TIMING, zxid } from './zab/zab.fixture.ts';
 
@@ -13,7 +15,10 @@ const listOf = (ids: number[], counter: number): Ensemble =>
 const FIRST = listOf([1, 2, 3], 0);
 const NEXT = listOf([1, 2], 1);
 /** A transaction is just the text of a list here. */
-const reader = { ofText: parseEnsemble, ofTxn: (bytes: Uint8Array) => parseEnsemble(Buffer.from(bytes).toString()) };
+const reader = {
+  ofText: parseEnsemble,
+  ofBatch: (batch: Batch) => [...batch].flatMap(({ bytes }) => parseEnsemble(Buffer.from(bytes).toString()) ?? []),
+};
 const newMembership = () => new Membership({ self: server(1), ensemble: FIRST, reader });
 
 it('of two changes in a recovered history, the first is committed', () => {
@@ -24,7 +29,7 @@ it('of two changes in a recovered history, the first is committed', () => {
 
 it('a list in NEWLEADER waits for its commit', () => {
   const membership = newMembership();
-  membership.onLogged(Buffer.from(NEXT.text));
+  membership.onLogged(Batch.of({ zxid: NEXT.version, bytes: Buffer.from(NEXT.text) }));
   membership.onEstablished(NEXT.text, zxid(1, 0));
   expect(membership.committed).toBe(FIRST);
 });
@@ -78,7 +83,7 @@ describe('when an Apache leader leaves', () => {
     hear({ kind: 'newLeader', epoch, configuration: FIRST.text });
     step({ kind: 'epochSaved', which: 'current', epoch });
     hear({ kind: 'upToDate' });
-    hear({ kind: 'proposal', proposal: { zxid: zxid(1, 1), bytes: Buffer.from(NEXT.text) } });
+    hear({ kind: 'proposal', batch: Batch.of({ zxid: zxid(1, 1), bytes: Buffer.from(NEXT.text) }) });
     step({ kind: 'synced', zxid: zxid(1, 1) });
     const handOver = (to: number) => {
       hear({ kind: 'commit', zxid: zxid(1, 1), designated: server(to) });

@@ -1,12 +1,18 @@
 import { counterOf, type Epoch, makeZxid, type ServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import { addressesOf, type Ensemble, type Member, memberText } from './ensemble.ts';
 
+/** The part of a `Batch` that finds its transactions. */
+export interface Transactions {
+  readonly bytes: Buffer;
+  scan(visit: (start: number, end: number) => void): void;
+}
+
 /** Decodes member lists. Agreement knows neither their syntax nor that of transactions. */
 export interface EnsembleReader {
   /** Returns undefined for a text that is no valid list. */
   ofText(text: string): Ensemble | undefined;
-  /** Returns undefined unless the transaction is a reconfiguration. */
-  ofTxn(bytes: Uint8Array): Ensemble | undefined;
+  /** Returns the lists of the reconfigurations in a batch. */
+  ofBatch(batch: Transactions): readonly Ensemble[];
 }
 
 export interface MembershipOptions {
@@ -127,9 +133,8 @@ export class Membership {
     for (const list of lists) this.#propose(list);
   }
 
-  onLogged(txn: Uint8Array): void {
-    const list = this.#reader?.ofTxn(txn);
-    if (list !== undefined) this.#propose(list);
+  onLogged(batch: Transactions): void {
+    for (const list of this.#reader?.ofBatch(batch) ?? []) this.#propose(list);
   }
 
   /** The history is committed up to `zxid`. @returns whether that activates the proposed list */

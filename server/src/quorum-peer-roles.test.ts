@@ -8,6 +8,7 @@ import { Membership } from './membership.ts';
 import { type Output, QuorumPeer } from './quorum-peer.ts';
 import type { LinkId } from './zab/contract.ts';
 import type { QuorumMessage } from './zab/messages.ts';
+import { batch, zxid } from './zab/zab.fixture.ts';
 
 const [ONE, TWO, THREE] = [toServerId(1), toServerId(2), toServerId(3)];
 const TICK_MS = 1000;
@@ -146,4 +147,19 @@ describe('a server that no leader can do anything with', () => {
     peer.step({ kind: 'notification', from: TWO, notification: vote(THREE, 'FOLLOWING', 10) }, 20);
     expect(kindsOf(peer.step({ kind: 'tick' }, 50))).toContain('dial');
   });
+});
+
+it.each(['epoch', 'log'])('votes only after its former role has finished writing the %s', (what) => {
+  const peer = looking(ONE, { acceptedEpoch: what === 'log' ? 1 : 0 });
+  const toLeader = dial(peer, 10);
+  const hear = (message: QuorumMessage) => peer.step({ kind: 'message', link: toLeader, message }, 20);
+  hear({ kind: 'leaderInfo', epoch: toEpoch(1) });
+  if (what === 'log') {
+    hear({ kind: 'diff', zxid: toZxid(0n) });
+    hear({ kind: 'proposal', batch: batch(1, 1, 2) });
+  }
+  expect(kindsOf(peer.step({ kind: 'linkClosed', link: toLeader }, 30))).toEqual(['roleChanged']);
+  const done =
+    what === 'log' ? { kind: 'synced', zxid: zxid(1, 2) } : { kind: 'epochSaved', which: 'accepted', epoch: 1 };
+  expect(kindsOf(peer.step(done, 40))).toContain('notify');
 });

@@ -1,4 +1,4 @@
-import { FRAME_BYTES_MAX_DEFAULT, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, FRAME_BYTES_MAX_DEFAULT, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { type ElectionOutput, FastLeaderElection } from './election/fast-leader-election.ts';
 import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
 import { NO_HISTORY, type Vote } from './election/vote.ts';
@@ -6,6 +6,7 @@ import type { Ensemble } from './ensemble.ts';
 import { assert, assertNever } from './invariant.ts';
 import type { Membership } from './membership.ts';
 import type { Millis } from './ports.ts';
+import { Batch } from './zab/batch.ts';
 import { Broadcast } from './zab/broadcast.ts';
 import type { EpochKind, LinkId, Input as ZabInput, Output as ZabOutput, ZabState } from './zab/contract.ts';
 import { History } from './zab/history.ts';
@@ -147,7 +148,11 @@ export class QuorumPeer {
     this.#timing = timing;
     this.#epochs = epochs;
     const recentMax = membership.committed.isAlone ? 0 : commitLogCount;
-    this.#history = new History(lastZxid, { recentMax, recent, proposalBytesMax: proposalBytesMax(frameBytesMax) });
+    this.#history = new History(lastZxid, {
+      recentMax,
+      recent: recentMax > 0 ? recent.map(Batch.of) : [],
+      proposalBytesMax: proposalBytesMax(frameBytesMax),
+    });
     this.#election = new FastLeaderElection({ self, membership });
   }
 
@@ -193,6 +198,11 @@ export class QuorumPeer {
     if (status.kind === 'alone') return status.broadcast.nextZxid;
     assert(status.kind === 'leading', 'ZAB-1: only a leader proposes');
     return status.leader.nextZxid;
+  }
+
+  /** The most transactions that the next batch may have: it must stay within one epoch. Only valid on a leader. */
+  get zxidsLeft(): number {
+    return this.#status.kind === 'leading' ? this.#status.leader.zxidsLeft : 2 ** 32 - counterOf(this.nextZxid);
   }
 
   /** The elected leader; undefined during an election and on a standalone server. */
@@ -278,7 +288,7 @@ export class QuorumPeer {
   #step(input: Input, now: Millis, clockMs: Millis): Output[] {
     switch (input.kind) {
       case 'propose':
-        return this.#propose(input.proposal, now);
+        return this.#propose(input.batch, now);
       case 'sync':
         return this.#sync(input.id, clockMs);
       case 'synced':
@@ -346,14 +356,14 @@ export class QuorumPeer {
     return this.#saved === this.membership.committed;
   }
 
-  #propose(proposal: Proposal, now: Millis): Output[] {
+  #propose(batch: Batch, now: Millis): Output[] {
     const status = this.#status;
     if (status.kind === 'alone') {
-      status.broadcast.propose(proposal);
-      return [{ kind: 'append', proposal }];
+      status.broadcast.propose(batch);
+      return [{ kind: 'append', batch }];
     }
     assert(status.kind === 'leading', 'ZAB-1: only a leader proposes');
-    return this.#intercept(status.leader.propose(proposal), now);
+    return this.#intercept(status.leader.propose(batch), now);
   }
 
   #sync(id: number, clockMs: Millis): Output[] {

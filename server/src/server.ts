@@ -7,7 +7,6 @@ import {
   toError,
   toHex,
   toServerId,
-  txn as txnCodec,
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import { answerFourLetterWord, type FourLetterWord } from './admin/four-letter-words.ts';
@@ -41,6 +40,7 @@ import {
   type RunLog,
   type Stream,
 } from './ports.ts';
+import { type BatchConsumer, catchingUp, throughHooks, type WriteHooks } from './quorum/batch-consumer.ts';
 import { showMembers } from './quorum/membership/ensemble-text.ts';
 import { StoredMembership } from './quorum/membership/stored-membership.ts';
 import { QuorumAuthentication } from './quorum/quorum-authentication.ts';
@@ -57,8 +57,9 @@ import type { Gzip } from './storage/snapshot-format.ts';
 import { ClientPorts } from './tls/client-ports.ts';
 import { withQuorumTls } from './tls/quorum-tls.ts';
 import { WatchTable } from './watch/watch-table.ts';
+import { Batch } from './zab/batch.ts';
 import type { LinkId } from './zab/contract.ts';
-import type { ForwardedRequest, SecretMessage, TouchedSession } from './zab/messages.ts';
+import type { SecretMessage, TouchedSession } from './zab/messages.ts';
 import type { Proposal } from './zab/proposal.ts';
 
 export interface ServerOptions {
@@ -113,7 +114,7 @@ type Started = (outcome: { readonly address: Address } | { readonly error: Error
  *
  * Invariants: the server answers nothing before recovery is durable. A failed server does and sends nothing more.
  */
-export class Server implements ConnectionOwner, QuorumDriverUser {
+export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   readonly #options: ServerOptions;
   readonly #config: ServerConfig;
   readonly #clock: Clock;
@@ -139,7 +140,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   /** Transactions that recovery has replayed, until there is a snapshot of them. */
   #replayed = 0;
   /** Connections with something to flush at the end of the turn. */
-  readonly #written = new Set<ClientConnection>();
+  #written = new Set<ClientConnection>();
+  /** The connection that was last added to `#written`. Replies come in runs. */
+  #lastWritten: ClientConnection | undefined;
   #turnAsked = false;
   /** True during a turn. The turn sends its output when it ends. */
   #isWorking = false;
@@ -285,6 +288,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       clockMs: () => this.#clock.now(),
       authentication: this.#newQuorumAuthentication(membership),
       user: this,
+      consumer: this.wrapConsumer(this.#consumer),
     });
     let address: Address | undefined;
     let isWithPeers = isAlone;
@@ -364,6 +368,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     if (role === undefined || serving?.role === 'read-only') {
       serving?.pipeline.stop();
       this.#status.serving = undefined;
+      agreement.consumer = this.wrapConsumer(this.#consumer);
       this.#connections.close('the server has no leader');
     }
     if (role === undefined)
@@ -389,6 +394,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       onFailure: (error) => this.#clock.soon(() => this.onFailure(error)),
     });
     this.#status.serving = next;
+    agreement.consumer = this.wrapConsumer(this.#consumer);
     this.#servesSince = this.#clock.now();
     this.statistics.proposalSizes.reset();
     const { maintenance } = next;
@@ -402,25 +408,29 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
     this.#setAlarm();
   }
 
-  onDeliver(proposal: Proposal): void {
-    const serving = this.#serving;
-    if (serving !== undefined) return serving.pipeline.deliver(proposal);
-    // The server has no clients yet, so there are no replies or watch events.
-    this.#history.database.apply(txnCodec.read(new JuteReader(proposal.bytes)));
+  get #consumer(): BatchConsumer {
+    return this.#serving?.pipeline ?? catchingUp(this.#history);
   }
 
-  onAppended({ bytes: { length } }: Proposal): void {
-    const serving = this.#serving;
-    if (serving?.role === 'leader') this.statistics.proposalSizes.record(length);
-    serving?.maintenance.onAppended(length);
+  /** Returns what agreement calls: the consumer itself, unless a subclass overrides one of the next four methods. */
+  protected wrapConsumer(consumer: BatchConsumer): BatchConsumer {
+    return throughHooks(this, Server.prototype) ?? consumer;
+  }
+
+  onDeliver(proposal: Proposal): void {
+    this.#consumer.onDeliver(Batch.of(proposal));
+  }
+
+  onAppended(proposal: Proposal): void {
+    this.#consumer.onAppended(Batch.of(proposal));
   }
 
   onSyncCompleted(id: number): void {
-    this.#serving?.onSyncCompleted(id);
+    this.#consumer.onSyncCompleted(id);
   }
 
-  onAsked(link: LinkId, request: ForwardedRequest): void {
-    this.#serving?.onAsked(link, request, { now: this.#clock.now(), config: this.#config });
+  onAsked(link: LinkId, request: Parameters<WriteHooks['onAsked']>[1]): void {
+    this.#consumer.onAsked(link, [{ ...request, body: new JuteReader(Buffer.from(request.body)) }]);
     this.askForTurn();
   }
 
@@ -575,7 +585,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   onWritten(connection: ClientConnection): void {
     this.statistics.packetsSent++;
     connection.statistics.packetsSent++;
-    this.#written.add(connection);
+    if (connection !== this.#lastWritten) this.#written.add(connection);
+    this.#lastWritten = connection;
     this.askForTurn();
   }
 
@@ -591,7 +602,6 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
       client: connection.remote,
     });
     this.#connections.remove(connection, sessionId);
-    this.#written.delete(connection);
     this.#watches.removeWatcher(connection);
   }
 
@@ -600,13 +610,15 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
   askForTurn(): void {
     if (this.#turnAsked || this.#isWorking) return;
     this.#turnAsked = true;
-    this.#clock.soon(() => this.#guard(() => this.#turn()));
+    this.#clock.soon(this.#guardedTurn);
   }
 
-  #turn(): void {
+  readonly #guardedTurn = (): void => this.#guard(this.#turn);
+
+  readonly #turn = (): void => {
     this.#turnAsked = false;
     this.#work(() => this.#serving?.turn());
-  }
+  };
 
   #onSynced(zxid: Zxid): void {
     this.#work((agreement) => agreement.step({ kind: 'synced', zxid }));
@@ -641,9 +653,12 @@ export class Server implements ConnectionOwner, QuorumDriverUser {
 
   #flush(): void {
     // A connection that is written to during its own flush is flushed again after the others.
-    for (const connection of this.#written) {
-      this.#written.delete(connection);
-      connection.flush();
+    while (this.#written.size > 0) {
+      const written = this.#written;
+      // Emptying a long-lived set costs more than a new one.
+      this.#written = new Set();
+      this.#lastWritten = undefined;
+      for (const connection of written) connection.flush();
     }
     while (this.connectionMemory.isOutboundOver) this.#connections.cutOffSlowest();
   }

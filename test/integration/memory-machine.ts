@@ -33,6 +33,7 @@ import { MemoryDisk } from '../../server/src/storage/memory-disk.ts';
  */
 export class MemoryMachine {
   readonly server: Server;
+  readonly disk = new MemoryDisk({ soon: (run) => void (this.#heldDisk ?? this.#tasks).push(run) });
   /** The run log. */
   readonly lines: string[] = [];
   /** Why the server stopped by itself. */
@@ -45,7 +46,7 @@ export class MemoryMachine {
   /** What the disk has done and not yet reported, while it is held. */
   #heldDisk: (() => void)[] | undefined;
 
-  constructor(config: Partial<ServerConfig> = {}) {
+  constructor(config: Partial<ServerConfig> = {}, ServerClass = Server) {
     const clock: Clock = {
       now: () => this.#now,
       wallTime: () => 1_700_000_000_000 + this.#now,
@@ -71,11 +72,11 @@ export class MemoryMachine {
       bytes: (count) => new Uint8Array(count).fill(7),
     };
     const log = (line: string): void => void this.lines.push(line);
-    this.server = new Server({
+    this.server = new ServerClass({
       config: { dataDir: '/data', clientPort: 2181, preallocateBytes: 0, maxClientCnxns: 0, ...config },
       clock,
       network,
-      logDisk: new MemoryDisk({ soon: (run) => void (this.#heldDisk ?? this.#tasks).push(run) }),
+      logDisk: this.disk,
       random,
       hash: systemHash,
       runLog: { info: log, warn: log, error: log },

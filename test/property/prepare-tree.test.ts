@@ -16,7 +16,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { Database } from '../../server/src/database.ts';
 import { OutstandingChanges } from '../../server/src/request/outstanding-changes.ts';
-import { prepare } from '../../server/src/request/prepare.ts';
+import { preparedBody } from '../../server/src/request/prepare.fixture.ts';
 import { prepareTree, type SavedZnode, saveTree } from '../../server/src/request/prepare-tree.ts';
 import { isEphemeralOwner } from '../../server/src/tree/owner.ts';
 
@@ -48,7 +48,7 @@ type Write = typeof write extends fc.Arbitrary<infer T> ? T : never;
 class Leader {
   readonly database = new Database();
   readonly #changes = new OutstandingChanges(this.database.tree);
-  readonly #waiting: { readonly zxid: number; readonly body: TxnBody }[] = [];
+  readonly #waiting: { readonly zxid: number; readonly body: TxnBody; readonly mark: number }[] = [];
   #zxid = 0;
 
   write({ type, request }: Write): void {
@@ -59,26 +59,24 @@ class Leader {
     const origin = { identities: [], isSuperuser: true };
     const { quotas } = this.database;
     const outlook = { changes: this.#changes, quotas, rules, txnBytesMax: 1e9, isOpen: () => true };
-    this.#propose((zxid) =>
-      prepare({ origin, sessionId, xid: toXid(1), type, body, arrivedAt: 0 }, { ...outlook, zxid }),
-    );
+    this.#propose(preparedBody({ origin, sessionId, xid: toXid(1), type, body, arrivedAt: 0 }, outlook));
   }
 
   restore(znodes: readonly SavedZnode[]): void {
-    this.#propose((zxid) => prepareTree(znodes, this.database.tree, { zxid, changes: this.#changes }));
+    this.#propose(prepareTree(znodes, this.database.tree, { changes: this.#changes }));
   }
 
   applyAllBut(count: number): void {
-    for (const { zxid, body } of this.#waiting.splice(0, this.#waiting.length - count)) {
+    for (const { zxid, body, mark } of this.#waiting.splice(0, this.#waiting.length - count)) {
       const header = { sessionId, cxid: toXid(1), zxid: toZxid(BigInt(zxid)), time: 0, type: body.type };
       this.database.apply({ header, body, digest: undefined });
-      this.#changes.applied(header.zxid);
+      this.#changes.applied(mark);
     }
   }
 
-  #propose(prepared: (zxid: ReturnType<typeof toZxid>) => TxnBody): void {
+  #propose(body: TxnBody): void {
     this.#zxid++;
-    this.#waiting.push({ zxid: this.#zxid, body: prepared(toZxid(BigInt(this.#zxid))) });
+    this.#waiting.push({ zxid: this.#zxid, body, mark: this.#changes.mark() });
   }
 }
 

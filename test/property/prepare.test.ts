@@ -2,6 +2,7 @@
  * What the leader makes of requests, against a naive model that does each at once: the same transactions, in multis too, however
  * far applying them lags behind.
  */
+
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -19,7 +20,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { Database } from '../../server/src/database.ts';
 import { OutstandingChanges } from '../../server/src/request/outstanding-changes.ts';
-import { prepare } from '../../server/src/request/prepare.ts';
+import { preparedBody } from '../../server/src/request/prepare.fixture.ts';
 import { Model, opened, type Request, request, sessions, shownByDatabase, shownByModel } from './tree-model.ts';
 
 const rules = { extendedTypesEnabled: true, enforceQuota: true, reconfigEnabled: false };
@@ -141,13 +142,13 @@ describe('what the leader makes of requests', () => {
         const model = new Model();
         const database = new Database();
         const changes = new OutstandingChanges(database.tree);
-        const waiting: Txn[] = [];
+        const waiting: (Txn & { mark: number })[] = [];
         const applyAllBut = (count: number) => {
           while (waiting.length > count) {
             const [txn] = waiting.splice(0, 1);
             if (txn === undefined) return;
             database.apply(txn);
-            changes.applied(txn.header.zxid);
+            changes.applied(txn.mark);
           }
         };
         for (const { one, lag } of [...opened.map((open) => ({ one: open, lag: 0 })), ...requests]) {
@@ -157,7 +158,6 @@ describe('what the leader makes of requests', () => {
           // The model lets sessions that are over write what isn't ephemeral.
           if ('session' in sent && model.sessions.has(sessionId) === isOpening) continue;
           const { txn } = model.execute(sent);
-          const { zxid } = txn.header;
           const client = {
             origin: isOpening ? undefined : origin,
             sessionId,
@@ -165,14 +165,14 @@ describe('what the leader makes of requests', () => {
             ...encoded(sent),
             arrivedAt: 0,
           };
-          const outlook = { zxid, changes, quotas: database.quotas, rules, txnBytesMax: Number.POSITIVE_INFINITY };
-          const body = prepare(client, { ...outlook, isOpen: () => true });
+          const outlook = { changes, quotas: database.quotas, rules, txnBytesMax: Number.POSITIVE_INFINITY };
+          const body = preparedBody(client, { ...outlook, isOpen: () => true });
           expect(comparable(body)).toEqual(comparable(txn.body));
           if (body.type === OpCode.multi && body.txns.length > 1) {
             if (body.txns.some((part) => part.type === OpCode.error)) failed++;
             else succeeded++;
           }
-          waiting.push({ ...txn, body });
+          waiting.push({ ...txn, body, mark: changes.mark() });
           applyAllBut(lag);
         }
         applyAllBut(0);

@@ -1,19 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  JuteWriter,
-  NO_SESSION,
-  OpCode,
-  type Txn,
-  toXid,
-  toZxid,
-  txn,
-  ZERO_ZXID,
-  type Zxid,
-} from 'zookeeper-protocol-ts';
+import { JuteWriter, NO_SESSION, OpCode, toXid, toZxid, txn, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { type Replayed, repairLogs, replayLogs } from '../../server/src/storage/log-replay.ts';
 import { MemoryDisk } from '../../server/src/storage/memory-disk.ts';
 import { TxnLog } from '../../server/src/storage/txn-log.ts';
+import type { TxnRecord } from '../../server/src/txn-record.ts';
+import { Batch } from '../../server/src/zab/batch.ts';
 
 /**
  * The log against crashes: whatever was appended, however it was cut into batches and files, and at whatever byte the last write
@@ -80,7 +72,7 @@ function run(steps: readonly Step[], preallocateBytes: number) {
         const zxid = BigInt(records.length + 1);
         const record = recordOf(zxid, each.dataBytes);
         records.push(record);
-        log.append(toZxid(zxid), record);
+        log.append(Batch.of({ zxid: toZxid(zxid), bytes: record }));
         break;
       }
       case 'flush':
@@ -104,9 +96,9 @@ function recovered(files: Iterable<readonly [string, Uint8Array]>): {
   const queue: (() => void)[] = [];
   const disk = new MemoryDisk({ soon: (each) => queue.push(each), files });
   const records: Uint8Array[] = [];
-  const apply = (replayed: Txn): void => {
+  const apply = (replayed: TxnRecord): void => {
     const writer = new JuteWriter(1024);
-    txn.write(writer, replayed);
+    txn.write(writer, replayed.decode());
     records.push(writer.take());
   };
   const result = replayLogs(disk, { kind: 'beginning' }, { apply });

@@ -9,6 +9,7 @@ import type { Notification } from '../../server/src/election/notification.ts';
 import type { Ensemble } from '../../server/src/ensemble.ts';
 import { Membership } from '../../server/src/membership.ts';
 import { type Input, type Output, QuorumPeer, type Role } from '../../server/src/quorum-peer.ts';
+import { Batch } from '../../server/src/zab/batch.ts';
 import type { EpochKind, LinkId } from '../../server/src/zab/contract.ts';
 import type { QuorumMessage } from '../../server/src/zab/messages.ts';
 
@@ -177,7 +178,7 @@ export class AgreementPeer {
   /** The next proposal. Does nothing unless it leads. */
   propose(value: string): void {
     if (!this.isUp || this.isFrozen || this.role !== 'leader') return;
-    this.step({ kind: 'propose', proposal: { zxid: this.peer.nextZxid, bytes: Buffer.from(value) } });
+    this.step({ kind: 'propose', batch: Batch.of({ zxid: this.peer.nextZxid, bytes: Buffer.from(value) }) });
   }
 
   #later(ms: number, run: () => void): void {
@@ -231,10 +232,14 @@ export class AgreementPeer {
         }
         return around.close(this, output.link);
       case 'append':
-        return this.#append(entryOf(output.proposal));
+        for (const proposal of output.batch) this.#append(entryOf(proposal));
+        return;
       case 'deliver':
-        this.applied.push(entryOf(output.proposal));
-        return around.observer.onDeliver(this);
+        for (const proposal of output.batch) {
+          this.applied.push(entryOf(proposal));
+          around.observer.onDeliver(this);
+        }
+        return;
       case 'saveEpoch':
         return this.#saveEpoch(output.which, output.epoch);
       case 'truncate':
@@ -299,7 +304,7 @@ export class AgreementPeer {
     const entries = this.log.filter(({ zxid }) => zxid > after && zxid <= upTo);
     this.#onDisk(50, () => {
       for (const { zxid, value } of entries) {
-        this.#send(link, { kind: 'proposal', proposal: { zxid, bytes: Buffer.from(value) } });
+        this.#send(link, { kind: 'proposal', batch: Batch.of({ zxid, bytes: Buffer.from(value) }) });
         this.#send(link, { kind: 'commit', zxid });
       }
       this.step({ kind: 'historySent', link });

@@ -2,7 +2,8 @@
 import { type ReconfigOptions, ZooKeeper, ZooKeeperError } from 'zookeeper-client-ts';
 import { type ServerId, type Txn, toServerId } from 'zookeeper-protocol-ts';
 import type { Ensemble } from '../../server/src/ensemble.ts';
-import { proposedText } from '../../server/src/quorum/membership/ensemble-text.ts';
+import { proposedTexts } from '../../server/src/quorum/membership/ensemble-text.ts';
+import { Batch } from '../../server/src/zab/batch.ts';
 import type { Proposal } from '../../server/src/zab/proposal.ts';
 import { listOf, MembershipChecker } from '../simulator/checkers/membership.ts';
 import type { ObservedServer, Onlooker, SimulatedEnsemble } from '../simulator/ensemble.ts';
@@ -100,7 +101,7 @@ export class MembershipChanges implements Onlooker {
 
   readonly onAppended = (server: ObservedServer, proposal: Proposal): void => {
     this.#deaths?.onAppended(server, proposal);
-    const text = server.role === 'leader' ? proposedText(proposal.bytes) : undefined;
+    const text = server.role === 'leader' ? proposedTexts(Batch.of(proposal))[0] : undefined;
     if (text === undefined) return;
     const next = listOf(text);
     this.#proposed.push(next);

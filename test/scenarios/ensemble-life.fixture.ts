@@ -305,8 +305,10 @@ class EnsembleLife {
     clients[0]?.setSome();
     await this.world.runUntil(areIdle, { withinMs: ENDED_WITHIN_MS });
     const isSlow = this.#lossRate > 0 || this.#disk === SLOW_DISK;
+    // A session may expire at the end of the wait, and its events need time too.
+    const { last } = this.#history;
     await this.world.runFor(isSlow ? RESTED_AFTER_SLOWLY_MS : RESTED_AFTER_MS);
-    for (const client of clients) client.markRested(this.#history.last);
+    for (const client of clients) client.markRested(last);
   }
 
   #check(): void {

@@ -239,11 +239,10 @@ export class RecipeWorld {
       const { database } = this.#server;
       if (database === observed) return;
       observed = database;
-      const apply = database.apply.bind(database);
-      database.apply = (txn) => {
-        const applied = apply(txn);
+      const apply = database.applyRecord.bind(database);
+      database.applyRecord = (record, report) => {
+        apply(record, report);
         observe();
-        return applied;
       };
     });
   }

@@ -13,6 +13,7 @@ import { readEpochs } from '../../server/src/storage/epoch-files.ts';
 import { apply, createTxn, snapshotOf, steppedDisk } from '../../server/src/storage/snapshot.fixture.ts';
 import { snapshotsIn } from '../../server/src/storage/snapshot-format.ts';
 import { recordOf } from '../../server/src/storage/txn-log.fixture.ts';
+import { Batch } from '../../server/src/zab/batch.ts';
 import { World } from '../simulator/world.ts';
 
 const MEMBERS = 'server.1=a:1:2\nserver.2=b:1:2';
@@ -47,7 +48,7 @@ it.each(['', MEMBERS])(
     for (let seed = 0, isDone = false; !isDone; seed++) {
       const world = new World({ seed });
       const { process, history, options } = await recover(world, lines);
-      history.log.append(toZxid(1n), recordOf(1n));
+      history.log.append(Batch.of({ zxid: toZxid(1n), bytes: recordOf(1n) }));
       let stepsLeft = Number.POSITIVE_INFINITY;
       history.close(() => {
         stepsLeft = Math.floor(seed / 3);

@@ -41,6 +41,12 @@ const SEEN = [
   ...['discovery: an epoch is skipped', 'discovery: comes to an established leader'],
   ...['sync: DIFF of nothing', 'sync: DIFF', 'sync: TRUNC', 'sync: TRUNC and DIFF', 'sync: SNAP'],
   ...['sync: SNAP is not finished', 'sync: proposed meanwhile', 'sync: committed meanwhile'],
+  ...[
+    'batch: several proposals',
+    'batch: partly acknowledged',
+    'batch: partly committed',
+    'batch: a log ends within it',
+  ],
   ...['broadcast: PROPOSAL', 'broadcast: INFORM', 'broadcast: acknowledged after the commit'],
   ...[
     'broadcast: committed by the smallest quorum',
@@ -76,6 +82,8 @@ export class EnsembleMarks {
   readonly #receiving = new Set<string>();
   /** For each leader: its last announced epoch, its last committed zxid, and the ack counts of open proposals. */
   readonly #reigns = new Map<string, { epoch: number; committed: Zxid; readonly acks: Map<Zxid, number> }>();
+  /** The zxids that were proposed together with the next one. */
+  readonly #withinBatch = new Set<Zxid>();
 
   constructor(voters: number) {
     this.#voters = voters;
@@ -97,6 +105,7 @@ export class EnsembleMarks {
     if (observation.port !== QUORUM_PORT) return [];
     const packets = [...this.#wire.packets(observation)];
     for (const packet of packets) this.#onPacket(packet);
+    this.#markBatches(packets);
     const served = packets.findIndex(({ name }) => name === 'UPTODATE');
     if (served >= 0 && packets.some(({ name }, i) => name === 'COMMIT' && i > served))
       this.mark('sync: committed meanwhile');
@@ -105,6 +114,22 @@ export class EnsembleMarks {
 
   mark(name: string, times = 1): void {
     this.counts.set(name, (this.counts.get(name) ?? 0) + times);
+  }
+
+  /** @param packets those of one write */
+  #markBatches(packets: readonly SeenPacket[]): void {
+    for (const [i, { from, to, name, zxid }] of packets.entries()) {
+      const isLastOfRun = packets[i + 1]?.name !== name;
+      const isServing = this.#syncs.get(`${from}>${to}`)?.stage === 'serving';
+      if (name === 'PROPOSAL' && isServing && !isLastOfRun) {
+        this.#withinBatch.add(zxid);
+        this.mark('batch: several proposals');
+      }
+      if (!isLastOfRun || !this.#withinBatch.has(zxid)) continue;
+      if (name === 'ACK') this.mark('batch: partly acknowledged');
+      if (name === 'COMMIT' && isServing) this.mark('batch: partly committed');
+      if (name === 'ACKEPOCH') this.mark('batch: a log ends within it');
+    }
   }
 
   #onLog(server: string, line: string): void {

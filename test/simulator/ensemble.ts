@@ -4,6 +4,8 @@
  */
 import { type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 import { type Disk, Server, type ServerOptions } from 'zookeeper-server-ts';
+import type { Database } from '../../server/src/database.ts';
+import type { BatchConsumer } from '../../server/src/quorum/batch-consumer.ts';
 import type { Role } from '../../server/src/quorum-peer.ts';
 import { readEpochs, type SavedEpochs } from '../../server/src/storage/epoch-files.ts';
 import type { LinkId } from '../../server/src/zab/contract.ts';
@@ -40,6 +42,8 @@ export class ObservedServer extends Server {
   readonly #onlookers: readonly Onlooker[];
   readonly #disk: Disk;
   readonly #simulated: SimulatedDisk;
+  /** A truncation or a snapshot replaces the database. */
+  #observed: Database | undefined;
 
   constructor(
     { name, disk }: { readonly name: string; readonly disk: SimulatedDisk },
@@ -60,15 +64,33 @@ export class ObservedServer extends Server {
     for (const onlooker of this.#onlookers) onlooker.onRole?.(this, role);
   }
 
-  override onAppended(proposal: Proposal): void {
-    for (const onlooker of this.#onlookers) onlooker.onAppended?.(this, proposal);
-    super.onAppended(proposal);
+  /** Passes batches on whole, as a real server does. Overriding `onDeliver` would split them before the pipeline. */
+  protected override wrapConsumer(consumer: BatchConsumer): BatchConsumer {
+    return {
+      onAsked: (link, requests) => consumer.onAsked(link, requests),
+      onSyncCompleted: (id) => consumer.onSyncCompleted(id),
+      onAppended: (batch) => {
+        for (const proposal of batch) for (const onlooker of this.#onlookers) onlooker.onAppended?.(this, proposal);
+        consumer.onAppended(batch);
+      },
+      onDeliver: (batch) => {
+        this.#observe(this.database);
+        consumer.onDeliver(batch);
+      },
+    };
   }
 
-  override onDeliver(proposal: Proposal): void {
-    const before = this.database.lastZxid;
-    super.onDeliver(proposal);
-    for (const onlooker of this.#onlookers) onlooker.onDelivered?.(this, proposal, before);
+  /** The checkers compare the tree after each transaction, also in the middle of a batch. */
+  #observe(database: Database): void {
+    if (database === this.#observed) return;
+    this.#observed = database;
+    const apply = database.applyRecord.bind(database);
+    database.applyRecord = (record, report) => {
+      const before = database.lastZxid;
+      apply(record, report);
+      const proposal = { zxid: record.stamp.zxid, bytes: record.range.toBytes() };
+      for (const onlooker of this.#onlookers) onlooker.onDelivered?.(this, proposal, before);
+    };
   }
 
   override onRequest(request: Parameters<Server['onRequest']>[0]): void {

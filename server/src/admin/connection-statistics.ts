@@ -1,5 +1,6 @@
 import { OpCode, operationOf, type Zxid } from 'zookeeper-protocol-ts';
 import type { Millis } from '../ports.ts';
+import { Stamp } from '../tree/stamp.ts';
 
 /**
  * The statistics that `cons` reports for one connection, since it opened or since `crst` (Apache ZooKeeper's
@@ -14,8 +15,7 @@ export class ConnectionStatistics {
   lastOperation: number | undefined;
   /** The xid of the last ordinary request, excluding pings and other special xids; -1 before the first. */
   lastXid = -1;
-  /** The zxid in the last reply; undefined before the first. */
-  lastZxid: Zxid | undefined;
+  #last: Stamp | undefined;
   /** On the monotonic clock. */
   lastResponseAt: Millis = 0;
   lastLatencyMs: Millis = 0;
@@ -28,11 +28,22 @@ export class ConnectionStatistics {
     this.establishedAt = establishedAt;
   }
 
+  /** The zxid in the last reply; undefined before the first. */
+  get lastZxid(): Zxid | undefined {
+    return this.#last?.zxid;
+  }
+
+  set lastZxid(zxid: Zxid | undefined) {
+    this.#last = zxid === undefined ? undefined : Stamp.of(zxid);
+  }
+
   /** Records a reply. `arrivedAt` and `now` are monotonic times. */
-  recordAnswer(operation: number, xid: number, zxid: Zxid, arrivedAt: Millis, now: Millis): void {
+  recordAnswer(operation: number, xid: number, zxid: Zxid | Stamp, arrivedAt: Millis, now: Millis): void {
     this.lastOperation = operation;
     if (xid >= 0) this.lastXid = xid;
-    this.lastZxid = zxid;
+    const { epoch, counter } = typeof zxid === 'bigint' ? Stamp.of(zxid) : zxid;
+    this.#last ??= new Stamp();
+    this.#last.setZxid(epoch, counter);
     this.lastResponseAt = now;
     const latencyMs = now - arrivedAt;
     this.lastLatencyMs = latencyMs;

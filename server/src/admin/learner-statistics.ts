@@ -17,14 +17,14 @@ export class LearnerStatistics {
   }
 
   /** @param zxid the zxid in the message, if any */
-  onSent(zxid: Zxid | undefined): void {
-    this.packetsSent++;
+  onSent(zxid: Zxid | undefined, packets = 1): void {
+    this.packetsSent += packets;
     if (zxid !== undefined) this.lastZxid = zxid;
   }
 
-  onReceived({ isRequest }: { readonly isRequest: boolean }): void {
-    this.packetsReceived++;
-    if (isRequest) this.requests++;
+  onReceived({ isRequest }: { readonly isRequest: boolean }, packets = 1): void {
+    this.packetsReceived += packets;
+    if (isRequest) this.requests += packets;
   }
 
   reset(): void {

@@ -1,3 +1,6 @@
+import { ByteRange } from '../byte-range.ts';
+import { ZnodePath } from '../tree/znode-path.ts';
+
 /**
  * The server's metrics, named as in Apache ZooKeeper's `ServerMetrics`. The server updates them as it works, and only
  * admin requests read them. Updating a counter or summary needs no allocation, lookup or sorting.
@@ -139,12 +142,12 @@ export class Summary {
   }
 
   /** @param value not negative */
-  record(value: number): void {
-    this.#count++;
-    this.#sum += value;
+  record(value: number, times = 1): void {
+    this.#count += times;
+    this.#sum += value * times;
     if (value < this.#min) this.#min = value;
     if (value > this.#max) this.#max = value;
-    this.#histogram?.record(value);
+    this.#histogram?.record(value, times);
   }
 
   get count(): number {
@@ -196,6 +199,10 @@ export class Summary {
 export class SummarySet {
   readonly byKey = new Map<string, Summary>();
 
+  /** Recent keys by the hash of their bytes, so that a path needs no string. */
+  readonly #namespaces = new Array<{ readonly key: string; readonly bytes: ByteRange } | undefined>(NAMESPACES_CACHED);
+  readonly #name = new ZnodePath();
+
   record(key: string, value: number): void {
     if (key.length > KEY_LENGTH_MAX) return;
     let summary = this.byKey.get(key);
@@ -207,12 +214,22 @@ export class SummarySet {
   }
 
   /** Records the bytes and the length of the path, with the first component of the path as the key. */
-  recordAt(path: string, bytes: number): void {
-    const end = path.indexOf('/', 1);
-    if (path !== '/') this.record(path.slice(1, end < 0 ? path.length : end), path.length + bytes);
+  recordAt(path: ZnodePath, bytes: number): void {
+    if (path.isRoot) return;
+    const name = path.firstName(this.#name.range);
+    // A UTF-16 unit has at most three bytes.
+    if (name.length > 3 * KEY_LENGTH_MAX) return;
+    const slot = this.#name.scan().hash & (NAMESPACES_CACHED - 1);
+    let namespace = this.#namespaces[slot];
+    if (!namespace?.bytes.equals(name)) {
+      const key = name.toString();
+      namespace = this.#namespaces[slot] = { key, bytes: ByteRange.of(key) };
+    }
+    this.record(namespace.key, path.units + bytes);
   }
 }
 
+const NAMESPACES_CACHED = 64;
 const KEYS_MAX = 100;
 const KEY_LENGTH_MAX = 200;
 
@@ -228,9 +245,9 @@ const BUCKETS = EXACT_BELOW + (31 - EXACT_BITS) * PARTS;
 class Histogram {
   readonly #counts = new Uint32Array(BUCKETS);
 
-  record(value: number): void {
+  record(value: number, times: number): void {
     const bucket = bucketOf(Math.min(value, 0x7fff_ffff) | 0);
-    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
+    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + times;
   }
 
   percentile(share: number): number {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ZnodePath } from '../tree/znode-path.ts';
 import { prometheusText } from './prometheus.ts';
 import { viewWith } from './server-view.fixture.ts';
 
@@ -35,7 +36,8 @@ test('the process is told of where that is asked for', () => {
 test('top-level znodes become escaped labels, at most 100 of them', () => {
   const view = viewWith();
   const { write_per_namespace: set } = view.metrics.summarySets;
-  for (const path of ['/', '/a"/b', ...Array.from({ length: 200 }, (_, i) => `/n${i}`)]) set.recordAt(path, 10);
+  for (const path of ['/', '/a"/b', ...Array.from({ length: 200 }, (_, i) => `/n${i}`)])
+    set.recordAt(ZnodePath.of(path), 10);
   const text = prometheusText(view, { withProcess: false });
   expect(text).toContain('write_per_namespace_sum{key="a\\"",} 15.0\n');
   expect(text.match(/write_per_namespace_sum/g)).toHaveLength(100);

@@ -34,6 +34,7 @@ import { assert } from '../invariant.ts';
 import type { Millis, Stream, StreamHandler } from '../ports.ts';
 import type { ClientRequest, Origin } from '../request/request.ts';
 import type { AclSettings } from '../tree/permissions.ts';
+import type { Stamp } from '../tree/stamp.ts';
 import type { ConnectionMemory, WriterBorrower } from './connection-memory.ts';
 import { startsTlsHandshake } from './tls-hello.ts';
 
@@ -277,7 +278,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   }
 
   /** Starts a reply on an open connection. Write the body to the returned writer, then call {@link endReply}. */
-  startReply(xid: Xid, zxid: Zxid, error: ErrorCode = ErrorCode.OK): JuteWriter {
+  startReply(xid: Xid, zxid: Zxid | Stamp, error: ErrorCode = ErrorCode.OK): JuteWriter {
     assert(this.#replyStart === undefined, 'REQ-2: one reply at a time');
     const writer = this.#borrowedWriter();
     this.#replyStart = writer.startFrame();
@@ -306,7 +307,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
    * Sends a watch event.
    * @param zxid the transaction that caused it. Default: none, for events that a reconnecting client missed
    */
-  notify(type: EventType, path: string, zxid: Zxid = NO_ZXID): void {
+  notify(type: EventType, path: string, zxid: Zxid | Stamp = NO_ZXID): void {
     if (this.isClosed) return;
     const writer = this.#borrowedWriter();
     const frame = writer.startFrame();
@@ -557,10 +558,13 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
  */
 const endsBatch = (type: number): boolean => type === OpCode.getEphemerals || type === OpCode.multiRead;
 
-function writeHeader(writer: JuteWriter, xid: Xid, zxid: Zxid, error: ErrorCode): void {
-  writer.writeInt(xid);
-  writer.writeLong(zxid);
-  writer.writeInt(error);
+function writeHeader(writer: JuteWriter, xid: Xid, zxid: Zxid | Stamp, error: ErrorCode): void {
+  const at = writer.reserve(HEADER_END - LENGTH_BYTES);
+  const { view } = writer;
+  view.setInt32(at, xid);
+  if (typeof zxid === 'bigint') view.setBigInt64(at + 4, zxid);
+  else zxid.writeZxid(view, at + 4);
+  view.setInt32(at + 12, error);
 }
 
 /** Where a reply's header ends, behind the length of its frame; the error code is its last field. */

@@ -41,8 +41,8 @@ export class ConnectionMemory {
   #largeRequests = 0;
   /** Free writers. Free and borrowed writers together never exceed `WRITERS_MAX`. */
   readonly #writers: JuteWriter[] = [];
-  /** Oldest first. */
-  readonly #borrowers = new Set<WriterBorrower>();
+  /** Oldest first. A `Set` would allocate a new table whenever it empties, which is once a turn. */
+  readonly #borrowers: WriterBorrower[] = [];
 
   constructor(limits: ConnectionMemoryLimits) {
     this.limits = limits;
@@ -89,20 +89,17 @@ export class ConnectionMemory {
 
   /** Lends an empty writer. Must not be called while another borrower is in the middle of a frame. */
   borrowWriter(borrower: WriterBorrower): JuteWriter {
-    if (this.#borrowers.size === WRITERS_MAX) {
-      for (const first of this.#borrowers) {
-        first.send();
-        break;
-      }
-    }
-    this.#borrowers.add(borrower);
+    if (this.#borrowers.length === WRITERS_MAX) this.#borrowers[0]?.send();
+    this.#borrowers.push(borrower);
     return this.#writers.pop() ?? new JuteWriter(REPLY_CHUNK_BYTES);
   }
 
   /** Takes a writer back. If `takenBytes` shows that it has grown, it is not reused. */
   giveBackWriter(borrower: WriterBorrower, writer: JuteWriter, { takenBytes }: { takenBytes: number }): void {
-    const borrowed = this.#borrowers.delete(borrower);
-    assert(borrowed, 'MEM-2: a writer is given back once');
+    const index = this.#borrowers.indexOf(borrower);
+    assert(index >= 0, 'MEM-2: a writer is given back once');
+    if (index === 0) this.#borrowers.shift();
+    else this.#borrowers.splice(index, 1);
     if (takenBytes <= REPLY_CHUNK_BYTES) this.#writers.push(writer);
   }
 }

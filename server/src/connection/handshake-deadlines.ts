@@ -29,7 +29,8 @@ export class HandshakeDeadlines<T> {
 
   /** The earliest deadline; Infinity if there is none. */
   nextDeadline(): Millis {
-    for (const until of this.#until.values()) return until;
+    // Each turn asks, and there usually is none: save the iterator.
+    if (this.#until.size > 0) for (const until of this.#until.values()) return until;
     return Number.POSITIVE_INFINITY;
   }
 

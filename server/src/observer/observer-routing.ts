@@ -1,9 +1,9 @@
 import type { Millis } from '../ports.ts';
 import type { Input, Output, QuorumPeer } from '../quorum-peer.ts';
+import type { Batch } from '../zab/batch.ts';
 import type { LinkId, Output as ZabOutput } from '../zab/contract.ts';
 import type { SyncProgress } from '../zab/learner-sync.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
-import type { Proposal } from '../zab/proposal.ts';
 import { ObserverMaster, type ObserverMasterOptions } from './observer-master.ts';
 
 export interface ObserverRoutingOptions extends Pick<ObserverMasterOptions, 'timing' | 'configuration'> {
@@ -68,7 +68,7 @@ export class ObserverRouting {
   #before(output: Output, cause: Input, now: Millis): AnyOutput[] {
     switch (output.kind) {
       case 'deliver':
-        return this.#master?.inform(toInform(output.proposal, cause)) ?? [];
+        return this.#master?.inform(toInform(output.batch, cause)) ?? [];
       case 'pong':
         return this.#master?.onPing({ kind: 'ping', zxid: output.zxid }, now) ?? [];
       case 'roleChanged': {
@@ -83,9 +83,9 @@ export class ObserverRouting {
 }
 
 /** COMMITANDACTIVATE becomes INFORMANDACTIVATE. Apache's observers activate a member list only then. */
-function toInform(proposal: Proposal, cause: Input): QuorumMessage {
+function toInform(batch: Batch, cause: Input): QuorumMessage {
   const commit = cause.kind === 'message' && cause.message.kind === 'commit' ? cause.message : undefined;
-  return { kind: 'inform', proposal, designated: commit?.zxid === proposal.zxid ? commit.designated : undefined };
+  return { kind: 'inform', batch, designated: commit?.zxid === batch.last ? commit.designated : undefined };
 }
 
 type AnyOutput = Output | ZabOutput;

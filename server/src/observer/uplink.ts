@@ -39,7 +39,10 @@ export class RelayUplink implements Uplink {
   }
 
   fromObserver(observer: LinkId, message: QuorumMessage | undefined): Output[] {
-    return [send(this.#leader, { kind: 'relay', channel: observer, message })];
+    // A RELAY packet holds one packet.
+    const parts =
+      message?.kind === 'request' ? message.requests.map((one) => ({ ...message, requests: [one] })) : [message];
+    return parts.map((part) => send(this.#leader, { kind: 'relay', channel: observer, message: part }));
   }
 
   onOwnMessage(): void {
@@ -105,6 +108,7 @@ export class SharedUplink implements Uplink {
 
   #expectAnswer(sender: LinkId | 'self', message: QuorumMessage): void {
     if (message.kind === 'revalidate') this.#waiting.revalidated.push(sender);
-    if (message.kind === 'request' && message.request.type === OpCode.sync) this.#waiting.synced.push(sender);
+    if (message.kind !== 'request') return;
+    for (const { type } of message.requests) if (type === OpCode.sync) this.#waiting.synced.push(sender);
   }
 }

@@ -14,15 +14,17 @@ import {
 } from 'zookeeper-protocol-ts';
 import type { ServerMetrics, Summary } from '../admin/metrics.ts';
 import type { ServerStatistics } from '../admin/server-statistics.ts';
+import type { ApplyReport } from '../apply-report.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
-import type { Applied, Database } from '../database.ts';
-import { type Clock, type Hash, log, type RunLog } from '../ports.ts';
+import type { Database } from '../database.ts';
+import { type Clock, type Hash, log, type Millis, type RunLog } from '../ports.ts';
 import { authenticate, type CredentialSettings, namesOtherEnsemble } from '../request/authenticate.ts';
 import { read } from '../request/read.ts';
 import { writeReplyBody } from '../request/reply.ts';
 import type { ClientRequest, Request } from '../request/request.ts';
 import { setWatches } from '../request/set-watches.ts';
+import type { TxnFields } from '../txn-record.ts';
 import type { WatchRefusal, WatchTable } from '../watch/watch-table.ts';
 
 export interface AnswersOptions {
@@ -52,6 +54,8 @@ export class Answers {
   readonly #metrics: ServerMetrics;
   readonly #database: Database;
   readonly #watches: WatchTable<ClientConnection>;
+  #now: Millis = 0;
+  #sinceClockRead = CLOCK_INTERVAL;
 
   constructor(options: AnswersOptions) {
     this.#clock = options.clock;
@@ -63,6 +67,13 @@ export class Answers {
     this.#metrics = options.metrics;
     this.#database = options.database;
     this.#watches = options.watches;
+  }
+
+  /** Call this before a run of replies. Their latencies share readings, because the clock costs a tenth of a read. */
+  readClock(): Millis {
+    this.#sinceClockRead = 0;
+    this.#now = this.#clock.now();
+    return this.#now;
   }
 
   /** Executes a request that needs no quorum: a read or a connection-level request. */
@@ -89,7 +100,7 @@ export class Answers {
         return this.#setWatches(request);
     }
     if (requestKindOf(type) === undefined) return this.#refuse(request);
-    const writer = connection.startReply(xid, this.#database.lastZxid);
+    const writer = connection.startReply(xid, this.#database.last);
     const traffic = this.#metrics.summarySets.read_per_namespace;
     connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic));
     this.record(request, connection, this.#metrics.summaries.readlatency);
@@ -108,12 +119,12 @@ export class Answers {
   }
 
   /** Replies with the result of a write. */
-  answerWrite(request: ClientRequest<ClientConnection>, applied: Applied): void {
+  answerWrite(request: ClientRequest<ClientConnection>, txn: TxnFields, report: ApplyReport): void {
     const { origin: connection, xid } = request;
     if (connection.isClosed) return this.#countStale();
-    const writer = connection.startReply(xid, this.#database.lastZxid);
-    if (applied.error === ErrorCode.OK) writeReplyBody(request, applied, this.#database, writer);
-    connection.endReply(applied.error);
+    const writer = connection.startReply(xid, this.#database.last);
+    if (report.error === ErrorCode.OK) writeReplyBody(request, txn, report, this.#database, writer);
+    connection.endReply(report.error);
     this.record(request, connection, this.#metrics.summaries.updatelatency);
   }
 
@@ -163,10 +174,10 @@ export class Answers {
    * @param byKind the latency summary for reads or for writes
    */
   record({ type, xid, arrivedAt }: Request, { statistics }: ClientConnection, byKind: Summary): void {
-    const now = this.#clock.now();
+    const now = ++this.#sinceClockRead < CLOCK_INTERVAL ? this.#now : this.readClock();
     this.#statistics.latency.record(now - arrivedAt);
     byKind.record(now - arrivedAt);
-    statistics.recordAnswer(type, xid, this.#database.lastZxid, arrivedAt, now);
+    statistics.recordAnswer(type, xid, this.#database.last, arrivedAt, now);
   }
 
   /** Replies UNIMPLEMENTED to an operation that clients may not send, and closes the connection. */
@@ -200,7 +211,7 @@ export class Answers {
       if (!(failure instanceof MarshallingError)) throw failure;
       error = ErrorCode.MARSHALLING_ERROR;
     }
-    const reply = connection.startReply(xid, this.#database.lastZxid);
+    const reply = connection.startReply(xid, this.#database.last);
     if (body !== undefined) reply.writeRaw(body.take());
     connection.endReply(error);
     this.record(request, connection, this.#metrics.summaries.readlatency);
@@ -211,6 +222,9 @@ export class Answers {
     this.#metrics.counters.stale_replies++;
   }
 }
+
+/** Within a run, the clock is read again after this many replies. */
+const CLOCK_INTERVAL = 16;
 
 /** Shortens client-supplied text for the run log. It may be a megabyte long. */
 const excerpt = (text: string): string => (text.length > 200 ? `${text.slice(0, 200)}…` : text);

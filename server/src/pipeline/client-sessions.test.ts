@@ -170,6 +170,17 @@ describe('a client that comes to a learner with its session', () => {
     expect(stage.connections.of(SESSION)).toBe(client.connection);
   });
 
+  it('loses its old connection before the leader answers', () => {
+    const stage = new SessionsStage({ leads: false });
+    const old = stage.connect(ownOf(SESSION));
+    stage.sessions.onRevalidated(SESSION, true);
+    stage.connect({ sessionId: SESSION });
+    expect(old.stream.end, 'a wrong password').toBeUndefined();
+    stage.connect(ownOf(SESSION));
+    expect(old.stream.end).toBe('closed');
+    expect(stage.sessions.isAttached(SESSION)).toBe(true);
+  });
+
   it('is refused when the leader knows of none', () => {
     const stage = new SessionsStage({ leads: false });
     const client = stage.connect(ownOf(SESSION));

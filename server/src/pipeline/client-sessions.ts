@@ -22,6 +22,7 @@ import { ConnectionThrottle } from '../session/connection-throttle.ts';
 import type { LocalSessionKind, LocalSessions } from '../session/local-sessions.ts';
 import type { SessionClock } from '../session/session-clock.ts';
 import { firstSessionId, isIssuedBy, nextSessionId, withProtection } from '../session/session-id.ts';
+import { SessionMap } from '../session/session-map.ts';
 import { isPasswordOf, type PasswordKey, passwordOf } from '../session/session-password.ts';
 import { StraySessions } from '../session/stray-sessions.ts';
 import type { LinkId } from '../zab/contract.ts';
@@ -77,7 +78,7 @@ export class ClientSessions {
   /** Connections that wait for the leader to validate their session. */
   readonly #revalidating = new Map<SessionId, { readonly connection: ClientConnection; readonly timeoutMs: Millis }>();
   /** On which server each session's client was seen last, as far as a leader knows. */
-  readonly #homes = new Map<SessionId, Home>();
+  readonly #homes = new SessionMap<Home>();
   /** End times of recent sessions, oldest first. Learners may still forward requests for them. */
   readonly #endedAt = new Map<SessionId, Millis>();
   /**
@@ -147,6 +148,11 @@ export class ClientSessions {
   /** Records the server that the client now uses. Its writes through other servers are rejected from now on. */
   setHome(sessionId: SessionId, home: Home): void {
     this.#homes.set(sessionId, home);
+  }
+
+  /** Whether a connection has this session here, or waits for the leader's consent to resume it. */
+  isAttached(sessionId: SessionId): boolean {
+    return this.#revalidating.has(sessionId) || this.#connections.of(sessionId) !== undefined;
   }
 
   /** Whether the session's client has moved away from `home`. */
@@ -289,7 +295,7 @@ export class ClientSessions {
    */
   wake(now: Millis, lateMs: Millis = 0): void {
     const { metrics, ask } = this.#options;
-    this.#tracker.onHeldUp(lateMs);
+    this.#tracker.onHeldUp(lateMs, now);
     for (const sessionId of this.#tracker.expired(now)) {
       this.#log(sessionId, 'expires');
       metrics.counters.stale_sessions_expired++;
@@ -359,6 +365,8 @@ export class ClientSessions {
     }
     if (revalidate === undefined) return this.#continue(connection, sessionId, timeoutMs, this.isOpen(sessionId));
     this.#revalidating.get(sessionId)?.connection.close('another connection has asked for its session');
+    // The leader would accept a late write of the old connection that follows the revalidation.
+    this.#closeFormer(sessionId);
     this.#revalidating.set(sessionId, { connection, timeoutMs });
     revalidate(sessionId, timeoutMs);
   }
@@ -382,8 +390,12 @@ export class ClientSessions {
     else this.#refuse(connection, sessionId);
   }
 
-  #resume(connection: ClientConnection, sessionId: SessionId, timeoutMs: Millis): void {
+  #closeFormer(sessionId: SessionId): void {
     this.#connections.of(sessionId)?.close(`session ${toHex(sessionId)} has moved to another connection`);
+  }
+
+  #resume(connection: ClientConnection, sessionId: SessionId, timeoutMs: Millis): void {
+    this.#closeFormer(sessionId);
     this.#join(connection, sessionId, timeoutMs);
     this.#log(sessionId, `continued for ${connection.remote}, timeout ${timeoutMs} ms`, connection);
   }

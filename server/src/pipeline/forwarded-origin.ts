@@ -10,6 +10,8 @@ export class ForwardedOrigin implements Origin {
   readonly identities: readonly Id[];
   readonly isSuperuser: boolean;
   readonly aclSettings: AclSettings;
+  /** The session was on another server when the request arrived. It may be back before the request is prepared. */
+  hadMoved = false;
 
   constructor(link: LinkId, identities: readonly Id[], config: AclSettings & { readonly skipAcl: boolean }) {
     this.link = link;

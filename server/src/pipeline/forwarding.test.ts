@@ -1,18 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import {
-  ErrorCode,
-  JuteReader,
-  JuteWriter,
-  OpCode,
-  type TxnBody,
-  toSessionId,
-  toXid,
-  toZxid,
-  txn,
-} from 'zookeeper-protocol-ts';
+import { ErrorCode, JuteReader, OpCode, type TxnBody, toSessionId, toXid, toZxid } from 'zookeeper-protocol-ts';
 import type { Request } from '../request/request.ts';
+import { TxnRecord } from '../txn-record.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
-import type { Proposal } from '../zab/proposal.ts';
 import { Forwarding } from './forwarding.ts';
 
 const SESSION = toSessionId(7n);
@@ -22,15 +12,13 @@ const requestOf = (xid: number): Request => ({
   body: new JuteReader(Buffer.from([xid])),
 });
 
-const proposalOf = (xid: number, body: TxnBody): Proposal => {
+const recordOf = (xid: number, body: TxnBody): TxnRecord => {
   const zxid = toZxid(BigInt(xid + 1));
-  const writer = new JuteWriter();
-  txn.write(writer, {
+  return TxnRecord.of({
     header: { sessionId: SESSION, cxid: toXid(xid), zxid, time: 0, type: body.type },
     body,
     digest: undefined,
   });
-  return { zxid, bytes: writer.take() };
 };
 
 const forwardingTo = (sent: QuorumMessage[]) =>
@@ -43,17 +31,19 @@ describe('forwarding', () => {
     const [first, second] = [requestOf(1), requestOf(2)];
     forwarding.submit(first);
     forwarding.submit(second);
-    expect(sent.map(({ kind }) => kind)).toEqual(['request', 'request']);
+    forwarding.flush();
+    forwarding.flush();
+    expect(sent).toMatchObject([{ kind: 'request', requests: [{ cxid: 1 }, { cxid: 2 }] }]);
     const refusal: TxnBody = { type: OpCode.error, err: ErrorCode.NO_NODE };
-    expect(forwarding.onDeliver(proposalOf(1, refusal)).request).toBe(first);
-    expect(forwarding.onDeliver(proposalOf(2, refusal)).request).toBe(second);
+    expect(forwarding.onApplied(recordOf(1, refusal))).toBe(first);
+    expect(forwarding.onApplied(recordOf(2, refusal))).toBe(second);
   });
 
   it('takes what the session asked for elsewhere for nobody here', () => {
     const forwarding = forwardingTo([]);
     forwarding.submit(requestOf(2));
-    const elsewhere = proposalOf(1, { type: OpCode.delete, path: '/a' });
-    expect(forwarding.onDeliver(elsewhere).request).toBeUndefined();
+    const elsewhere = recordOf(1, { type: OpCode.delete, path: '/a' });
+    expect(forwarding.onApplied(elsewhere)).toBeUndefined();
   });
 
   it('goes on in order when the session ends before what it had asked for comes back refused', () => {
@@ -61,9 +51,9 @@ describe('forwarding', () => {
     const late = requestOf(1);
     forwarding.submit(late);
     // The leader has expired the session: nobody's request.
-    const end = forwarding.onDeliver(proposalOf(0, { type: OpCode.closeSession, paths: [] }));
-    expect(end.request).toBeUndefined();
-    const refusal = proposalOf(1, { type: OpCode.error, err: ErrorCode.SESSION_EXPIRED });
-    expect(forwarding.onDeliver(refusal).request).toBe(late);
+    const end = forwarding.onApplied(recordOf(0, { type: OpCode.closeSession, paths: [] }));
+    expect(end).toBeUndefined();
+    const refusal = recordOf(1, { type: OpCode.error, err: ErrorCode.SESSION_EXPIRED });
+    expect(forwarding.onApplied(refusal)).toBe(late);
   });
 });

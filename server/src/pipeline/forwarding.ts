@@ -1,10 +1,11 @@
-import { JuteReader, type SessionId, txn as txnCodec } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
 import type { Request } from '../request/request.ts';
-import type { Proposal } from '../zab/proposal.ts';
-import type { Delivered, Writes } from './writes.ts';
+import { SessionMap } from '../session/session-map.ts';
+import type { TxnRecord } from '../txn-record.ts';
+import type { ForwardedRequest } from '../zab/messages.ts';
+import type { Writes } from './writes.ts';
 
 /**
  * The write path of a learner (`FollowerRequestProcessor`, `CommitProcessor`). It forwards writes to the leader and
@@ -14,8 +15,9 @@ import type { Delivered, Writes } from './writes.ts';
 export class Forwarding<R extends Request> implements Writes<R> {
   readonly #agreement: Pick<QuorumDriver, 'toLeader'>;
   /** Forwarded and not answered, by session, oldest first. */
-  readonly #forwarded = new Map<SessionId, Fifo<R>>();
+  readonly #forwarded = new SessionMap<Fifo<R>>();
   readonly #syncs = new Fifo<R>();
+  #batch: ForwardedRequest[] = [];
 
   constructor(agreement: Pick<QuorumDriver, 'toLeader'>) {
     this.#agreement = agreement;
@@ -36,6 +38,13 @@ export class Forwarding<R extends Request> implements Writes<R> {
     this.#forward(request);
   }
 
+  flush(): void {
+    const requests = this.#batch;
+    if (requests.length === 0) return;
+    this.#batch = [];
+    this.#agreement.toLeader({ kind: 'request', requests });
+  }
+
   /** The leader answers syncs in their order. @returns the request that asked for it */
   onSyncCompleted(): R {
     const request = this.#syncs.shift();
@@ -43,25 +52,20 @@ export class Forwarding<R extends Request> implements Writes<R> {
     return request;
   }
 
-  onDeliver({ bytes }: Proposal): Delivered<R> {
-    const txn = txnCodec.read(new JuteReader(bytes));
-    const { sessionId, cxid } = txn.header;
+  onApplied(record: TxnRecord): R | undefined {
+    if (this.#forwarded.size === 0) return undefined;
+    const { sessionId, cxid } = record;
     const line = this.#forwarded.get(sessionId);
     const oldest = line?.peek();
     const isOurs = oldest !== undefined && oldest.xid === cxid;
     if (isOurs) line?.shift();
     // Keep a non-empty queue even if the session has ended: its later requests come back as errors, in order.
     if (line?.length === 0) this.#forwarded.delete(sessionId);
-    return { txn, request: isOurs ? oldest : undefined };
-  }
-
-  onApplied(): void {
-    // Nothing was prepared here.
+    return isOurs ? oldest : undefined;
   }
 
   #forward({ sessionId, xid, type, body, origin }: R): void {
     const identities = origin?.identities ?? [];
-    const request = { sessionId, cxid: xid, type, body: body.peekRemaining(), identities };
-    this.#agreement.toLeader({ kind: 'request', request });
+    this.#batch.push({ sessionId, cxid: xid, type, body, identities });
   }
 }

@@ -55,9 +55,9 @@ export class Maintenance {
     return { zxid, takenAtSeconds: takenAt === undefined ? -1 : Math.floor(takenAt / 1000) };
   }
 
-  /** Counts an appended transaction, and starts a snapshot if one is due. */
-  onAppended(bytes: number): void {
-    if (!this.#schedule.isDueAfter(bytes)) return;
+  /** Counts appended transactions, and starts a snapshot if one is due. */
+  onAppended(bytes: number, transactions = 1): void {
+    if (!this.#schedule.isDueAfter(bytes, transactions)) return;
     this.#options.rollLog();
     this.takeSnapshot();
   }

@@ -9,6 +9,8 @@ import {
   toXid,
 } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
+import type { ResponseSizes } from '../admin/server-statistics.ts';
+import { ApplyReport } from '../apply-report.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import type { ConnectionMemory } from '../connection/connection-memory.ts';
@@ -16,16 +18,21 @@ import type { Connections } from '../connection/connections.ts';
 import type { Database } from '../database.ts';
 import { Fifo } from '../fifo.ts';
 import type { Clock, Millis } from '../ports.ts';
+import type { BatchConsumer } from '../quorum/batch-consumer.ts';
 import { listBytesOf } from '../request/list-bytes.ts';
 import type { ClientRequest, Request } from '../request/request.ts';
 import { RequestThrottle } from '../request/request-throttle.ts';
 import { SessionRequests } from '../request/session-requests.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import { TxnRecord } from '../txn-record.ts';
+import type { Batch } from '../zab/batch.ts';
+import type { LinkId } from '../zab/contract.ts';
+import type { ForwardedRequest } from '../zab/messages.ts';
 import type { Answers } from './answers.ts';
 import type { ClientAuthentication } from './client-authentication.ts';
 import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { type LocalRules, localRouteOf } from './local-route.ts';
+import type { Maintenance } from './maintenance.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
 import type { WriteAudit } from './write-audit.ts';
 import type { Writes } from './writes.ts';
@@ -44,6 +51,11 @@ export interface PipelineOptions {
   readonly flushProposals: () => void;
   /** Requests of clients that arrive from this time on wait until the lease is renewed. */
   readonly leaseEnd: () => Millis;
+  /** Records that a session is on this learner. */
+  readonly moveSession: (link: LinkId, sessionId: SessionId, now: Millis) => void;
+  /** Only a leader reports them. */
+  readonly proposalSizes: ResponseSizes | undefined;
+  readonly maintenance: Maintenance;
   readonly sessions: ClientSessions;
   readonly localRules: LocalRules;
   readonly connections: Connections;
@@ -61,7 +73,7 @@ export interface PipelineOptions {
  * Other modules make the decisions. `request/prepare.ts` builds the transaction, `quorum-peer.ts` commits it,
  * `database.ts` applies it, and `answers.ts` replies.
  */
-export class Pipeline {
+export class Pipeline implements BatchConsumer {
   readonly #config: ServerConfig;
   readonly #clock: Clock;
   readonly #metrics: ServerMetrics;
@@ -71,6 +83,9 @@ export class Pipeline {
   readonly #queuedBytes: () => number;
   readonly #flushProposals: () => void;
   readonly #leaseEnd: () => Millis;
+  readonly #moveSession: PipelineOptions['moveSession'];
+  readonly #proposalSizes: ResponseSizes | undefined;
+  readonly #maintenance: Maintenance;
   readonly #sessions: ClientSessions;
   readonly #localRules: LocalRules;
   readonly #connections: Connections;
@@ -81,6 +96,9 @@ export class Pipeline {
   readonly #audit: WriteAudit | undefined;
   readonly #throttle: RequestThrottle;
   readonly #requests = new SessionRequests<PipelineRequest>();
+  /** The transaction that is being delivered, and what it did. */
+  readonly #record = new TxnRecord();
+  readonly #report: ApplyReport;
 
   /** Requests that arrived since the last turn, or that the throttle holds back. */
   #inbox: PipelineRequest[] = [];
@@ -107,6 +125,9 @@ export class Pipeline {
     this.#queuedBytes = options.queuedBytes;
     this.#flushProposals = options.flushProposals;
     this.#leaseEnd = options.leaseEnd;
+    this.#moveSession = options.moveSession;
+    this.#proposalSizes = options.proposalSizes;
+    this.#maintenance = options.maintenance;
     this.#sessions = options.sessions;
     this.#localRules = options.localRules;
     this.#connections = options.connections;
@@ -115,6 +136,7 @@ export class Pipeline {
     this.#authentication = options.authentication;
     this.#watchNotifier = options.watchNotifier;
     this.#audit = options.audit;
+    this.#report = new ApplyReport(options.metrics.summarySets.write_per_namespace);
     this.#throttle = new RequestThrottle(options.config);
   }
 
@@ -146,6 +168,23 @@ export class Pipeline {
     this.#sessions.touch(request.sessionId, request.arrivedAt);
   }
 
+  onAsked(link: LinkId, requests: readonly ForwardedRequest[]): void {
+    const arrivedAt = this.#clock.now();
+    let session: SessionId | undefined;
+    let client: ForwardedOrigin | undefined;
+    for (const { sessionId, cxid: xid, type, body, identities } of requests) {
+      if (type === OpCode.createSession) this.#moveSession(link, sessionId, arrivedAt);
+      if (client?.identities !== identities || sessionId !== session) {
+        session = sessionId;
+        client = new ForwardedOrigin(link, identities, this.#config);
+        client.hadMoved = this.#sessions.hasMoved(sessionId, link);
+      }
+      // createSession and closeSession count as requests of a server, so they have no origin.
+      const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
+      this.#inbox.push({ origin: isOwn ? undefined : client, sessionId, xid, type, body, arrivedAt });
+    }
+  }
+
   /** Submits a request on the server's own behalf. */
   ask(type: OpCode, sessionId: SessionId, writeBody: (writer: JuteWriter) => void = nothingToWrite): void {
     this.add(this.#ownRequest(type, sessionId, writeBody));
@@ -163,15 +202,19 @@ export class Pipeline {
     this.#releaseHeld();
     const inbox = this.#inbox;
     this.#inbox = [];
-    const now = this.#clock.now();
+    const now = this.#answers.readClock();
     let taken = 0;
     for (const request of inbox) {
       if (this.#throttle.isFull(this.#requests.outstanding)) break;
       // Let the disk write the first half while the second is prepared. Otherwise disk and CPU would alternate.
-      if (taken === inbox.length >> 1 && taken >= HALF_MIN) this.#flushProposals();
+      if (taken === inbox.length >> 1 && taken >= HALF_MIN) {
+        this.#flushWrites();
+        this.#flushProposals();
+      }
       taken++;
       if (!this.#dropIfStale(request, now)) this.#admit(request, now);
     }
+    this.#flushWrites();
     if (taken < inbox.length) {
       this.#metrics.counters.request_throttle_wait_count++;
       this.#inbox = [...inbox.slice(taken), ...this.#inbox];
@@ -210,8 +253,10 @@ export class Pipeline {
     if (!isFromClient(request)) return false;
     const { origin } = request;
     if (this.#dropped.size > 0 && this.#dropped.has(origin)) return true;
-    if (!this.#throttle.isStale(request, now)) return false;
-    if (!this.#throttle.dropsStale) {
+    // The client has come back on a new connection, and may have written through another server in between.
+    const isSuperseded = origin.isClosed && this.#sessions.isAttached(request.sessionId);
+    if (!isSuperseded && !this.#throttle.isStale(request, now)) return false;
+    if (!isSuperseded && !this.#throttle.dropsStale) {
       this.#metrics.counters.stale_requests++;
       return false;
     }
@@ -289,26 +334,42 @@ export class Pipeline {
     if (!this.#stopped) this.#writes.sync(request);
   }
 
+  #flushWrites(): void {
+    if (!this.#stopped) this.#writes.flush();
+  }
+
+  onAppended(batch: Batch): void {
+    const sizes = this.#proposalSizes;
+    if (sizes !== undefined) batch.scan((start, end) => sizes.record(end - start));
+    this.#maintenance.onAppended(batch.txnBytes, batch.count);
+  }
+
   // --- after the commit ---
 
-  /** Applies a committed proposal, fires its watches and replies. */
-  deliver(proposal: Proposal): void {
-    const { txn, request } = this.#writes.onDeliver(proposal);
-    const applied = this.#database.apply(txn);
-    this.#writes.onApplied(proposal);
-    this.#audit?.onApplied(applied, request);
+  /** Applies each transaction, fires its watches and replies, before the next one. */
+  onDeliver(batch: Batch): void {
+    this.#answers.readClock();
+    const { bytes, view } = batch;
+    batch.scan((start, end) => this.#apply(this.#record.read(bytes, view, start, end)));
+  }
+
+  #apply(record: TxnRecord): void {
+    const report = this.#report;
+    // A read between two writes of a batch may set the first watch.
+    report.wantsChanges = this.#audit !== undefined || this.#watchNotifier.hasWatches;
+    this.#database.applyRecord(record, report);
+    const request = this.#writes.onApplied(record);
+    this.#audit?.onApplied(report.toApplied(record.decode()), request);
     // Events leave before any answer that could show the change.
-    for (const change of applied.changes) this.#watchNotifier.tell(change, txn.header.zxid);
-    for (const { path, bytes = 0 } of applied.changes)
-      this.#metrics.summarySets.write_per_namespace.recordAt(path, bytes);
-    const { type } = txn.header;
+    for (const change of report.changes) this.#watchNotifier.tell(change, record.stamp);
+    const { type } = record.body;
     if (type === OpCode.closeSession) {
-      this.#closeSession(txn.header.sessionId, request);
+      this.#closeSession(record.sessionId, request);
     } else if (request !== undefined && isFromClient(request)) {
-      this.#answers.answerWrite(request, applied);
+      this.#answers.answerWrite(request, record.body, report);
       this.#complete(request);
     }
-    if (type === OpCode.createSession) this.#sessions.onCreated(txn, request);
+    if (type === OpCode.createSession) this.#sessions.onCreated(record.decode(), request);
   }
 
   #closeSession(sessionId: SessionId, request: PipelineRequest | undefined): void {
@@ -321,9 +382,11 @@ export class Pipeline {
   }
 
   /** Completes a sync, after all transactions committed before it have been delivered. */
-  completeSync(request: PipelineRequest): void {
+  onSyncCompleted(id: number): void {
+    const request = this.#writes.onSyncCompleted(id);
     if (request.origin instanceof ForwardedOrigin) this.#tellSynced(request.origin);
     if (!isFromClient(request)) return;
+    this.#answers.readClock();
     this.#answers.answerSync(request);
     this.#complete(request);
   }

@@ -20,6 +20,7 @@ import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Input } from '../quorum-peer.ts';
 import type { Origin, Request } from '../request/request.ts';
+import { TxnRecord } from '../txn-record.ts';
 import type { LinkId } from '../zab/contract.ts';
 import type { Proposal } from '../zab/proposal.ts';
 import { SessionsStage } from './client-sessions.fixture.ts';
@@ -55,15 +56,20 @@ function leading({
       get nextZxid() {
         return toZxid(last + 1n);
       },
+      get zxidsLeft() {
+        return proposalsMax - Number(last - 0x1_0000_0000n);
+      },
       step: (input) => {
         inputs.push(input);
-        if (input.kind === 'propose') last = input.proposal.zxid;
+        if (input.kind === 'propose') last = input.batch.last;
       },
     },
   });
   /** The proposals since the last time. */
-  const take = (): Proposal[] =>
-    inputs.splice(0).flatMap((input) => (input.kind === 'propose' ? [input.proposal] : []));
+  const take = (): Proposal[] => {
+    proposals.flush();
+    return inputs.splice(0).flatMap((input) => (input.kind === 'propose' ? [...input.batch] : []));
+  };
   return { stage, sessionId, proposals, inputs, take };
 }
 
@@ -111,8 +117,8 @@ describe("a leader's write", () => {
     proposals.submit(first);
     proposals.submit(second);
     const [a, b] = take() as [Proposal, Proposal];
-    expect(proposals.onDeliver(a).request).toBe(first);
-    expect(proposals.onDeliver(b)).toMatchObject({ txn: { body: { path: '/b' } }, request: second });
+    expect(proposals.onApplied(TxnRecord.of(read(a)))).toBe(first);
+    expect(proposals.onApplied(TxnRecord.of(read(b)))).toBe(second);
   });
 
   it('is delivered in its order, once, or the server stops', () => {
@@ -120,11 +126,11 @@ describe("a leader's write", () => {
     proposals.submit(creating('/a', { sessionId }));
     proposals.submit(creating('/b', { sessionId }));
     const [a, b] = take() as [Proposal, Proposal];
-    expect(() => proposals.onDeliver(b)).toThrow(InvariantError);
+    expect(() => proposals.onApplied(TxnRecord.of(read(b)))).toThrow(InvariantError);
     const again = leading();
     again.proposals.submit(creating('/a', again));
-    again.proposals.onDeliver(a);
-    expect(() => again.proposals.onDeliver(a)).toThrow(InvariantError);
+    again.proposals.onApplied(TxnRecord.of(read(a)));
+    expect(() => again.proposals.onApplied(TxnRecord.of(read(a)))).toThrow(InvariantError);
   });
 
   it('is checked against the tree as it will be, until what was ahead of it is applied', () => {
@@ -135,8 +141,8 @@ describe("a leader's write", () => {
       return {
         body: read(proposal).body,
         deliver: () => {
-          stage.database.apply(proposals.onDeliver(proposal).txn);
-          proposals.onApplied(proposal);
+          stage.database.apply(read(proposal));
+          proposals.onApplied(TxnRecord.of(read(proposal)));
         },
       };
     };
@@ -212,8 +218,8 @@ describe('the end of a session with more ephemerals than one transaction can hav
     const { stage, sessionId, proposals, take } = leading(options);
     stage.database.sessions.set(sessionId, 4000);
     const apply = (proposal: Proposal): void => {
-      stage.database.apply(proposals.onDeliver(proposal).txn);
-      proposals.onApplied(proposal);
+      stage.database.apply(read(proposal));
+      proposals.onApplied(TxnRecord.of(read(proposal)));
     };
     for (const path of PATHS)
       proposals.submit(requestOf(operations.create, { path, data: null, acl: OPEN_ACL, flags: 1 }, { sessionId }));
@@ -235,9 +241,9 @@ describe('the end of a session with more ephemerals than one transaction can hav
     expect([...stage.database.endingSessions]).toEqual([sessionId]);
     const last = ends.at(-1) as Proposal;
     expect(stage.database.tree.ephemeralCount).toBeGreaterThan(0);
-    const delivered = proposals.onDeliver(last);
-    expect(delivered.request).toBe(end);
-    stage.database.apply(delivered.txn);
+    const delivered = proposals.onApplied(TxnRecord.of(read(last)));
+    expect(delivered).toBe(end);
+    stage.database.apply(read(last));
     expect(stage.database.tree.ephemeralCount).toBe(0);
     expect(stage.database.endingSessions.size).toBe(0);
     expect(stage.database.sessions.has(sessionId)).toBe(false);
@@ -288,7 +294,7 @@ it("what a server asks of itself is nobody's, wherever the session is at home", 
   proposals.submit(end);
   const [proposal] = take() as [Proposal];
   expect(read(proposal).body.type).toBe(OpCode.closeSession);
-  expect(proposals.onDeliver(proposal).request).toBe(end);
+  expect(proposals.onApplied(TxnRecord.of(read(proposal)))).toBe(end);
   expect(stage.sessions.hasMoved(sessionId, B)).toBe(false);
 });
 
@@ -323,4 +329,25 @@ it("with local sessions, a leader trusts a learner's unknown session, except for
     { err: ErrorCode.SESSION_EXPIRED },
     { path: '/a' },
   ]);
+});
+
+describe('a batch', () => {
+  const sizesOf = (inputs: Input[]) =>
+    inputs.map((input) => (input.kind === 'propose' ? input.batch.count : input.kind));
+
+  it('takes refused writes too, and ends before a sync and around a reconfiguration', () => {
+    const { sessionId, proposals, inputs } = leading();
+    for (const path of ['/a', '/a', '/b']) proposals.submit(creating(path, { sessionId }));
+    expect(inputs).toEqual([]);
+    proposals.sync(creating('/', { sessionId }));
+    for (const path of ['/c', '/d']) proposals.submit(creating(path, { sessionId }));
+    proposals.submit({ ...creating('/', { sessionId }), type: OpCode.reconfig });
+    expect(sizesOf(inputs)).toEqual([3, 'sync', 2, 1]);
+  });
+
+  it('ends at 128 KiB', () => {
+    const { sessionId, proposals, inputs } = leading({ txnBytesMax: 100_000 });
+    for (const name of 'abcde') proposals.submit(creating(`/${name.repeat(32 * 1024)}`, { sessionId }));
+    expect(sizesOf(inputs)).toEqual([4]);
+  });
 });

@@ -1,15 +1,14 @@
 import {
   ErrorCode,
-  JuteWriter,
+  type JuteWriter,
   NO_SESSION,
   OpCode,
   opCodeName,
   type SessionId,
-  type Txn,
   type TxnBody,
   toHex,
   toXid,
-  txn as txnCodec,
+  writeTxnBody,
   type Xid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
@@ -28,18 +27,20 @@ import { prepareTree, type SavedZnode } from '../request/prepare-tree.ts';
 import type { Request } from '../request/request.ts';
 import { excessEphemerals, SESSION_ENDS } from '../session/session-end.ts';
 import { isIssuedBy } from '../session/session-id.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import { Stamp } from '../tree/stamp.ts';
+import type { TxnRecord } from '../txn-record.ts';
+import { BatchWriter } from '../zab/batch.ts';
 import type { ClientSessions, Home } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { createsEphemeral } from './local-route.ts';
-import type { Delivered, Writes } from './writes.ts';
+import type { Writes } from './writes.ts';
 
 export interface ProposalsOptions {
   readonly config: ServerConfig;
   readonly clock: Clock;
   readonly runLog: RunLog;
   readonly database: Database;
-  readonly agreement: Pick<QuorumDriver, 'role' | 'nextZxid' | 'step'>;
+  readonly agreement: Pick<QuorumDriver, 'role' | 'nextZxid' | 'zxidsLeft' | 'step'>;
   readonly sessions: ClientSessions;
   readonly refusals: RateLimitedLog;
   /** A larger transaction is rejected. */
@@ -47,62 +48,75 @@ export interface ProposalsOptions {
   readonly reconfigure?: Outlook['reconfigure'];
 }
 
-/** The write path of a leader or standalone server. It turns each write into a transaction and proposes it. */
+/** The write path of a leader or standalone server. It proposes a turn's writes as one batch of transactions. */
 export class Proposals<R extends Request> implements Writes<R> {
   readonly #options: ProposalsOptions;
   readonly #changes: OutstandingChanges;
-  readonly #txnWriter = new JuteWriter(TXN_CHUNK_BYTES);
-  /** The decoded transactions of undelivered proposals, oldest first. */
-  readonly #proposed = new Fifo<{ readonly txn: Txn; readonly request: R | undefined }>();
+  readonly #batch = new BatchWriter();
+  readonly #outlook: Outlook;
+  /** The same for a local session, which the leader doesn't track. */
+  readonly #localOutlook: Outlook;
+  /** Columns of the transactions that are not applied yet, oldest first. A mark is where their changes end. */
+  readonly #counters = new Fifo<number>();
+  readonly #marks = new Fifo<number>();
+  readonly #requests = new Fifo<R | undefined>();
+  /** The first zxid and the time of the open batch, and how many transactions it may have. */
+  #first = new Stamp();
+  #countMax = 0;
   readonly #syncs = new Map<number, R>();
   #nextSync = 0;
 
   constructor(options: ProposalsOptions) {
     this.#options = options;
     this.#changes = new OutstandingChanges(options.database.tree);
+    const { config: rules, database, sessions, txnBytesMax, reconfigure } = options;
+    const { quotas } = database;
+    this.#outlook = { changes: this.#changes, quotas, rules, txnBytesMax, reconfigure, isOpen: sessions.isOpen };
+    this.#localOutlook = { ...this.#outlook, isOpen: () => true };
   }
 
   submit(request: R): void {
-    const { sessionId, xid: cxid } = request;
+    if (request.type !== OpCode.reconfig) return this.#prepare(request);
+    // Agreement supplies the version of a new member list, and must know that list before the next request.
+    this.flush();
+    this.#prepare(request);
+    this.flush();
+  }
+
+  flush(): void {
+    if (this.#batch.count > 0) this.#options.agreement.step({ kind: 'propose', batch: this.#batch.take() });
+  }
+
+  #prepare(request: R): void {
+    const { database, runLog, sessions } = this.#options;
+    const { origin, sessionId, type } = request;
+    const home = origin instanceof ForwardedOrigin ? origin.link : 'here';
+    const isLocal = origin !== undefined && this.#isLocal(sessionId, home);
+    // No transaction would ever delete that znode.
+    if (isLocal && createsEphemeral(request)) return this.#refuse(request, ErrorCode.EPHEMERAL_ON_LOCAL_SESSION);
+    const hadMoved = origin instanceof ForwardedOrigin && origin.hadMoved;
+    if (hadMoved || (origin !== undefined && sessions.hasMoved(sessionId, home)))
+      return this.#refuse(request, ErrorCode.SESSION_MOVED);
+    if (type === OpCode.closeSession && !this.#beginClosing(sessionId)) return;
+    // The ephemeral that caused an upgrade follows before this commits.
+    if (
+      type === OpCode.createSession &&
+      origin === undefined &&
+      this.#acceptsLocalSessions &&
+      request.body.remaining >= 4
+    )
+      sessions.track(sessionId, request.body.peekInt());
     const mark = this.#changes.mark();
     try {
-      const body = this.#prepare(request);
-      // The ephemeral that caused an upgrade follows before this commits.
-      if (body.type === OpCode.createSession && this.#acceptsLocalSessions)
-        this.#options.sessions.track(sessionId, body.timeoutMs);
-      if (body.type === OpCode.closeSession) this.#endSession(request, body, mark);
-      else this.#propose(sessionId, cxid, body, request);
+      const txn = this.#open(sessionId, request.xid);
+      const start = txn.length;
+      this.#close(txn, start, prepare(request, isLocal ? this.#localOutlook : this.#outlook, txn), request);
     } catch (error) {
       if (!(error instanceof TxnTooLargeError)) throw error;
       this.#changes.rollBack(mark);
       this.#refuseTooLarge(request);
     }
-  }
-
-  #prepare(request: R): TxnBody {
-    const { agreement, config, database, runLog, sessions, txnBytesMax, reconfigure } = this.#options;
-    const { quotas } = database;
-    const { origin } = request;
-    const home = origin instanceof ForwardedOrigin ? origin.link : 'here';
-    const isLocal = origin !== undefined && this.#isLocal(request.sessionId, home);
-    // No transaction would ever delete that znode.
-    if (isLocal && createsEphemeral(request)) return { type: OpCode.error, err: ErrorCode.EPHEMERAL_ON_LOCAL_SESSION };
-    if (origin !== undefined && sessions.hasMoved(request.sessionId, home)) {
-      return { type: OpCode.error, err: ErrorCode.SESSION_MOVED };
-    }
-    const { nextZxid: zxid } = agreement;
-    const isOpen = isLocal ? () => true : sessions.isOpen;
-    const body = prepare(request, {
-      zxid,
-      changes: this.#changes,
-      quotas,
-      rules: config,
-      txnBytesMax,
-      reconfigure,
-      isOpen,
-    });
-    for (const line of quotas.takeWarnings()) runLog.warn(line);
-    return body;
+    for (const line of database.quotas.takeWarnings()) runLog.warn(line);
   }
 
   /** Either setting will do, so that rolling restarts can prepare every leader before the first local session. */
@@ -122,58 +136,82 @@ export class Proposals<R extends Request> implements Writes<R> {
     return false;
   }
 
-  /** @param mark where the changes of `end` begin */
-  #endSession(request: R, end: Extract<TxnBody, { type: typeof OpCode.closeSession }>, mark: number): void {
+  /**
+   * Deletes the ephemerals that don't fit into the closeSession.
+   * @returns false if the epoch has run out of zxids. The next leader then finishes closing the session
+   */
+  #beginClosing(sessionId: SessionId): boolean {
     const { agreement, config, sessions } = this.#options;
-    const { sessionId, xid: cxid } = request;
     sessions.setClosing(sessionId);
-    const excess = excessEphemerals(end.paths ?? [], config.frameBytesMax);
-    if (excess.length === 0) return this.#propose(sessionId, cxid, end, request);
-    this.#changes.rollBack(mark);
-    for (const paths of excess) {
-      const { nextZxid: zxid } = agreement;
-      const deletes = prepareEphemeralsDelete(paths, { zxid, changes: this.#changes });
-      this.#propose(sessionId, SESSION_ENDS, deletes, undefined);
-      // The epoch may have run out of zxids. The next leader finishes closing the session.
-      if (agreement.role === undefined) return;
+    for (const paths of excessEphemerals(this.#changes.ephemeralsOf(sessionId), config.frameBytesMax)) {
+      this.#add(sessionId, SESSION_ENDS, prepareEphemeralsDelete(paths, this.#outlook), undefined);
+      if (agreement.role === undefined) return false;
     }
-    this.#propose(sessionId, cxid, this.#prepare(request), request);
+    return true;
   }
 
-  /** @throws TxnTooLargeError before anything is proposed */
-  #propose(sessionId: SessionId, cxid: Xid, body: TxnBody, request: R | undefined): void {
-    const { agreement, clock, txnBytesMax } = this.#options;
-    const zxid = agreement.nextZxid;
-    const txn: Txn = {
-      header: { sessionId, cxid, zxid, time: clock.wallTime(), type: body.type },
-      body,
-      digest: undefined,
-    };
-    txnCodec.write(this.#txnWriter, txn);
-    const bytes = this.#txnWriter.take();
-    if (bytes.length > txnBytesMax) throw new TxnTooLargeError();
-    this.#proposed.push({ txn, request });
-    agreement.step({ kind: 'propose', proposal: { zxid, bytes } });
+  /** Starts a transaction with its header. {@link #close} fills in the type. */
+  #open(sessionId: SessionId, cxid: Xid): JuteWriter {
+    if (this.#batch.count === 0) {
+      const { agreement, clock } = this.#options;
+      this.#first = Stamp.of(agreement.nextZxid, clock.wallTime());
+      this.#countMax = agreement.zxidsLeft;
+    }
+    const { epoch, time } = this.#first;
+    const counter = this.#first.counter + this.#batch.count;
+    const txn = this.#batch.open(epoch, counter);
+    txn.writeLong(sessionId);
+    txn.writeInt(cxid);
+    txn.writeInt(epoch);
+    txn.writeInt(counter);
+    txn.writeLongFromNumber(time);
+    txn.writeInt(OpCode.error);
+    return txn;
+  }
+
+  /** @param start where the body starts. @throws TxnTooLargeError before anything is proposed */
+  #close(txn: JuteWriter, start: number, type: OpCode, request: R | undefined): void {
+    if (HEADER_BYTES + txn.length - start > this.#options.txnBytesMax) throw new TxnTooLargeError();
+    txn.patchInt(start - 4, type);
+    const batch = this.#batch;
+    this.#counters.push(this.#first.counter + batch.count);
+    this.#marks.push(this.#changes.mark());
+    this.#requests.push(request);
+    batch.close();
+    if (batch.count >= this.#countMax || batch.length >= BATCH_BYTES_MAX) this.flush();
+  }
+
+  #add(sessionId: SessionId, cxid: Xid, body: TxnBody, request: R | undefined): void {
+    const txn = this.#open(sessionId, cxid);
+    const start = txn.length;
+    writeTxnBody(txn, body);
+    this.#close(txn, start, body.type, request);
+  }
+
+  #refuse(request: R, err: ErrorCode): void {
+    this.#add(request.sessionId, request.xid, { type: OpCode.error, err }, request);
   }
 
   #refuseTooLarge(request: R): void {
     const { clock, refusals, txnBytesMax } = this.#options;
-    const { sessionId, xid: cxid, type } = request;
+    const { sessionId, type } = request;
     const line =
       `session ${toHex(sessionId)}: ${opCodeName(type)} is refused, because the transaction would have more than ${txnBytesMax} bytes: ` +
       'an ACL with the scheme auth expands to all identities of the client';
     refusals.refused('txnBytesMax', line, clock.now());
-    this.#propose(sessionId, cxid, { type: OpCode.error, err: ErrorCode.BAD_ARGUMENTS }, request);
+    this.#refuse(request, ErrorCode.BAD_ARGUMENTS);
   }
 
   /** For testing servers: see {@link prepareTree}. @returns the zxid of the transaction. @throws TxnTooLargeError */
   replaceTree(znodes: readonly SavedZnode[]): Zxid {
     const { agreement, database } = this.#options;
+    this.flush();
     const { nextZxid: zxid } = agreement;
     const mark = this.#changes.mark();
     try {
-      const body = prepareTree(znodes, database.tree, { zxid, changes: this.#changes });
-      this.#propose(NO_SESSION, toXid(0), body, undefined);
+      const body = prepareTree(znodes, database.tree, this.#outlook);
+      this.#add(NO_SESSION, toXid(0), body, undefined);
+      this.flush();
       return zxid;
     } catch (error) {
       this.#changes.rollBack(mark);
@@ -182,6 +220,7 @@ export class Proposals<R extends Request> implements Writes<R> {
   }
 
   sync(request: R): void {
+    this.flush();
     const id = this.#nextSync++;
     this.#syncs.set(id, request);
     this.#options.agreement.step({ kind: 'sync', id });
@@ -195,16 +234,18 @@ export class Proposals<R extends Request> implements Writes<R> {
     return request;
   }
 
-  onDeliver(proposal: Proposal): Delivered<R> {
-    const proposed = this.#proposed.shift();
-    assert(proposed?.txn.header.zxid === proposal.zxid, 'ZAB-2: deliveries are in the order of the proposals');
-    return proposed;
-  }
-
-  onApplied({ zxid }: Proposal): void {
-    this.#changes.applied(zxid);
+  onApplied({ stamp }: TxnRecord): R | undefined {
+    const mark = this.#marks.shift();
+    assert(
+      mark !== undefined && this.#counters.shift() === stamp.counter,
+      'ZAB-2: deliveries are in the order of the proposals',
+    );
+    this.#changes.applied(mark);
+    return this.#requests.shift();
   }
 }
 
-/** Transactions are encoded into pieces of memory of this size. */
-const TXN_CHUNK_BYTES = 64 * 1024;
+const HEADER_BYTES = 32;
+
+/** A batch of this size is proposed before the turn ends, so that large values are not copied again as it grows. */
+const BATCH_BYTES_MAX = 128 * 1024;

@@ -1,4 +1,4 @@
-import { JuteReader, makeZxid, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import { makeZxid, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerStatistics } from '../admin/server-statistics.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -29,12 +29,11 @@ import type { Snapshots } from '../storage/snapshots.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { LinkId } from '../zab/contract.ts';
 import { LEASE_TICKS } from '../zab/lease.ts';
-import type { ForwardedRequest, TouchedSession } from '../zab/messages.ts';
+import type { TouchedSession } from '../zab/messages.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 import { Answers } from './answers.ts';
 import { ClientAuthentication } from './client-authentication.ts';
 import { ClientSessions, type ClientSessionsOptions } from './client-sessions.ts';
-import { ForwardedOrigin } from './forwarded-origin.ts';
 import { Forwarding } from './forwarding.ts';
 import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
@@ -137,6 +136,9 @@ export class Serving {
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
       leaseEnd,
       writes: this.#writes,
+      maintenance: this.maintenance,
+      proposalSizes: role === 'leader' ? statistics.proposalSizes : undefined,
+      moveSession: (link, sessionId, now) => this.#moveTo(link, sessionId, now),
       localRules: { isReadOnly, mayUpgrade: config.localSessionsUpgradingEnabled },
       authentication: new ClientAuthentication(options),
       tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
@@ -167,11 +169,6 @@ export class Serving {
     return this.#writes instanceof Proposals ? this.#writes.replaceTree(znodes) : undefined;
   }
 
-  /** @param id identifies a sync on the leader; a learner's syncs complete in order */
-  onSyncCompleted(id: number): void {
-    this.pipeline.completeSync(this.#writes.onSyncCompleted(id));
-  }
-
   /** A learner reports its active sessions. */
   onTouched(sessions: readonly TouchedSession[], now: Millis): void {
     for (const { sessionId } of sessions) this.sessions.touch(sessionId, now);
@@ -196,17 +193,6 @@ export class Serving {
     if (isVoter && this.#hasObserverMasters) lease?.allowForObservers();
     if (lease !== undefined && this.#sessionClock instanceof SessionTracker)
       this.#sessionClock.addHost(sessionId, lease, now);
-  }
-
-  /** Handles a request that a learner forwarded. */
-  onAsked(link: LinkId, { sessionId, cxid, type, body, identities }: ForwardedRequest, options: AskedOptions): void {
-    if (type === OpCode.createSession) this.#moveTo(link, sessionId, options.now);
-    // createSession and closeSession count as requests of a server, so they have no origin.
-    const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
-    const origin = isOwn ? undefined : new ForwardedOrigin(link, identities, options.config);
-    // Copy the body, which is a view of the receive buffer.
-    const reader = new JuteReader(Buffer.from(body));
-    this.pipeline.add({ origin, sessionId, xid: cxid, type, body: reader, arrivedAt: options.now });
   }
 
   /** On a learner: returns the sessions that were active since the last call. */
@@ -235,11 +221,6 @@ function servedZxidOf({ role, agreement, database: { lastZxid } }: ServingOption
 function txnBytesMaxOf(role: ServingRole, { frameBytesMax }: ServerConfig): number {
   const bytesMax = proposalBytesMax(frameBytesMax);
   return role === 'standalone' ? Math.max(bytesMax, 64 * 1024 * 1024) : bytesMax;
-}
-
-interface AskedOptions {
-  readonly now: Millis;
-  readonly config: ServerConfig;
 }
 
 /**

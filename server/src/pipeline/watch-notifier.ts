@@ -1,8 +1,9 @@
 import { EventType, Permission, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
+import type { Change } from '../apply-report.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
-import type { Change } from '../database.ts';
 import { isAllowed } from '../tree/permissions.ts';
+import type { Stamp } from '../tree/stamp.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 
 /**
@@ -14,7 +15,7 @@ export class WatchNotifier {
   readonly #metrics: ServerMetrics;
   /** The change whose watches are firing. */
   #change: Change | undefined;
-  #zxid: Zxid = ZERO_ZXID;
+  #zxid: Zxid | Stamp = ZERO_ZXID;
   /** Watches fired on the znode and on its parent's children. 0 between changes. */
   #told = 0;
   #toldOfChildren = 0;
@@ -24,8 +25,12 @@ export class WatchNotifier {
     this.#metrics = metrics;
   }
 
+  get hasWatches(): boolean {
+    return !this.#watches.isEmpty;
+  }
+
   /** @param zxid of the transaction that has made the change */
-  tell(change: Change, zxid: Zxid): void {
+  tell(change: Change, zxid: Zxid | Stamp): void {
     this.#change = change;
     this.#zxid = zxid;
     this.#watches.trigger(change, this.#tellWatcher);

@@ -10,7 +10,7 @@ import {
   type TxnBody,
 } from 'zookeeper-protocol-ts';
 import { type AuditEvent, type AuditedClient, AuditLog, type AuditLogOptions } from '../admin/audit-log.ts';
-import type { Applied } from '../database.ts';
+import type { Applied } from '../apply-report.ts';
 import type { Request } from '../request/request.ts';
 import { endsSession } from '../session/session-end.ts';
 

@@ -1,23 +1,16 @@
-import type { Txn } from 'zookeeper-protocol-ts';
 import type { Request } from '../request/request.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import type { TxnRecord } from '../txn-record.ts';
 
 /** The write path of a role: `Proposals` on a leader or standalone server, `Forwarding` on a learner. */
 export interface Writes<R extends Request> {
-  /** Submits a write for commit. */
+  /** Adds a write to the open batch. */
   submit(request: R): void;
+  /** Passes the open batch to agreement. */
+  flush(): void;
   /** Starts a sync, which completes once all earlier commits are delivered here. */
   sync(request: R): void;
   /** @returns the request that asked for it */
   onSyncCompleted(id: number): R;
-  /** Returns the transaction of a committed proposal, before it is applied. */
-  onDeliver(proposal: Proposal): Delivered<R>;
-  /** Called after the transaction was applied. */
-  onApplied(proposal: Proposal): void;
-}
-
-export interface Delivered<R extends Request> {
-  readonly txn: Txn;
-  /** The matching request; undefined if it wasn't submitted here. */
-  readonly request: R | undefined;
+  /** Called for each transaction after it was applied. @returns its request, if that was submitted here */
+  onApplied(record: TxnRecord): R | undefined;
 }

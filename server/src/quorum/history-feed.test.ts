@@ -6,6 +6,7 @@ import type { MemoryDiskOptions } from '../storage/memory-disk.ts';
 import { apply, createTxn, steppedDisk } from '../storage/snapshot.fixture.ts';
 import { recordOf } from '../storage/txn-log.fixture.ts';
 import { logName, writeLogEntry, writeLogHeader } from '../storage/txn-log-format.ts';
+import { Batch } from '../zab/batch.ts';
 import type { LogPlace } from '../zab/contract.ts';
 import { type QuorumMessage, toMessage } from '../zab/messages.ts';
 import { HistoryFeed } from './history-feed.ts';
@@ -81,12 +82,12 @@ function messagesOf(slices: Iterable<Uint8Array>): string[] {
 
 const lineOf = (message: QuorumMessage): string =>
   message.kind === 'proposal'
-    ? `proposal ${message.proposal.zxid} ${Buffer.from(message.proposal.bytes).toString('base64')}`
+    ? `proposal ${message.batch.last} ${Buffer.from(message.batch.bytes).toString('base64')}`
     : `${message.kind} ${'zxid' in message ? message.zxid : ''}`;
 
 const committed = (first: number, last: number): string[] =>
   Array.from({ length: last - first + 1 }, (_, i) => zxid(first + i)).flatMap((each) => [
-    lineOf({ kind: 'proposal', proposal: { zxid: each, bytes: recordOf(each, 200) } }),
+    lineOf({ kind: 'proposal', batch: Batch.of({ zxid: each, bytes: recordOf(each, 200) }) }),
     lineOf({ kind: 'commit', zxid: each }),
   ]);
 

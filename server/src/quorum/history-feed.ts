@@ -1,4 +1,4 @@
-import { isError, JuteWriter, type Zxid } from 'zookeeper-protocol-ts';
+import { isError, JuteWriter, QuorumPacketType, quorumPacket, type Zxid } from 'zookeeper-protocol-ts';
 import type { Database } from '../database.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Clock, RunLog } from '../ports.ts';
@@ -112,7 +112,7 @@ export class HistoryFeed {
   *#logSlices(upTo: Zxid): Slices {
     const writer = new JuteWriter(SLICE_BYTES);
     for (const { zxid, bytes } of this.#cursor.read(upTo)) {
-      writeMessage(writer, { kind: 'proposal', proposal: { zxid, bytes } });
+      quorumPacket.write(writer, { type: QuorumPacketType.PROPOSAL, zxid, data: bytes, authinfo: null });
       writeMessage(writer, { kind: 'commit', zxid });
       this.#neededFrom = zxid;
       if (writer.length >= SLICE_BYTES) yield writer.take();

@@ -99,7 +99,7 @@ export class PeerPorts {
   }
 
   nextDeadline(): Millis {
-    return Math.min(...this.#doors.map(({ retryAt }) => retryAt));
+    return this.#doors.reduce((first, { retryAt }) => Math.min(first, retryAt), Number.POSITIVE_INFINITY);
   }
 
   wake(now: Millis): void {

@@ -1,4 +1,5 @@
 /** Agreement on a machine: learners that take long for the history, and learners that go. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -7,6 +8,7 @@ import { JuteWriter, QuorumPacketType, toEpoch, toZxid } from 'zookeeper-protoco
 import type { FakeStream } from '../connection/fake-network.fixture.ts';
 import { variedDatabase } from '../storage/snapshot.fixture.ts';
 import { snapshotContents } from '../storage/snapshot-contents.ts';
+import { Batch } from '../zab/batch.ts';
 import {
   accepted,
   infoOf,
@@ -31,7 +33,7 @@ const PAUSES = 5;
 function leadingWithHistory() {
   const { stage, follower } = leading();
   const proposal = proposalAt(1);
-  stage.agreement.step({ kind: 'propose', proposal });
+  stage.agreement.step({ kind: 'propose', batch: Batch.of(proposal) });
   stage.flush();
   follower.receive(wire({ kind: 'ack', zxid: proposal.zxid }));
   stage.flush();

@@ -1,7 +1,9 @@
 /** Agreement on a machine, where one end is slower than the other: who waits for whom, and what waits in memory. */
+
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, QuorumPacketType, type SessionId, toEpoch, toSessionId, toZxid } from 'zookeeper-protocol-ts';
 import { recordOf } from '../storage/txn-log.fixture.ts';
+import { Batch } from '../zab/batch.ts';
 import { toMessage } from '../zab/messages.ts';
 import { accepted, following, infoOf, leading, ONE, proposalAt, typesIn, wire } from './quorum-driver.fixture.ts';
 import { QuorumPacketReader } from './quorum-packets.ts';
@@ -12,7 +14,7 @@ const MIB = 1024 * 1024;
 
 const largeAt = (counter: number) => {
   const { zxid } = proposalAt(counter);
-  return wire({ kind: 'proposal', proposal: { zxid, bytes: recordOf(zxid, 100_000) } });
+  return wire({ kind: 'proposal', batch: Batch.of({ zxid, bytes: recordOf(zxid, 100_000) }) });
 };
 
 describe('a follower whose disk is slower than its leader', () => {
@@ -72,7 +74,7 @@ describe('a leader with a learner that is far behind', () => {
   it('sends it a snapshot slice by slice, and what was delivered meanwhile behind it', () => {
     const { stage, follower } = leading();
     const propose = (counter: number): void => {
-      stage.agreement.step({ kind: 'propose', proposal: proposalAt(counter) });
+      stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalAt(counter)) });
       stage.flush();
       follower.receive(wire({ kind: 'ack', zxid: proposalAt(counter).zxid }));
       stage.flush();

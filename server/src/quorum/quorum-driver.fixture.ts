@@ -125,14 +125,10 @@ export class Stage {
       onFailure: (error) => this.failures.push(error),
     });
     this.user = {
-      onDeliver: ({ zxid }) => events.push(`deliver ${zxid & 0xffn}`),
-      onAppended: ({ zxid }) => events.push(`append ${zxid & 0xffn}`),
-      onSyncCompleted: (id) => events.push(`sync ${id}`),
       onRoleChanged: (role, reason) => events.push(`${role ?? 'nobody'}: ${reason}`),
       askForTurn: () => {
         this.#isAsked = true;
       },
-      onAsked: (_, { sessionId, cxid }) => events.push(`asked ${sessionId} ${cxid}`),
       onTouched: (sessions) => events.push(`touched ${sessions.map(({ sessionId }) => sessionId)}`),
       isSessionValid: (_, sessionId) => sessionId === SESSION,
       onRevalidated: (sessionId, isValid) => events.push(`revalidated ${sessionId} ${isValid}`),
@@ -154,6 +150,12 @@ export class Stage {
     this.agreement = new QuorumDriver({
       ...{ self, peer, timing, network, runLog, user: this.user, disk: this.disk, history: this.history },
       ...{ frameBytesMax: config.frameBytesMax, now: () => clock.now(), clockMs: () => clock.now() },
+      consumer: {
+        onDeliver: (batch) => events.push(...[...batch].map(({ zxid }) => `deliver ${zxid & 0xffn}`)),
+        onAppended: (batch) => events.push(...[...batch].map(({ zxid }) => `append ${zxid & 0xffn}`)),
+        onSyncCompleted: (id) => events.push(`sync ${id}`),
+        onAsked: (_, requests) => events.push(...requests.map(({ sessionId, cxid }) => `asked ${sessionId} ${cxid}`)),
+      },
     });
   }
 

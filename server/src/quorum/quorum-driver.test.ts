@@ -1,9 +1,11 @@
 /** Agreement on a machine: ports, streams, files; whatever comes over the wire or from the disk, and what the server hears of it. */
+
 import { describe, expect, it } from 'vitest';
-import { OpCode, QuorumPacketType, toEpoch, toSessionId, toXid, toZxid } from 'zookeeper-protocol-ts';
+import { JuteReader, OpCode, QuorumPacketType, toEpoch, toSessionId, toXid, toZxid } from 'zookeeper-protocol-ts';
 import { Ensemble } from '../ensemble.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Input } from '../quorum-peer.ts';
+import { Batch } from '../zab/batch.ts';
 import {
   accepted,
   dialling,
@@ -112,7 +114,7 @@ describe('a leader on its machine', () => {
     const { stage, follower } = leading();
     expect(typesIn(follower.take())).toEqual([LEADERINFO, DIFF, NEWLEADER, UPTODATE]);
     expect(stage.events).toEqual(['leader: epoch 1 has begun']);
-    stage.agreement.step({ kind: 'propose', proposal: proposalAt(1) });
+    stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalAt(1)) });
     stage.flush();
     expect(typesIn(follower.take())).toEqual([PROPOSAL]);
     expect(stage.events.slice(1)).toEqual(['append 1']);
@@ -129,12 +131,12 @@ describe('a leader on its machine', () => {
       sessionId: SESSION,
       cxid: toXid(9),
       type: OpCode.setData,
-      body: Buffer.from([1]),
+      body: new JuteReader(Buffer.from([1])),
       identities: [],
     };
     follower.receive(
       wire(
-        { kind: 'request', request },
+        { kind: 'request', requests: [request] },
         { kind: 'revalidate', sessionId: SESSION, timeoutMs: 4000 },
         { kind: 'revalidate', sessionId: toSessionId(6n), timeoutMs: 4000 },
         { kind: 'pong', zxid: toZxid(0n), touched: [{ sessionId: SESSION, timeoutMs: 4000 }] },
@@ -228,7 +230,7 @@ describe('a leader on its machine', () => {
   it('fails when something is asked of it that can not be, and does no more than that', () => {
     const { stage, follower } = leading();
     follower.take();
-    expect(() => stage.agreement.step({ kind: 'propose', proposal: proposalAt(7) })).not.toThrow();
+    expect(() => stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalAt(7)) })).not.toThrow();
     stage.flush();
     expect(stage.failures).toEqual([expect.any(InvariantError)]);
     expect(stage.events).toEqual(['leader: epoch 1 has begun']);
@@ -240,14 +242,14 @@ it('what happens while something is carried out has its turn behind it', () => {
   const stage = new Stage({ self: ONE, ensemble: Ensemble.of(ONE) });
   const { events } = stage;
   const proposalOf = (zxid: bigint) => ({ zxid: toZxid(zxid), bytes: recordOf(zxid) });
-  stage.user.onDeliver = ({ zxid }) => {
+  stage.agreement.consumer.onDeliver = ({ last: zxid }) => {
     events.push(`deliver ${zxid}`);
-    if (zxid === 1n) stage.agreement.step({ kind: 'propose', proposal: proposalOf(3n) });
+    if (zxid === 1n) stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalOf(3n)) });
     events.push(`delivered ${zxid}`);
   };
   stage.start();
-  stage.agreement.step({ kind: 'propose', proposal: proposalOf(1n) });
-  stage.agreement.step({ kind: 'propose', proposal: proposalOf(2n) });
+  stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalOf(1n)) });
+  stage.agreement.step({ kind: 'propose', batch: Batch.of(proposalOf(2n)) });
   stage.flush();
   expect(events.slice(1)).toEqual([
     ...['append 1', 'append 2'],
@@ -282,7 +284,7 @@ describe('a learner on its machine', () => {
 
   it('acknowledges what is durable in its log, and delivers what is committed', () => {
     const { stage, leader } = following();
-    leader.receive(wire({ kind: 'proposal', proposal: proposalAt(1) }));
+    leader.receive(wire({ kind: 'proposal', batch: Batch.of(proposalAt(1)) }));
     expect(stage.events).toEqual(['append 1']);
     expect(leader.written).toHaveLength(0);
     stage.flush();
@@ -293,8 +295,14 @@ describe('a learner on its machine', () => {
 
   it('tells its leader what its clients want, and them what it answers', () => {
     const { stage, leader } = following();
-    const request = { sessionId: SESSION, cxid: toXid(1), type: OpCode.sync, body: Buffer.alloc(0), identities: [] };
-    stage.agreement.toLeader({ kind: 'request', request });
+    const request = {
+      sessionId: SESSION,
+      cxid: toXid(1),
+      type: OpCode.sync,
+      body: new JuteReader(Buffer.alloc(0)),
+      identities: [],
+    };
+    stage.agreement.toLeader({ kind: 'request', requests: [request] });
     stage.agreement.toLeader({ kind: 'revalidate', sessionId: SESSION, timeoutMs: 4000 });
     stage.flush();
     expect(typesIn(leader.take())).toEqual([REQUEST, REVALIDATE]);
@@ -322,7 +330,7 @@ describe('a learner on its machine', () => {
   /** It has two transactions of an earlier leader's; the present one does not have the second. */
   function followingAnother() {
     const { stage, leader } = following();
-    for (const counter of [1, 2]) leader.receive(wire({ kind: 'proposal', proposal: proposalAt(counter) }));
+    for (const counter of [1, 2]) leader.receive(wire({ kind: 'proposal', batch: Batch.of(proposalAt(counter)) }));
     stage.flush();
     leader.finish();
     hearOfLeader(stage);
@@ -391,7 +399,7 @@ describe('agreement that is stopped', () => {
     follower.receive(wire({ kind: 'ack', zxid: toZxid(0n) }));
     follower.finish();
     votes[0].finish();
-    for (const input of [{ kind: 'tick' }, { kind: 'propose', proposal: proposalAt(1) }] satisfies Input[]) {
+    for (const input of [{ kind: 'tick' }, { kind: 'propose', batch: Batch.of(proposalAt(1)) }] satisfies Input[]) {
       stage.agreement.step(input);
     }
     stage.agreement.wake(Number.MAX_SAFE_INTEGER);

@@ -19,17 +19,12 @@ import type { Input, Output, QuorumPeer, Role } from '../quorum-peer.ts';
 import { type EpochFile, saveEpoch } from '../storage/epoch-files.ts';
 import type { ReceivedSnapshot } from '../storage/history-change.ts';
 import type { TxnLog } from '../storage/txn-log.ts';
+import type { Batch } from '../zab/batch.ts';
 import type { EpochKind, LinkId } from '../zab/contract.ts';
 import type { ZabTiming } from '../zab/leader.ts';
 import type { SyncProgress } from '../zab/learner-sync.ts';
-import {
-  type ForwardedRequest,
-  type QuorumMessage,
-  type SecretMessage,
-  TOUCHED_SESSION_BYTES,
-  type TouchedSession,
-} from '../zab/messages.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import { type QuorumMessage, type SecretMessage, TOUCHED_SESSION_BYTES, type TouchedSession } from '../zab/messages.ts';
+import type { BatchConsumer } from './batch-consumer.ts';
 import { dialServer } from './dial-server.ts';
 import { ElectionConnections, type MultiAddressSettings } from './election-connections.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
@@ -46,12 +41,6 @@ import type { StoredHistory } from './stored-history.ts';
 
 /** The callbacks through which the server acts on the decisions of `QuorumPeer`. */
 export interface QuorumDriverUser {
-  /** The proposal is committed and must be applied. */
-  onDeliver(proposal: Proposal): void;
-  /** The proposal was appended to the log. It may not be durable or committed yet. */
-  onAppended(proposal: Proposal): void;
-  /** @param id identifies a sync on the leader; a learner's syncs complete in order */
-  onSyncCompleted(id: number): void;
   /** The server must serve in this role, or stop serving if the role is undefined. */
   onRoleChanged(role: Role | undefined, reason: string): void;
   /** Requests a turn, which ends by flushing the log and the peer streams. */
@@ -59,7 +48,6 @@ export interface QuorumDriverUser {
   onSecret(link: LinkId, message: SecretMessage): void;
   /** Callbacks on the leader. */
   onLearnersChanged(): void;
-  onAsked(link: LinkId, request: ForwardedRequest): void;
   onTouched(sessions: readonly TouchedSession[]): void;
   isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs: Millis): boolean;
   /** Callbacks on a learner. */
@@ -104,6 +92,7 @@ export interface QuorumDriverOptions {
   readonly now: () => Millis;
   readonly clockMs: () => Millis;
   readonly user: QuorumDriverUser;
+  readonly consumer: BatchConsumer;
 }
 
 const NO_ID = -1;
@@ -115,6 +104,8 @@ const EPOCH_FILES: Readonly<Record<EpochKind, EpochFile>> = { accepted: 'accepte
  */
 export class QuorumDriver implements QuorumStreamOwner {
   readonly frameBytesMax: number;
+  /** The server replaces it when its role changes. */
+  consumer: BatchConsumer;
   readonly #options: QuorumDriverOptions;
   readonly #peer: QuorumPeer;
   readonly #user: QuorumDriverUser;
@@ -137,7 +128,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** The latest connection to a leader. */
   #toLeader: QuorumStream | undefined;
   /** Streams with something to flush at the end of the turn. */
-  readonly #written = new Set<QuorumStream>();
+  #written = new Set<QuorumStream>();
   readonly #history: StoredHistory;
   #ports: PeerPorts | undefined;
   readonly #reachability: Reachability;
@@ -153,6 +144,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#peer = options.peer;
     this.#history = options.history;
     this.#user = options.user;
+    this.consumer = options.consumer;
     this.#runLog = options.runLog;
     this.#reachability = new Reachability(options.runLog);
     const { self, network, runLog, now, ports } = options;
@@ -191,6 +183,10 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** The zxid that the next proposal must have. */
   get nextZxid(): Zxid {
     return this.#peer.nextZxid;
+  }
+
+  get zxidsLeft(): number {
+    return this.#peer.zxidsLeft;
   }
 
   /** The ensemble as this server sees it, for an administrator. */
@@ -271,10 +267,14 @@ export class QuorumDriver implements QuorumStreamOwner {
   }
 
   nextDeadline(): Millis {
-    const ofOthers = [this.#elections, this.#ports, this.#options.authentication].map(
-      (each) => each?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+    if (this.#elections === undefined) return this.#peer.nextDeadline();
+    return Math.min(
+      this.#peer.nextDeadline(),
+      this.#handshakes.nextDeadline(),
+      this.#elections.nextDeadline(),
+      this.#ports?.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.#options.authentication?.nextDeadline() ?? Number.POSITIVE_INFINITY,
     );
-    return Math.min(this.#peer.nextDeadline(), this.#handshakes.nextDeadline(), ...ofOthers);
   }
 
   wake(now: Millis): void {
@@ -292,15 +292,17 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** Flushes this turn's output to the log and the peers. */
   flush(): void {
-    if (this.#history.isOpen) this.#history.log.flush();
+    // The learners come first, because their way to the disk is longer.
     this.flushLinks();
+    if (this.#history.isOpen) this.#history.log.flush();
     this.#regulate();
   }
 
   /** Sends the buffered messages to the peers. */
   flushLinks(): void {
+    if (this.#written.size === 0) return;
     for (const stream of this.#written) stream.flush();
-    this.#written.clear();
+    this.#written = new Set();
   }
 
   stop(reason: string): void {
@@ -415,15 +417,15 @@ export class QuorumDriver implements QuorumStreamOwner {
   #do(output: Output): void {
     switch (output.kind) {
       case 'append':
-        return this.#append(output.proposal);
+        return this.#append(output.batch);
       case 'deliver':
-        return this.#user.onDeliver(output.proposal);
+        return this.consumer.onDeliver(output.batch);
       case 'syncCompleted':
-        return this.#user.onSyncCompleted(output.id);
+        return this.consumer.onSyncCompleted(output.id);
       case 'send':
         return this.#link(output.link)?.send(output.message);
       case 'ask':
-        return this.#user.onAsked(output.link, output.request);
+        return this.consumer.onAsked(output.link, output.requests);
       case 'touch':
         return this.#user.onTouched(output.sessions);
       case 'secret':
@@ -437,7 +439,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'revalidated':
         return this.#user.onRevalidated(output.sessionId, output.isValid);
       case 'forwardedSyncCompleted':
-        return this.#user.onSyncCompleted(NO_ID);
+        return this.consumer.onSyncCompleted(NO_ID);
       case 'notify':
         return this.#elections?.send(output.to, writeNotification(output.notification));
       case 'dial':
@@ -493,9 +495,9 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (lists !== undefined && !this.#isStopped) onClientAddress?.(lists.clientAddress);
   }
 
-  #append(proposal: Proposal): void {
-    this.#history.log.append(proposal.zxid, proposal.bytes);
-    this.#user.onAppended(proposal);
+  #append(batch: Batch): void {
+    this.#history.log.append(batch);
+    this.consumer.onAppended(batch);
   }
 
   #dial(leader: ServerId, link: LinkId): void {

@@ -2,9 +2,10 @@ import { counterOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { Clock, Millis } from '../ports.ts';
 import type { Output, Role } from '../quorum-peer.ts';
+import { type Batch, PACKET_HEAD_BYTES } from '../zab/batch.ts';
 import type { ZabState } from '../zab/contract.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
-import type { Proposal } from '../zab/proposal.ts';
+import { packetsOf } from '../zab/messages.ts';
 
 /**
  * Measures elections, synchronization and broadcast from the inputs and outputs of `QuorumPeer`, which itself counts
@@ -18,8 +19,8 @@ export class QuorumMetrics {
   #electingSince: Millis | undefined;
   #electedAt: Millis = 0;
   #unavailableSince: Millis;
-  /** Zxid and time of recent proposals, by counter. The ack of an older one is not measured. */
-  readonly #zxids = new BigInt64Array(RECENT_PROPOSALS);
+  /** Counter and time of this role's recent proposals. The ack of an older one is not measured. */
+  readonly #counters = new Float64Array(RECENT_PROPOSALS).fill(-1);
   readonly #times = new Float64Array(RECENT_PROPOSALS);
 
   constructor(metrics: ServerMetrics, clock: Pick<Clock, 'now' | 'wallTime'>) {
@@ -51,8 +52,8 @@ export class QuorumMetrics {
     else if (output.kind === 'roleChanged') this.#onRoleChanged(output.role);
     // Without a role, the server is catching up on old transactions.
     else if (this.#role === undefined) return;
-    else if (output.kind === 'append') this.#onProposed(output.proposal);
-    else if (output.kind === 'deliver') this.#onCommitted(output.proposal);
+    else if (output.kind === 'append') this.#onProposed(output.batch);
+    else if (output.kind === 'deliver') this.#onCommitted(output.batch);
   }
 
   #onSent(message: QuorumMessage): void {
@@ -60,7 +61,7 @@ export class QuorumMetrics {
     if (message.kind === 'diff' || message.kind === 'trunc') counters.diff_count++;
     if (message.kind === 'snap') counters.snap_count++;
     const ageMs = message.kind === 'ack' ? this.#ageOfRecent(message.zxid) : undefined;
-    if (ageMs !== undefined) summaries.proposal_ack_creation_latency.record(ageMs);
+    if (ageMs !== undefined) summaries.proposal_ack_creation_latency.record(ageMs, packetsOf(message));
   }
 
   #onRoleChanged(role: Role | undefined): void {
@@ -68,40 +69,43 @@ export class QuorumMetrics {
     const now = this.#clock.now();
     if (this.#role !== undefined) this.#unavailableSince = now;
     this.#role = role;
+    this.#counters.fill(-1);
     if (role !== undefined) summaries.unavailable_time.record(now - this.#unavailableSince);
     if (role === 'leader') summaries.leader_unavailable_time.record(now - this.#unavailableSince);
     if (role === 'follower') summaries.follower_sync_time.record(now - this.#electedAt);
     if (role === 'observer') summaries.observer_sync_time.record(now - this.#electedAt);
   }
 
-  #onProposed(proposal: Proposal): void {
+  #onProposed(batch: Batch): void {
     const { counters, summaries } = this.#metrics;
-    const slot = counterOf(proposal.zxid) % RECENT_PROPOSALS;
-    const time = timeOf(proposal);
-    this.#zxids[slot] = proposal.zxid;
-    this.#times[slot] = time;
-    if (this.#role === 'leader') counters.proposal_count++;
+    const [first, time] = [counterOf(batch.first), timeOf(batch)];
+    for (let counter = first; counter < first + batch.count; counter++) {
+      this.#counters[counter % RECENT_PROPOSALS] = counter;
+      this.#times[counter % RECENT_PROPOSALS] = time;
+    }
+    if (this.#role === 'leader') counters.proposal_count += batch.count;
     if (this.#role !== 'follower') return;
-    counters.learner_proposal_received_count++;
-    summaries.proposal_latency.record(this.#since(time));
+    counters.learner_proposal_received_count += batch.count;
+    summaries.proposal_latency.record(this.#since(time), batch.count);
   }
 
-  #onCommitted(proposal: Proposal): void {
+  #onCommitted(batch: Batch): void {
     const { counters, summaries } = this.#metrics;
-    const ageMs = this.#since(timeOf(proposal));
-    summaries.propagation_latency.record(ageMs);
+    const ageMs = this.#since(timeOf(batch));
+    summaries.propagation_latency.record(ageMs, batch.count);
     if (this.#role === 'leader') {
-      counters.commit_count++;
-      summaries.quorum_ack_latency.record(ageMs);
+      counters.commit_count += batch.count;
+      summaries.quorum_ack_latency.record(ageMs, batch.count);
     } else {
-      counters.learner_commit_received_count++;
-      summaries.commit_propagation_latency.record(ageMs);
+      counters.learner_commit_received_count += batch.count;
+      summaries.commit_propagation_latency.record(ageMs, batch.count);
     }
   }
 
   #ageOfRecent(zxid: Zxid): Millis | undefined {
-    const slot = counterOf(zxid) % RECENT_PROPOSALS;
-    return this.#zxids[slot] === zxid ? this.#since(this.#times[slot] ?? 0) : undefined;
+    const counter = counterOf(zxid);
+    const slot = counter % RECENT_PROPOSALS;
+    return this.#counters[slot] === counter ? this.#since(this.#times[slot] ?? 0) : undefined;
   }
 
   #since(wallTime: Millis): Millis {
@@ -112,9 +116,10 @@ export class QuorumMetrics {
 const RECENT_PROPOSALS = 4096;
 
 /** In a transaction's header, the time follows session, cxid and zxid. */
-const TIME_OFFSET = 20;
+const TIME_OFFSET = PACKET_HEAD_BYTES + 20;
 
-function timeOf({ bytes }: Proposal): Millis {
+/** The time of the first transaction counts for the whole batch. */
+function timeOf({ bytes }: Batch): Millis {
   let time = 0;
   for (let at = TIME_OFFSET; at < TIME_OFFSET + 8; at++) time = time * 256 + (bytes[at] ?? 0);
   return time;

@@ -1,7 +1,9 @@
 /** What goes over the stream between leader and learner, and how it ends. Its pace: `quorum-stream-pace.test.ts`. */
+
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, quorumPacket, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
 import { FakeStream } from '../connection/fake-network.fixture.ts';
+import { Batch } from '../zab/batch.ts';
 import type { LinkId } from '../zab/contract.ts';
 import { type QuorumMessage, type Sender, toPacket } from '../zab/messages.ts';
 import { QuorumStream } from './quorum-stream.ts';
@@ -9,7 +11,10 @@ import { QuorumStream } from './quorum-stream.ts';
 const LINK = 7 as LinkId; // made here as agreement makes them
 const MIB = 1024 * 1024;
 
-const PROPOSAL: QuorumMessage = { kind: 'proposal', proposal: { zxid: toZxid(5n), bytes: Buffer.from('a write') } };
+const PROPOSAL: QuorumMessage = {
+  kind: 'proposal',
+  batch: Batch.of({ zxid: toZxid(5n), bytes: Buffer.from('a write') }),
+};
 const COMMIT: QuorumMessage = { kind: 'commit', zxid: toZxid(5n) };
 const ACK: QuorumMessage = { kind: 'ack', zxid: toZxid(5n) };
 const INFO: QuorumMessage = {
@@ -57,10 +62,7 @@ describe('packets between a leader and a learner', () => {
   it('are heard wherever the network has cut them', () => {
     const { network, heard } = streamWith('leader');
     for (const byte of wireOf(PROPOSAL, COMMIT)) network.receive(Uint8Array.of(byte));
-    expect(heard.messages).toMatchObject([
-      { kind: 'proposal', proposal: { zxid: 5n } },
-      { kind: 'commit', zxid: 5n },
-    ]);
+    expect(heard.messages).toMatchObject([PROPOSAL, { kind: 'commit', zxid: 5n }]);
   });
 
   it('leave in one piece at the end of a turn, in their order', () => {

@@ -3,7 +3,7 @@ import { LearnerStatistics } from '../admin/learner-statistics.ts';
 import { assert, InvariantError } from '../invariant.ts';
 import type { Millis, Stream, StreamHandler } from '../ports.ts';
 import type { LinkId } from '../zab/contract.ts';
-import { type QuorumMessage, type Sender, toMessage, writeMessage } from '../zab/messages.ts';
+import { packetsOf, type QuorumMessage, type Sender, writeMessage } from '../zab/messages.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 import { QuorumPacketReader } from './quorum-packets.ts';
 import { SnapshotStream } from './snapshot-stream.ts';
@@ -52,7 +52,7 @@ export class QuorumStream implements StreamHandler {
   #unread = EMPTY;
   #isClosed = false;
 
-  /** Messages written since the stream last drained. */
+  /** Packets written since the stream last drained. */
   #queuedPackets = 0;
 
   /** @param sender the role of the other end */
@@ -85,8 +85,9 @@ export class QuorumStream implements StreamHandler {
 
   send(message: QuorumMessage): void {
     if (this.#isClosed) return;
-    this.#queuedPackets++;
-    this.statistics.onSent(zxidOf(message));
+    const packets = packetsOf(message);
+    this.#queuedPackets += packets;
+    this.statistics.onSent(zxidOf(message), packets);
     assert(this.#slices === undefined, 'ZAB-5: nothing is sent in the middle of the history');
     writeMessage(this.#writer, message);
     this.#owner.onLinkWritten(this);
@@ -201,10 +202,9 @@ export class QuorumStream implements StreamHandler {
   #readPackets(bytes: Buffer): Buffer | undefined {
     this.#packets.push(bytes);
     while (!this.#isClosed) {
-      const packet = this.#packets.next();
-      if (packet === undefined) return undefined;
-      const message = toMessage(packet, this.#sender);
-      this.statistics.onReceived({ isRequest: message.kind === 'request' });
+      const message = this.#packets.nextMessage(this.#sender);
+      if (message === undefined) return undefined;
+      this.statistics.onReceived({ isRequest: message.kind === 'request' }, packetsOf(message));
       this.#owner.onMessage(this.link, message);
       if (this.#snapshot !== undefined || this.#isPaused) return this.#packets.takeRest();
     }
@@ -236,7 +236,7 @@ export class QuorumStream implements StreamHandler {
 
 /** The zxid that a message refers to. */
 const zxidOf = (message: QuorumMessage): Zxid | undefined =>
-  'zxid' in message ? message.zxid : 'proposal' in message ? message.proposal.zxid : undefined;
+  'zxid' in message ? message.zxid : 'batch' in message ? message.batch.last : undefined;
 
 const EMPTY = Buffer.alloc(0);
 /**

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { JuteWriter, OpCode, type TxnBody, toEpoch, toSessionId, toXid, toZxid, txn } from 'zookeeper-protocol-ts';
 import { EnsembleLines } from '../config/ensemble-lines.ts';
 import type { Ensemble } from '../ensemble.ts';
+import { Batch } from '../zab/batch.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
 import { whyNotWith } from './reconfiguration.ts';
 
@@ -22,7 +23,7 @@ function proposalOf(body: TxnBody): QuorumMessage {
   const zxid = toZxid(0x1_0000_0010n);
   const header = { sessionId: toSessionId(16n), cxid: toXid(16), zxid, time: 16, type: body.type };
   txn.write(writer, { header, body, digest: undefined });
-  return { kind: 'proposal', proposal: { zxid, bytes: writer.take() } };
+  return { kind: 'proposal', batch: Batch.of({ zxid, bytes: writer.take() }) };
 }
 const reconfigured = (text: string): QuorumMessage =>
   proposalOf({ type: OpCode.reconfig, path: '/zookeeper/config', data: Buffer.from(text), version: -1 });

@@ -1,6 +1,6 @@
 import { addressesOf, type Ensemble, type Member, type MemberAddress } from '../ensemble.ts';
 import type { QuorumMessage } from '../zab/messages.ts';
-import { inOneLine, parseEnsemble, proposedText } from './membership/ensemble-text.ts';
+import { inOneLine, parseEnsemble, proposedTexts } from './membership/ensemble-text.ts';
 
 /**
  * Detects a reconfiguration on a server without `reconfigEnabled`. If this server kept its old member list,
@@ -8,8 +8,8 @@ import { inOneLine, parseEnsemble, proposedText } from './membership/ensemble-te
  * @returns the reason to stop, if the leader's list differs from `own`
  */
 export function whyNotWith(message: QuorumMessage, own: Ensemble): string | undefined {
-  const text = configurationIn(message);
-  if (text === undefined || isSame(own, text)) return undefined;
+  const text = configurationsIn(message).find((each) => !isSame(own, each));
+  if (text === undefined) return undefined;
   const list = inOneLine(text);
   return `the members of the ensemble were changed by a reconfiguration, which this server can't follow: set reconfigEnabled=true, or write the new list into its zoo.cfg (${list})`;
 }
@@ -24,16 +24,16 @@ export function votersWarning(message: QuorumMessage, own: Ensemble): string | u
 
 const votersOf = ({ voters }: Ensemble): string => voters.toSorted((a, b) => a - b).join(', ');
 
-function configurationIn(message: QuorumMessage): string | undefined {
+function configurationsIn(message: QuorumMessage): string[] {
   switch (message.kind) {
     case 'newLeader':
       // A static list has version 0, and each server keeps its own.
-      return /^version=0*[1-9a-f]/im.test(message.configuration) ? message.configuration : undefined;
+      return /^version=0*[1-9a-f]/im.test(message.configuration) ? [message.configuration] : [];
     case 'proposal':
     case 'inform':
-      return proposedText(message.proposal.bytes);
+      return proposedTexts(message.batch);
     default:
-      return undefined;
+      return [];
   }
 }
 

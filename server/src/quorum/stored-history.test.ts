@@ -11,6 +11,7 @@ import { apply, createTxn } from '../storage/snapshot.fixture.ts';
 import { snapshotContents } from '../storage/snapshot-contents.ts';
 import { recordOf } from '../storage/txn-log.fixture.ts';
 import { asOnWindows } from '../storage/windows-disk.fixture.ts';
+import { Batch } from '../zab/batch.ts';
 import { StoredHistory } from './stored-history.ts';
 
 /** A server whose log has a disk of its own, over all its starts. */
@@ -76,7 +77,7 @@ class Machine {
   }
 
   append(history: StoredHistory, zxid: bigint, dataBytes?: number): void {
-    history.log.append(toZxid(zxid), recordOf(zxid, dataBytes));
+    history.log.append(Batch.of({ zxid: toZxid(zxid), bytes: recordOf(zxid, dataBytes) }));
     history.log.flush();
     this.settle();
   }

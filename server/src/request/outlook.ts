@@ -1,13 +1,21 @@
-import { type ErrorCode, Permission, type ReconfigRequest, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import {
+  type ErrorCode,
+  type JuteWriter,
+  Permission,
+  type ReconfigRequest,
+  type SessionId,
+  type TxnBody,
+  writeTxnBody,
+} from 'zookeeper-protocol-ts';
+import { CONFIG_PATH } from '../tree/data-tree.ts';
 import { isAllowed, type Principal } from '../tree/permissions.ts';
 import { type Quotas, quotaGuardOf } from '../tree/quota.ts';
+import { ZnodePath } from '../tree/znode-path.ts';
 import type { OutstandingChanges, ZnodeOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
 /** The state and rules that a write is validated against. */
 export interface Outlook {
-  /** The zxid that the transaction will have. */
-  readonly zxid: Zxid;
   readonly changes: OutstandingChanges;
   readonly quotas: Quotas;
   readonly rules: WriteRules;
@@ -33,6 +41,20 @@ export interface Refusal {
   readonly refused: ErrorCode;
 }
 
+/** The type of the transaction whose body was written, or a refusal, which writes nothing. */
+export type Prepared = TxnBody['type'] | Refusal;
+
+/** Writes a body that was prepared as an object, as the rarer ones are. */
+export function written(body: TxnBody | Refusal, txn: JuteWriter): Prepared {
+  if ('refused' in body) return body;
+  writeTxnBody(txn, body);
+  return body.type;
+}
+
+/** Recovery reads the members from this znode, so only a reconfiguration may change it. */
+export const isMemberList = (path: ZnodePath, { reconfigure }: Outlook): boolean =>
+  reconfigure !== undefined && path.isReserved && path.toString() === CONFIG_PATH;
+
 /** A transaction would exceed `txnBytesMax`, because `auth` ACL entries expand to all identities of the client. */
 export class TxnTooLargeError extends Error {
   override readonly name = 'TxnTooLargeError';
@@ -55,11 +77,12 @@ export const mayDo = (request: Request, node: ZnodeOutlook, permission: number, 
 /** Reading the znodes of a quota needs READ on the limited znode; everything else needs ADMIN. Other paths pass. */
 export function passesQuotaGuard(
   request: Request,
-  path: string,
+  path: ZnodePath,
   permission: number,
   changes: OutstandingChanges,
 ): boolean {
-  const guard = quotaGuardOf(path, { find: (at) => changes.get(at) });
+  if (!path.isReserved) return true;
+  const guard = quotaGuardOf(path.toString(), { find: (at) => changes.get(ZnodePath.of(at)) });
   const needed = permission === Permission.READ ? Permission.READ : Permission.ADMIN;
   return guard === undefined || isAllowed(guard.acl, needed, principalOf(request));
 }

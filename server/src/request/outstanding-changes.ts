@@ -1,12 +1,14 @@
-import { type Acl, type SessionId, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import type { Acl, SessionId } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { isEphemeralOwner } from '../tree/owner.ts';
+import { PathIndex } from '../tree/path-index.ts';
 import type { Znode } from '../tree/znode.ts';
+import type { ZnodePath } from '../tree/znode-path.ts';
 
 /** A znode's state after all outstanding proposals. New writes are validated against it. */
 export interface ZnodeOutlook {
-  readonly path: string;
+  readonly path: ZnodePath;
   readonly exists: boolean;
   readonly version: number;
   /** As stored: creations of children. */
@@ -22,37 +24,42 @@ export interface ZnodeOutlook {
 
 /** A znode's state after one proposal. */
 interface ProposedOutlook {
-  readonly zxid: Zxid;
   readonly outlook: ZnodeOutlook;
-  /** The entry of the same path that this one hides, for a rollback. Cleared when this one is applied. */
-  hidden: ProposedOutlook | undefined;
+  /** The position of the entry of the same path that this one hides, for a rollback. */
+  readonly hides: number | undefined;
+  isHidden: boolean;
 }
 
 /**
  * Layers the changes of unapplied proposals over the tree (Apache ZooKeeper's `outstandingChanges`).
  *
- * Applied entries are not deleted one by one. Instead, the map is occasionally rebuilt from the unapplied ones. A map
- * that grows and shrinks with every batch leaves old hash tables, which the garbage collector treats as long-lived.
- * They retain half a kilobyte per create until the next full collection.
+ * Invariant: the index has exactly the entries of the queue that no later one hides.
  */
 export class OutstandingChanges {
   readonly #tree: DataTree;
-  /** The latest outlook of every path that a proposal under way touches, and of some that are applied. */
-  #latest = new Map<string, ProposedOutlook>();
   /** The unapplied entries, in proposal order. */
   readonly #queue = new Fifo<ProposedOutlook>();
-  /** Everything up to here is in the tree. */
-  #applied: Zxid = ZERO_ZXID;
+  readonly #latest = new PathIndex<number>({
+    hasPath: (position, path) => this.#at(position).outlook.path.range.equals(path.range),
+    pathOf: (position) => this.#at(position).outlook.path.toString(),
+  });
+  /** The position of the oldest entry. Positions wrap. */
+  #first: number;
 
-  constructor(tree: DataTree) {
+  /** @param first for tests: the first position */
+  constructor(tree: DataTree, first = 0) {
     this.#tree = tree;
+    this.#first = first;
   }
 
-  /** Returns the znode's future state, or undefined if it won't exist. */
-  get(path: string): ZnodeOutlook | undefined {
+  /** Returns the znode's future state, or undefined if it won't exist. The outlook keeps the path: don't move it. */
+  get(path: ZnodePath): ZnodeOutlook | undefined {
     const latest = this.#latest.get(path);
-    if (latest !== undefined && latest.zxid > this.#applied) return latest.outlook.exists ? latest.outlook : undefined;
-    const node = this.#tree.find(path);
+    if (latest !== undefined) {
+      const { outlook } = this.#at(latest);
+      return outlook.exists ? outlook : undefined;
+    }
+    const node = this.#tree.findAt(path);
     if (node === undefined) return undefined;
     return {
       path,
@@ -67,18 +74,23 @@ export class OutstandingChanges {
     };
   }
 
-  put(zxid: Zxid, outlook: ZnodeOutlook): void {
-    const proposed = { zxid, outlook, hidden: this.#latest.get(outlook.path) };
-    this.#latest.set(outlook.path, proposed);
-    this.#queue.push(proposed);
+  put(outlook: ZnodeOutlook): void {
+    const hides = this.#latest.get(outlook.path);
+    if (hides !== undefined) {
+      this.#at(hides).isHidden = true;
+      this.#latest.delete(outlook.path, hides);
+    }
+    const position = this.mark();
+    this.#queue.push({ outlook, hides, isHidden: false });
+    this.#latest.add(outlook.path, position);
   }
 
   /** The ephemerals that a session will own, in the order of their creation. */
   ephemeralsOf(session: SessionId): string[] {
     const paths = new Set(this.#tree.ephemeralsOf(session));
     for (const { outlook } of this.#queue) {
-      if (outlook.exists && outlook.owner === session) paths.add(outlook.path);
-      else if (!outlook.exists) paths.delete(outlook.path);
+      if (outlook.exists && outlook.owner === session) paths.add(outlook.path.toString());
+      else if (!outlook.exists) paths.delete(outlook.path.toString());
     }
     return [...paths];
   }
@@ -88,46 +100,48 @@ export class OutstandingChanges {
     const znodes = new Map<string, Znode | undefined>();
     for (const node of this.#tree.znodes()) znodes.set(this.#tree.pathOf(node), node);
     for (const { outlook } of this.#queue) {
-      if (!outlook.exists) znodes.delete(outlook.path);
-      else if (!znodes.has(outlook.path)) znodes.set(outlook.path, undefined);
+      if (!outlook.exists) znodes.delete(outlook.path.toString());
+      else if (!znodes.has(outlook.path.toString())) znodes.set(outlook.path.toString(), undefined);
     }
     return znodes;
   }
 
-  /** Returns a position for {@link rollBack}. */
+  /** The position after the last change, for {@link rollBack} and {@link applied}. */
   mark(): number {
-    return this.#queue.length;
+    return (this.#first + this.#queue.length) & POSITION_MASK;
   }
 
-  /** Undoes all changes since `mark`. */
+  /** Undoes all changes since `mark`. Nothing may have been applied since then. */
   rollBack(mark: number): void {
-    // Most rejected writes have changed nothing.
-    if (this.#queue.length === mark) return;
-    for (const { outlook, hidden } of this.#queue.cut(mark).reverse()) {
-      if (hidden === undefined) this.#latest.delete(outlook.path);
-      else this.#latest.set(outlook.path, hidden);
+    while (this.mark() !== mark) {
+      const { outlook, hides } = this.#queue.at(this.#queue.length - 1);
+      this.#queue.cut(this.#queue.length - 1);
+      this.#latest.delete(outlook.path, this.mark());
+      if (hides === undefined) continue;
+      this.#at(hides).isHidden = false;
+      this.#latest.add(outlook.path, hides);
     }
   }
 
-  /** Everything up to `zxid` is in the tree now. */
-  applied(zxid: Zxid): void {
-    this.#applied = zxid;
-    for (let first = this.#queue.peek(); first !== undefined && first.zxid <= zxid; first = this.#queue.peek()) {
-      first.hidden = undefined;
+  /** The changes before `mark` are in the tree now. */
+  applied(mark: number): void {
+    for (; this.#first !== mark; this.#first = (this.#first + 1) & POSITION_MASK) {
+      const { outlook, isHidden } = this.#queue.at(0);
+      if (!isHidden) this.#latest.delete(outlook.path, this.#first);
       this.#queue.shift();
     }
-    if (this.#latest.size <= 2 * this.#queue.length + APPLIED_KEPT_MAX) return;
-    this.#latest = new Map();
-    for (const proposed of this.#queue) this.#latest.set(proposed.outlook.path, proposed);
+  }
+
+  #at(position: number): ProposedOutlook {
+    return this.#queue.at((position - this.#first) & POSITION_MASK);
   }
 }
 
-/** The map is rebuilt when it exceeds twice the number of unapplied entries by more than this. */
-const APPLIED_KEPT_MAX = 1024;
+export const POSITION_MASK = 0x3fff_ffff;
 
 /** The outlook of a new znode. */
 export const created = (
-  path: string,
+  path: ZnodePath,
   { owner, acl, dataLength }: Pick<ZnodeOutlook, 'owner' | 'acl' | 'dataLength'>,
 ): ZnodeOutlook => ({
   path,

@@ -3,6 +3,7 @@ import type { DataTree } from '../tree/data-tree.ts';
 import { CONTAINER_OWNER, isEphemeralOwner, ttlOf } from '../tree/owner.ts';
 import { countedIn } from '../tree/quota.ts';
 import type { Znode } from '../tree/znode.ts';
+import { ZnodePath } from '../tree/znode-path.ts';
 import type { Outlook } from './outlook.ts';
 import { changed, created } from './outstanding-changes.ts';
 import { putDeleted } from './prepare-delete.ts';
@@ -45,7 +46,7 @@ export const saveTree = (tree: DataTree): SavedZnode[] =>
 export function prepareTree(
   wanted: readonly SavedZnode[],
   tree: DataTree,
-  { zxid, changes }: Pick<Outlook, 'zxid' | 'changes'>,
+  { changes }: Pick<Outlook, 'changes'>,
 ): TxnBody {
   const wantedByPath = new Map(wanted.map((znode) => [znode.path, znode]));
   const there = changes.znodes();
@@ -57,10 +58,10 @@ export function prepareTree(
 
   const txns: TxnBody[] = [];
   for (const path of [...there.keys()].reverse()) {
-    const node = changes.get(path);
-    const parent = changes.get(parentOf(path));
+    const node = changes.get(ZnodePath.of(path));
+    const parent = changes.get(ZnodePath.of(parentOf(path)));
     if (kept.has(path) || node === undefined || parent === undefined) continue;
-    putDeleted(zxid, parent, node, changes);
+    putDeleted(parent, node, changes);
     txns.push({ type: OpCode.delete, path });
   }
   for (const znode of wanted) {
@@ -74,12 +75,12 @@ export function prepareTree(
   return { type: OpCode.multi, txns };
 
   function create({ path, data, acl, owner }: SavedZnode): TxnBody {
-    const parent = changes.get(parentOf(path));
+    const parent = changes.get(ZnodePath.of(parentOf(path)));
     const parentCversion = ((parent?.cversion ?? 0) + 1) | 0;
     if (parent !== undefined) {
-      changes.put(zxid, changed(parent, { cversion: parentCversion, numChildren: parent.numChildren + 1 }));
+      changes.put(changed(parent, { cversion: parentCversion, numChildren: parent.numChildren + 1 }));
     }
-    changes.put(zxid, created(path, { owner, acl, dataLength: data?.length ?? 0 }));
+    changes.put(created(ZnodePath.of(path), { owner, acl, dataLength: data?.length ?? 0 }));
     const ttlMs = ttlOf(owner);
     const added = { path, data, acl, parentCversion };
     if (ttlMs !== undefined) return { type: OpCode.createTTL, ...added, ttlMs };
@@ -89,15 +90,15 @@ export function prepareTree(
 
   /** Restores data and ACL if they or their versions differ. */
   function* restore({ path, data, acl, version, aversion }: SavedZnode, node: Znode | undefined): Generator<TxnBody> {
-    const outlook = changes.get(path);
+    const outlook = changes.get(ZnodePath.of(path));
     if (outlook === undefined) return;
     const hasData = node === undefined || (tree.version(node) === outlook.version && isEqual(tree.data(node), data));
     if (outlook.version !== version || !hasData) {
-      changes.put(zxid, changed(outlook, { version, dataLength: data?.length ?? 0 }));
+      changes.put(changed(outlook, { version, dataLength: data?.length ?? 0 }));
       yield { type: OpCode.setData, path, data, version };
     }
     if (outlook.aversion !== aversion || outlook.acl !== acl) {
-      changes.put(zxid, changed(changes.get(path) ?? outlook, { acl, aversion }));
+      changes.put(changed(changes.get(ZnodePath.of(path)) ?? outlook, { acl, aversion }));
       yield { type: OpCode.setACL, path, acl, version: aversion };
     }
   }

@@ -23,9 +23,10 @@ import {
   txn,
 } from 'zookeeper-protocol-ts';
 import { Database } from '../database.ts';
+import { ZnodePath } from '../tree/znode-path.ts';
 import { TxnTooLargeError, type WriteRules } from './outlook.ts';
 import { OutstandingChanges } from './outstanding-changes.ts';
-import { prepare } from './prepare.ts';
+import { preparedBody } from './prepare.fixture.ts';
 import type { Origin } from './request.ts';
 
 const session = toSessionId(0x100n);
@@ -66,9 +67,9 @@ function proposeRaw(
   from: Origin | undefined = type === OpCode.deleteContainer ? undefined : origin,
 ): TxnBody {
   zxid++;
-  const body = prepare(
+  const body = preparedBody(
     { origin: from, sessionId: by, xid: toXid(1), type, body: new JuteReader(bytes), arrivedAt: 0 },
-    { zxid: toZxid(zxid), changes, quotas: database.quotas, rules, txnBytesMax, isOpen: (id) => id === session },
+    { changes, quotas: database.quotas, rules, txnBytesMax, isOpen: (id) => id === session },
   );
   proposed.push({
     header: { sessionId: by, cxid: toXid(1), zxid: toZxid(zxid), time: 5, type: body.type },
@@ -79,10 +80,8 @@ function proposeRaw(
 }
 
 function applyAll(): void {
-  for (const txn of proposed.splice(0)) {
-    database.apply(txn);
-    changes.applied(txn.header.zxid);
-  }
+  for (const txn of proposed.splice(0)) database.apply(txn);
+  changes.applied(changes.mark());
 }
 
 const create = (path: string, flags: number = CreateMode.PERSISTENT, by = session) =>
@@ -374,7 +373,7 @@ describe('a multi', () => {
     expect(propose(operations.setData, { path: '/a', data: null, version: 0 })).toMatchObject({ version: 1 });
     expect(create('/b')).toMatchObject({ parentCversion: 2 });
     applyAll();
-    expect(changes.get('/a')).toMatchObject({ version: 1 });
+    expect(changes.get(ZnodePath.of('/a'))).toMatchObject({ version: 1 });
   });
 
   it('of a session that is over fails at its first part', () => {
@@ -387,7 +386,7 @@ describe('a multi', () => {
   it('that holds a read is malformed, and what stands in front of it leaves no trace', () => {
     const reading: MultiOperation = { type: OpCode.getData, request: { path: '/a', watch: false } };
     expect(multi(creating('/a'), reading)).toEqual(refused(ErrorCode.MARSHALLING_ERROR));
-    expect(changes.get('/a')).toBeUndefined();
+    expect(changes.get(ZnodePath.of('/a'))).toBeUndefined();
   });
 });
 

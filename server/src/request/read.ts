@@ -11,6 +11,7 @@ import {
 import type { DataTree } from '../tree/data-tree.ts';
 import { isAllowed, userOf, withoutHashes } from '../tree/permissions.ts';
 import { mayRead } from '../tree/read-access.ts';
+import { type Traffic, ZnodePath } from '../tree/znode-path.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import { addWatch, checkWatches, removeWatches, WATCH_REFUSED } from './change-watches.ts';
 import { multiRead } from './multi-read.ts';
@@ -26,7 +27,7 @@ export function read<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
-  traffic?: ReadTraffic,
+  traffic?: Traffic,
 ): ErrorCode {
   try {
     switch (request.type) {
@@ -65,10 +66,8 @@ export function read<O extends Origin>(
   }
 }
 
-/** Counts the bytes that clients read. */
-export interface ReadTraffic {
-  recordAt(path: string, bytes: number): void;
-}
+/** The path of the read in progress. */
+const PATH = new ZnodePath();
 
 /** A missing znode needs no permission, and its watch fires on creation. */
 function exists<O extends Origin>(
@@ -76,13 +75,14 @@ function exists<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
-  traffic?: ReadTraffic,
+  traffic?: Traffic,
 ): ErrorCode {
-  const { path, watch } = operations.exists.request.read(request.body);
-  if (path.includes('\0')) return ErrorCode.BAD_ARGUMENTS;
-  const node = tree.find(path);
+  const path = PATH.read(request.body);
+  const watch = request.body.readBool();
+  if (path.hasNul) return ErrorCode.BAD_ARGUMENTS;
+  const node = tree.findAt(path);
   if (node !== undefined && !mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
+  if (watch && !watches.addData(path.toString(), request.origin)) return WATCH_REFUSED;
   if (node === undefined) return ErrorCode.NO_NODE;
   tree.writeStat(node, writer);
   traffic?.recordAt(path, STAT_BYTES);
@@ -94,15 +94,16 @@ function getData<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
-  traffic?: ReadTraffic,
+  traffic?: Traffic,
 ): ErrorCode {
-  const { path, watch } = operations.getData.request.read(request.body);
-  const node = tree.find(path);
+  const path = PATH.read(request.body);
+  const watch = request.body.readBool();
+  const node = tree.findAt(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch && !watches.addData(path, request.origin)) return WATCH_REFUSED;
+  if (watch && !watches.addData(path.toString(), request.origin)) return WATCH_REFUSED;
   traffic?.recordAt(path, STAT_BYTES + tree.dataLength(node));
-  writer.writeBuffer(tree.data(node));
+  tree.writeData(node, writer);
   tree.writeStat(node, writer);
   return ErrorCode.OK;
 }
@@ -112,24 +113,19 @@ function getChildren<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
-  traffic?: ReadTraffic,
+  traffic?: Traffic,
 ): ErrorCode {
-  const { path, watch } = operations.getChildren.request.read(request.body);
-  const node = tree.find(path);
+  const path = PATH.read(request.body);
+  const watch = request.body.readBool();
+  const node = tree.findAt(path);
   if (node === undefined) return ErrorCode.NO_NODE;
   if (!mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
-  if (watch && !watches.addChild(path, request.origin)) return WATCH_REFUSED;
-  const names = tree.children(node);
-  traffic?.recordAt(
-    path,
-    names.reduce((sum, { length }) => sum + length, STAT_BYTES),
-  );
-  writer.writeVector(names, writeName);
+  if (watch && !watches.addChild(path.toString(), request.origin)) return WATCH_REFUSED;
+  const bytes = tree.writeChildren(node, writer);
+  traffic?.recordAt(path, STAT_BYTES + bytes);
   if (request.type === OpCode.getChildren2) tree.writeStat(node, writer);
   return ErrorCode.OK;
 }
-
-const writeName = (writer: JuteWriter, name: string): void => writer.writeString(name);
 
 /** READ or ADMIN is enough; without ADMIN the hashes are left out. */
 function getAcl(request: ClientRequest<Origin>, tree: DataTree, writer: JuteWriter): ErrorCode {

@@ -12,7 +12,9 @@ import {
   toXid,
   toZxid,
 } from 'zookeeper-protocol-ts';
+import { ApplyReport } from '../apply-report.ts';
 import { Database } from '../database.ts';
+import { TxnRecord } from '../txn-record.ts';
 import { writeReplyBody } from './reply.ts';
 
 const creation = { data: null, acl: OPEN_ACL, flags: CreateMode.PERSISTENT };
@@ -24,11 +26,13 @@ const txnOf = (type: typeof OpCode.create | typeof OpCode.create2, path: string)
 function answered(parts: readonly MultiOperation[], txns: readonly TxnBody[]) {
   const database = new Database();
   const header = { sessionId: toSessionId(1n), cxid: toXid(1), zxid: toZxid(1n), time: 5, type: OpCode.multi };
-  const applied = database.apply({ header, body: { type: OpCode.multi, txns }, digest: undefined });
+  const record = TxnRecord.of({ header, body: { type: OpCode.multi, txns }, digest: undefined });
+  const report = new ApplyReport();
+  database.applyRecord(record, report);
   const request = new JuteWriter();
   operations.multi.request.write(request, parts);
   const writer = new JuteWriter();
-  writeReplyBody({ type: OpCode.multi, body: new JuteReader(request.take()) }, applied, database, writer);
+  writeReplyBody({ type: OpCode.multi, body: new JuteReader(request.take()) }, record.body, report, database, writer);
   return operations.multi.response.read(new JuteReader(writer.take()));
 }
 

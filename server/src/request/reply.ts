@@ -1,6 +1,16 @@
-import { ErrorCode, JuteReader, type JuteWriter, type MultiResult, OpCode, operations } from 'zookeeper-protocol-ts';
-import type { Applied, AppliedPart, Database } from '../database.ts';
+import {
+  ErrorCode,
+  JuteReader,
+  type JuteWriter,
+  type MultiResult,
+  OpCode,
+  operations,
+  type Stat,
+} from 'zookeeper-protocol-ts';
+import type { ApplyReport } from '../apply-report.ts';
+import type { Database } from '../database.ts';
 import { assert } from '../invariant.ts';
+import type { TxnFields } from '../txn-record.ts';
 import type { Request } from './request.ts';
 
 /**
@@ -9,7 +19,8 @@ import type { Request } from './request.ts';
  */
 export function writeReplyBody(
   { type, body }: Pick<Request, 'type' | 'body'>,
-  { txn, node, results }: Applied,
+  txn: TxnFields,
+  { node, results }: ApplyReport,
   { tree }: Database,
   writer: JuteWriter,
 ): void {
@@ -18,7 +29,7 @@ export function writeReplyBody(
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
-      if ('path' in txn.body) writer.writeString(txn.body.path);
+      txn.path.range.write(writer);
       if (type !== OpCode.create && node !== undefined) tree.writeStat(node, writer);
       return;
     case OpCode.setData:
@@ -27,21 +38,25 @@ export function writeReplyBody(
       return;
     case OpCode.reconfig:
       if (node === undefined) return;
-      writer.writeBuffer(tree.data(node));
+      tree.writeData(node, writer);
       return tree.writeStat(node, writer);
     case OpCode.multi:
-      if (results !== undefined) operations.multi.response.write(writer, multiResults(results, body));
+      operations.multi.response.write(writer, multiResults(txn.parts, results, body));
       return;
   }
 }
 
 /** A failed multi returns only error codes, with 0 for the parts before the failed one. */
-function multiResults(parts: readonly AppliedPart[], request: JuteReader): MultiResult[] {
-  if (parts.some(({ error }) => error !== ErrorCode.OK)) {
-    return parts.map(({ error }) => ({ type: OpCode.error, err: error }));
+function multiResults(
+  parts: readonly TxnFields[],
+  results: ApplyReport['results'],
+  request: JuteReader,
+): MultiResult[] {
+  if (results.some(({ error }) => error !== ErrorCode.OK)) {
+    return results.map(({ error }) => ({ type: OpCode.error, err: error }));
   }
   const withStat = create2Parts(request);
-  return parts.map((part, index) => multiResult(part, withStat.has(index)));
+  return parts.map((part, index) => multiResult(part, results[index]?.stat, withStat.has(index)));
 }
 
 /**
@@ -60,17 +75,17 @@ function create2Parts(request: JuteReader): ReadonlySet<number> {
 const CREATE2_HEADER = Buffer.from([0, 0, 0, OpCode.create2, 0]);
 const NONE: ReadonlySet<number> = new Set();
 
-function multiResult({ body, stat }: AppliedPart, isCreate2: boolean): MultiResult {
+function multiResult(body: TxnFields, stat: Stat | undefined, isCreate2: boolean): MultiResult {
   switch (body.type) {
     case OpCode.create:
     case OpCode.create2:
       return isCreate2 && stat !== undefined
-        ? { type: OpCode.create2, path: body.path, stat }
-        : { type: OpCode.create, path: body.path };
+        ? { type: OpCode.create2, path: body.path.toString(), stat }
+        : { type: OpCode.create, path: body.path.toString() };
     case OpCode.createContainer:
     case OpCode.createTTL:
       assert(stat !== undefined, 'REQ-3: a create that was applied has a Stat');
-      return { type: OpCode.create2, path: body.path, stat };
+      return { type: OpCode.create2, path: body.path.toString(), stat };
     case OpCode.setData:
       assert(stat !== undefined, 'REQ-3: a setData that was applied has a Stat');
       return { type: body.type, stat };

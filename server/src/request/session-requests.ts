@@ -1,5 +1,6 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
+import { SessionMap } from '../session/session-map.ts';
 
 /**
  * Executes and answers each session's requests in the order they were sent (Apache ZooKeeper's `CommitProcessor`). A
@@ -8,7 +9,7 @@ import { assert } from '../invariant.ts';
  */
 export class SessionRequests<R> {
   /** The unanswered requests of each session, in order. The first is always a write or a sync. */
-  readonly #lines = new Map<SessionId, { readonly request: R; readonly waits: boolean }[]>();
+  readonly #lines = new SessionMap<Line<R>>();
 
   /** How many requests are waiting, in all sessions. */
   outstanding = 0;
@@ -20,14 +21,10 @@ export class SessionRequests<R> {
    */
   accept(session: SessionId, request: R, waits: boolean): boolean {
     const line = this.#lines.get(session);
-    if (line === undefined) {
-      if (waits) {
-        this.#lines.set(session, [{ request, waits }]);
-        this.outstanding++;
-      }
-      return true;
-    }
-    line.push({ request, waits });
+    if (line === undefined && !waits) return true;
+    const link = new Link(request, waits);
+    if (line === undefined) this.#lines.set(session, new Line(link));
+    else line.last = line.last.next = link;
     this.outstanding++;
     return waits;
   }
@@ -38,19 +35,46 @@ export class SessionRequests<R> {
    */
   complete(session: SessionId, request: R): readonly R[] {
     const line = this.#lines.get(session);
-    assert(line?.[0]?.request === request, 'REQ-1: answers are in the order of the requests');
-    line.shift();
-    this.outstanding--;
-    if (line.length === 0) this.#lines.delete(session);
-    if (line[0]?.waits !== false) return NONE;
-    const ready: R[] = [];
-    for (let next = line[0]; next !== undefined && !next.waits; next = line[0]) {
+    assert(line?.first.request === request, 'REQ-1: answers are in the order of the requests');
+    let ready: R[] | undefined;
+    let next = line.first.cut();
+    for (; next?.waits === false; next = next.cut()) {
+      ready ??= [];
       ready.push(next.request);
-      line.shift();
     }
-    this.outstanding -= ready.length;
-    if (line.length === 0) this.#lines.delete(session);
-    return ready;
+    this.outstanding -= 1 + (ready?.length ?? 0);
+    if (next === undefined) this.#lines.delete(session);
+    else line.first = next;
+    return ready ?? NONE;
+  }
+}
+
+/** A linked list. These are classes, because V8 allocates literals that outlive a disk sync in the old generation. */
+class Line<R> {
+  first: Link<R>;
+  last: Link<R>;
+
+  constructor(only: Link<R>) {
+    this.first = only;
+    this.last = only;
+  }
+}
+
+class Link<R> {
+  readonly request: R;
+  readonly waits: boolean;
+  next: Link<R> | undefined;
+
+  constructor(request: R, waits: boolean) {
+    this.request = request;
+    this.waits = waits;
+  }
+
+  /** Returns the next link and forgets it. A dead link in the old generation would keep all later ones alive. */
+  cut(): Link<R> | undefined {
+    const { next } = this;
+    this.next = undefined;
+    return next;
   }
 }
 

@@ -97,7 +97,7 @@ export class LocalSessions {
 
   /** Returns each silent session once. @param lateMs how long the process was stalled */
   expired(now: Millis, lateMs: Millis): SessionId[] {
-    this.#tracker.onHeldUp(lateMs);
+    this.#tracker.onHeldUp(lateMs, now);
     return this.#tracker.expired(now);
   }
 

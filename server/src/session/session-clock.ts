@@ -19,7 +19,7 @@ export interface SessionClock {
   /** Forgets a session: its closeSession was applied. */
   remove(id: SessionId): void;
   /** The server was stalled for `ms`. That time doesn't count toward session timeouts. */
-  onHeldUp(ms: Millis): void;
+  onHeldUp(ms: Millis, now: Millis): void;
   /** Returns the expired sessions, each only once. */
   expired(now: Millis): SessionId[];
   /** When {@link expired} should be called next; Infinity if nothing can expire. */

@@ -118,9 +118,9 @@ describe('the tracker', () => {
   it('whose server was held up for more than a tick gives all that time to everybody, before any deadline too', () => {
     const sessions = tracker();
     sessions.add(A, 4_000, 0);
-    sessions.onHeldUp(TICK);
+    sessions.onHeldUp(TICK, TICK);
     expect(sessions.deadlines()).toEqual([[6_000, [A]]]);
-    sessions.onHeldUp(TICK + 1);
+    sessions.onHeldUp(TICK + 1, TICK + 1);
     expect(sessions.deadlines()).toEqual([[10_000, [A]]]);
     expect(sessions.expired(9_999)).toEqual([]);
     expect(sessions.expired(10_000)).toEqual([A]);
@@ -148,4 +148,12 @@ describe('the tracker', () => {
     expect(sessions.deadlines().length).toBeLessThanOrEqual(6);
     expect(sessions.deadlines().reduce((sum, [, ids]) => sum + ids.length, 0)).toBe(10_000);
   });
+});
+
+it('gives a whole timeout after a stall to a session whose request has waited through it', () => {
+  const sessions = tracker();
+  sessions.add(A, 4_000, 0);
+  sessions.onHeldUp(5_000, 6_000);
+  sessions.touch(A, 1_000);
+  expect(expiredUntil(sessions, 20_000)).toEqual([[12_000, A]]);
 });

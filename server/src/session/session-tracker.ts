@@ -2,6 +2,7 @@ import type { SessionId } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 import { CLOCK_RATIO_MAX, type Millis } from '../ports.ts';
 import type { SessionClock } from './session-clock.ts';
+import { SessionMap } from './session-map.ts';
 
 /**
  * Another server that may answer a session's client. Each answer lets the client rely on its session for another
@@ -32,7 +33,7 @@ export interface SessionHost {
  */
 export class SessionTracker implements SessionClock {
   readonly #tickMs: Millis;
-  readonly #sessions = new Map<SessionId, Tracked>();
+  readonly #sessions = new SessionMap<Tracked>();
   /**
    * The other servers that each session's client has used. The first one is known before the session's clock starts.
    */
@@ -43,6 +44,8 @@ export class SessionTracker implements SessionClock {
   readonly #overdue = new Set<SessionId>();
   /** A multiple of the tick; no bucket has an earlier deadline. */
   #earliest: Millis;
+  /** When the last stall ended. A request from before it must not bring its session's deadline forward again. */
+  #stalledUntil = Number.NEGATIVE_INFINITY;
 
   constructor({ tickMs, now }: { tickMs: Millis; now: Millis }) {
     this.#tickMs = tickMs;
@@ -77,7 +80,7 @@ export class SessionTracker implements SessionClock {
     if (this.#overdue.size > 0) this.#overdue.delete(id);
     // A request that has waited may be older than a learner's report.
     session.heardAt = Math.max(session.heardAt, now);
-    this.#move(id, session, this.#deadline(session.heardAt, session.timeoutMs));
+    this.#move(id, session, this.#deadline(Math.max(session.heardAt, this.#stalledUntil), session.timeoutMs));
     return true;
   }
 
@@ -118,8 +121,8 @@ export class SessionTracker implements SessionClock {
   }
 
   /** Postpones all deadlines by the time that the server was stalled, if that exceeds a tick. */
-  onHeldUp(ms: Millis): void {
-    if (ms > this.#tickMs) this.#postpone(ms);
+  onHeldUp(ms: Millis, now: Millis): void {
+    if (ms > this.#tickMs) this.#postpone(ms, now);
   }
 
   /**
@@ -130,7 +133,7 @@ export class SessionTracker implements SessionClock {
   expired(now: Millis): SessionId[] {
     const late = now - this.nextDeadline();
     if (late > this.#tickMs) {
-      this.#postpone(late);
+      this.#postpone(late, now);
       return [];
     }
     const nextTick = this.#deadline(now, 0);
@@ -196,7 +199,8 @@ export class SessionTracker implements SessionClock {
   }
 
   /** Postpones all deadlines, rounding the delay up to whole ticks. */
-  #postpone(delay: Millis): void {
+  #postpone(delay: Millis, now: Millis): void {
+    this.#stalledUntil = now;
     const shift = Math.ceil(delay / this.#tickMs) * this.#tickMs;
     const buckets = [...this.#buckets.values()];
     this.#buckets.clear();

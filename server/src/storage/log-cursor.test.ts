@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, makeZxid, toEpoch, toZxid, type Zxid } from 'zookeeper-protocol-ts';
+import { Batch } from '../zab/batch.ts';
 import { LogCursor } from './log-cursor.ts';
 import { steppedDisk } from './snapshot.fixture.ts';
 import { StorageError } from './storage-error.ts';
@@ -160,7 +161,7 @@ describe('a cursor in the log', () => {
     const cursor = new LogCursor({ disk, provenFrom: toZxid(0n) });
     const seen: Zxid[] = [];
     for (let next = 1n; next <= 100n; next++) {
-      log.append(toZxid(next), recordOf(next, 300));
+      log.append(Batch.of({ zxid: toZxid(next), bytes: recordOf(next, 300) }));
       log.flush();
       if (next % 7n === 0n) completeAll();
       if (next % 30n === 0n) log.roll();

@@ -69,7 +69,7 @@ function recoverFrom(
   const outcomes: Outcome[] = [];
   let outcomesWithinCall = 0;
   try {
-    const replayed = replayLogs(disk, start, { apply: (txn: Txn) => void applied.push(txn.header.zxid) });
+    const replayed = replayLogs(disk, start, { apply: ({ stamp }) => void applied.push(stamp.zxid) });
     repairLogs(disk, replayed, (error) => outcomes.push(error === null ? { replayed } : { error }));
     outcomesWithinCall = outcomes.length;
   } catch (error) {
@@ -327,4 +327,14 @@ describe('replayLogs and repairLogs', () => {
     );
     expect(outcome).toEqual({ error });
   });
+});
+
+test.each([
+  [0, ['truncate log.1', 'sync log.1']],
+  [100, ['sync log.1']],
+])('repeats a truncation that a failed sync may have lost: %i bytes of padding', (padding, expected) => {
+  const [name, bytes] = log([1n, 2n], padding);
+  const { disk, operations } = recoverFrom([[name, bytes]]);
+  expect(operations.filter((operation) => /^(truncate|sync) /.test(operation))).toEqual(expected);
+  expect(Buffer.from(disk.bytesOf(name))).toEqual(bytes);
 });

@@ -1,31 +1,19 @@
-import {
-  counterOf,
-  epochOf,
-  JuteReader,
-  OpCode,
-  type Txn,
-  type TxnBody,
-  toError,
-  toHex,
-  txn,
-  ZERO_ZXID,
-  type Zxid,
-} from 'zookeeper-protocol-ts';
+import { counterOf, epochOf, OpCode, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
+import { Stamp } from '../tree/stamp.ts';
+import { type TxnFields, TxnRecord } from '../txn-record.ts';
 import { adler32 } from './adler32.ts';
 import { inOrder, onFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 import { readSyncedMark, SYNCED_MARK_NAME, type Synced } from './synced-mark.ts';
 import { zxidOfLogName } from './txn-log-format.ts';
-import { readTxnLog, type TxnLogEnd, type TxnLogEntry } from './txn-log-reader.ts';
+import { readTxnLog, type TxnLogEnd, type TxnLogEntry, TxnLogScanner } from './txn-log-reader.ts';
 
 /** What the logs are replayed into. */
 export interface Replay {
-  /**
-   * Applies the next transaction. It and its bytes are views of a chunk of the file, so copy anything that you keep.
-   */
-  apply(txn: Txn, bytes: Uint8Array): void;
+  /** Applies the next transaction. The record moves on afterwards; its bytes stay as they are. */
+  apply(record: TxnRecord): void;
 }
 
 /** What comes before the first transaction that is replayed. */
@@ -140,10 +128,12 @@ export function repairLogs(disk: Disk, { files, tornTails, emptyFiles, unprovenT
   inOrder(steps, done);
 }
 
-/** Rewrites the bytes in place. */
+/**
+ * Rewrites the bytes in place. A log without padding may have been truncated before a failed sync, so that is repeated.
+ */
 function writeAgain(file: DiskFile, { from, to }: UnprovenTail, done: Done): void {
   const go = (at: number): void => {
-    if (at >= to) return done(null);
+    if (at >= to) return file.size === to ? file.truncate(to, done) : done(null);
     let bytes: Uint8Array;
     try {
       bytes = file.readAt(at, Math.min(to - at, REWRITE_BYTES));
@@ -168,19 +158,19 @@ function replayFile(
   const file = disk.open(name);
   try {
     const synced = mark?.log === zxidOfLogName(name) ? mark?.zxid : undefined;
-    const entries = readTxnLog(file, name, { synced });
+    const provenUpTo = synced === undefined ? undefined : Stamp.of(synced);
+    const scanner = new TxnLogScanner(file, name, { synced });
     const earlier = new EarlierEntries(file, name);
     let isProven = false;
     let unprovenFrom: number | undefined;
-    for (;;) {
-      const next = entries.next();
-      if (next.done === true) return { end: next.value, proven: unprovenFrom ?? (isProven ? next.value.offset : 0) };
-      const { zxid, offset } = next.value;
-      if (synced !== undefined && zxid <= synced) isProven = true;
+    while (scanner.next()) {
+      if (provenUpTo !== undefined && scanner.stamp.compare(provenUpTo) <= 0) isProven = true;
       // If the first transaction is not proven durable, neither is the header.
-      else unprovenFrom ??= isProven ? offset : 0;
-      history.replay(next.value, name, earlier);
+      else unprovenFrom ??= isProven ? scanner.offset : 0;
+      history.replay(scanner, name, earlier);
     }
+    const end = scanner.end();
+    return { end, proven: unprovenFrom ?? (isProven ? end.offset : 0) };
   } finally {
     file.close();
   }
@@ -223,8 +213,9 @@ const lost = (mark: Synced, last: Zxid, folder: string): StorageError =>
 
 /** The transactions replayed so far, and the rules for the next one. */
 class History {
-  /** 0 before the first. */
-  last: Zxid;
+  readonly #last: Stamp;
+  readonly #record = new TxnRecord();
+  readonly #snapshot: Stamp | undefined;
   transactions = 0;
   /** All entries seen, including those skipped because the snapshot has them. */
   entries = 0;
@@ -236,40 +227,55 @@ class History {
   constructor(start: ReplayStart, database: Replay) {
     this.#start = start;
     this.#database = database;
-    this.last = start.kind === 'snapshot' ? start.zxid : ZERO_ZXID;
+    this.#snapshot = start.kind === 'snapshot' ? Stamp.of(start.zxid) : undefined;
+    this.#last = Stamp.of(this.#snapshot?.zxid ?? ZERO_ZXID);
   }
 
-  /** @param earlier the preceding entries of the same file */
-  replay(entry: TxnLogEntry, file: string, earlier: EarlierEntries): void {
-    const place = { file, offset: entry.offset, zxid: this.last };
-    if (file !== this.#file && entry.zxid !== zxidOfLogName(file)) {
-      throw new StorageError(
-        'LOG_GAP',
-        `the log starts with zxid ${toHex(entry.zxid)}, not with that of its name`,
-        place,
-      );
+  /** 0 before the first. */
+  get last(): Zxid {
+    return this.#last.zxid;
+  }
+
+  /** Replays the scanner's entry. @param earlier the preceding entries of the same file */
+  replay(scanner: TxnLogScanner, file: string, earlier: EarlierEntries): void {
+    const { stamp, offset } = scanner;
+    if (file !== this.#file && stamp.zxid !== zxidOfLogName(file)) {
+      const what = `the log starts with zxid ${toHex(stamp.zxid)}, not with that of its name`;
+      throw new StorageError('LOG_GAP', what, { file, offset, zxid: this.last });
     }
     this.#file = file;
     this.entries++;
-    if (this.#start.kind === 'snapshot' && entry.zxid <= this.#start.zxid) return;
-    if (this.transactions > 0 && entry.zxid <= this.last && earlier.has(entry)) return;
-    if (this.transactions > 0) this.#requireSuccessor(entry.zxid, place);
-    else this.#requireStart(entry.zxid, file);
-    this.#apply(decode(entry, place), entry.bytes, place);
-    this.last = entry.zxid;
+    if (this.#snapshot !== undefined && stamp.compare(this.#snapshot) <= 0) return;
+    if (this.transactions > 0 && stamp.compare(this.#last) <= 0 && earlier.has(scanner.entry)) return;
+    const isNext = stamp.epoch === this.#last.epoch && stamp.counter === this.#last.counter + 1;
+    if (this.transactions === 0) this.#requireStart(stamp.zxid, file);
+    else if (!isNext) this.#requireSuccessor(stamp.zxid, { file, offset, zxid: this.last });
+    this.#apply(scanner, file);
+    this.#last.setZxid(stamp.epoch, stamp.counter);
     this.transactions++;
   }
 
   /** Reports an impossible transaction as file damage, and not as a violated invariant. */
-  #apply(decoded: Txn, bytes: Uint8Array, place: Place): void {
-    const problem = corruptionIn(decoded.body);
-    if (problem !== undefined) throw invalidTxnError(decoded, problem, place);
+  #apply(scanner: TxnLogScanner, file: string): void {
+    const { bytes, view, start, length } = scanner.record;
     try {
-      this.#database.apply(decoded, bytes);
+      this.#record.read(bytes, view, start, start + length);
+    } catch (cause) {
+      throw this.#unreadable(scanner, "can't be decoded, although its checksum is right", { file, cause });
+    }
+    const problem = corruptionIn(this.#record.body);
+    if (problem !== undefined) throw this.#unreadable(scanner, `${SENSELESS}: ${problem}`, { file });
+    try {
+      this.#database.apply(this.#record);
     } catch (cause) {
       if (!(cause instanceof InvariantError)) throw cause;
-      throw invalidTxnError(decoded, cause.message, { ...place, cause });
+      throw this.#unreadable(scanner, `${SENSELESS}: ${cause.message}`, { file, cause });
     }
+  }
+
+  #unreadable({ stamp, offset }: TxnLogScanner, what: string, more: { file: string; cause?: unknown }): StorageError {
+    const place = { ...more, offset, zxid: this.last };
+    return new StorageError('LOG_UNREADABLE', `transaction ${toHex(stamp.zxid)} ${what}`, place);
   }
 
   #requireStart(zxid: Zxid, file: string): void {
@@ -302,32 +308,25 @@ interface Place {
   readonly zxid: Zxid;
 }
 
-function decode(entry: TxnLogEntry, place: Place): Txn {
-  try {
-    return txn.read(new JuteReader(entry.bytes));
-  } catch (cause) {
-    const what = `transaction ${toHex(entry.zxid)} can't be decoded, although its checksum is right`;
-    throw new StorageError('LOG_UNREADABLE', what, { ...place, cause });
-  }
-}
+const SENSELESS = 'makes no sense, although its checksum is right';
 
 /** Describes a transaction that would corrupt the tree. Other invalid changes find no znode and do no harm. */
-function corruptionIn(body: TxnBody): string | undefined {
+function corruptionIn(body: TxnFields): string | undefined {
   switch (body.type) {
     case OpCode.create:
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
-      return body.path.startsWith('/') && !body.path.endsWith('/')
+      return body.path.isAbsolute && body.path.lastSlash < body.path.range.length - 1
         ? undefined
-        : `it creates ${JSON.stringify(body.path)}`;
+        : `it creates ${JSON.stringify(body.path.toString())}`;
     case OpCode.delete:
     case OpCode.deleteContainer:
-      return body.path === '/' ? 'it deletes the root' : undefined;
+      return body.path.isRoot ? 'it deletes the root' : undefined;
     case OpCode.closeSession:
-      return body.paths?.includes('/') === true ? 'it deletes the root' : undefined;
+      return body.paths.includes('/') ? 'it deletes the root' : undefined;
     case OpCode.multi:
-      for (const part of body.txns) {
+      for (const part of body.parts) {
         const problem = corruptionIn(part);
         if (problem !== undefined) return problem;
       }
@@ -336,12 +335,3 @@ function corruptionIn(body: TxnBody): string | undefined {
       return undefined;
   }
 }
-
-const invalidTxnError = (
-  { header }: Txn,
-  problem: string,
-  place: Place & { readonly cause?: unknown },
-): StorageError => {
-  const what = `transaction ${toHex(header.zxid)} makes no sense, although its checksum is right: ${problem}`;
-  return new StorageError('LOG_UNREADABLE', what, place);
-};

@@ -1,11 +1,16 @@
-import { isError, type Txn, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { isError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { ByteRange } from '../byte-range.ts';
 import { Database } from '../database.ts';
+import { Fifo } from '../fifo.ts';
 import type { Disk, Done } from '../ports.ts';
+import { Stamp } from '../tree/stamp.ts';
+import type { TxnRecord } from '../txn-record.ts';
 import { logsInOrder, type Replay, type Replayed, type ReplayStart, repairLogs, replayLogs } from './log-replay.ts';
 import { type Gzip, isUnfinishedSnapshotName, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { readSnapshot, type SnapshotDigest } from './snapshot-reader.ts';
 import { inOrder, onFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
+import { zxidOfRecord } from './txn-log-format.ts';
 
 export interface RecoveryOptions {
   readonly logDisk: Disk;
@@ -92,9 +97,9 @@ function restore(options: RecoveryOptions): { recovered: Recovered; database: Da
   const start: ReplayStart = candidates.length === 0 && trustEmpty ? { kind: 'trust' } : { kind: 'beginning' };
   const database = new Database();
   const recent = new RecentEntries(options);
-  const apply = (txn: Txn, bytes: Uint8Array): void => {
-    database.apply(txn);
-    recent.push(txn.header.zxid, bytes);
+  const apply = (record: TxnRecord): void => {
+    database.applyRecord(record);
+    recent.push(record.range);
   };
   const replayed = withoutSnapshot(logDisk, start, { apply }, problem);
   if (problem !== undefined && replayed.transactions === 0) throw problem;
@@ -134,17 +139,18 @@ function restoreFrom(
     // Nothing is half applied before the first transaction.
     const digestsCountFrom = checkDigest && zxid === ZERO_ZXID ? zxid : expected?.zxid;
     const database = new Database({ tree, sessions, lastZxid: zxid, digestsCountFrom });
+    const checkedAt = expected && Stamp.of(expected.zxid);
     const check = (): void => {
-      if (expected?.zxid === database.lastZxid) requireDigest(database, expected, candidate.name);
+      if (expected && checkedAt?.compare(database.last) === 0) requireDigest(database, expected, candidate.name);
     };
     check();
     const replayed = replayLogs(
       logDisk,
       { kind: 'snapshot', zxid },
       {
-        apply: (txn, bytes) => {
-          database.apply(txn);
-          recent.push(txn.header.zxid, bytes);
+        apply: (record) => {
+          database.applyRecord(record);
+          recent.push(record.range);
           check();
         },
       },
@@ -168,20 +174,24 @@ export interface RecentEntry {
 /** The last transactions of a replay. */
 class RecentEntries {
   readonly #max: number;
-  #entries: RecentEntry[] = [];
+  readonly #ranges = new Fifo<ByteRange>();
 
   constructor({ recentMax = 0 }: RecoveryOptions) {
     this.#max = recentMax;
   }
 
-  push(zxid: Zxid, bytes: Uint8Array): void {
+  push({ bytes, view, start, length }: ByteRange): void {
     if (this.#max === 0) return;
-    this.#entries.push({ zxid, bytes: Buffer.from(bytes) });
-    if (this.#entries.length >= this.#max * 2) this.#entries = this.#entries.slice(-this.#max);
+    const oldest = this.#ranges.length === this.#max ? this.#ranges.shift() : undefined;
+    this.#ranges.push((oldest ?? new ByteRange()).set(bytes, view, start, length));
   }
 
+  /** Copies, which keep no chunk of the log alive. */
   get entries(): readonly RecentEntry[] {
-    return this.#max === 0 ? [] : this.#entries.slice(-this.#max);
+    return Array.from(this.#ranges, (range) => {
+      const bytes = Buffer.from(range.toBytes());
+      return { zxid: zxidOfRecord(bytes), bytes };
+    });
   }
 }
 

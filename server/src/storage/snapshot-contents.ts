@@ -7,8 +7,13 @@ import { SECTION_END } from './snapshot-format.ts';
  * database at the time of the call. Slices are produced on demand while transactions continue.
  *
  * The caller must iterate to the end or call `return()`. Until then, the tree buffers the old state of changed znodes.
+ * @param reuseMemory whether the caller is done with each slice when it asks for the next
  */
-export function snapshotContents(database: Database, sliceBytes: number): Generator<Uint8Array, void, void> {
+export function snapshotContents(
+  database: Database,
+  sliceBytes: number,
+  { reuseMemory = false } = {},
+): Generator<Uint8Array, void, void> {
   const { tree } = database;
   const sessions = [...database.sessions];
   const acls = [...tree.acls()];
@@ -33,7 +38,7 @@ export function snapshotContents(database: Database, sliceBytes: number): Genera
       yield writer.take();
       for (let whole = false; !whole; ) {
         whole = image.advance(sliceBytes);
-        yield image.take();
+        yield reuseMemory ? image.take() : Buffer.from(image.take());
       }
       writer.writeString(SECTION_END);
       yield writer.take();

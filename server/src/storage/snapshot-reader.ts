@@ -1,7 +1,10 @@
 import { type Acl, type SessionId, toHex, toSessionId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
+import { ByteRange } from '../byte-range.ts';
 import { InvariantError } from '../invariant.ts';
 import { DataTree } from '../tree/data-tree.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
+import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';
+import { ROOT_PATH, ZnodePath } from '../tree/znode-path.ts';
 import { ADLER32_EMPTY, adler32 } from './adler32.ts';
 import { decompressSnappy } from './snappy.ts';
 import {
@@ -111,24 +114,15 @@ function readTree(reader: SealedReader): DataTree {
     acls.set(id, readAcl(reader));
   }
   const tree = new DataTree(acls);
+  const [path, data, stat] = [new ZnodePath(), new ByteRange(), new ByteRange()];
   for (;;) {
-    const path = reader.readString();
-    if (path === SECTION_END) break;
-    if (path === null) throw reader.problem('a znode without a path');
-    const data = reader.readBuffer();
+    if (reader.readBuffer(path.range).isNull) throw reader.problem('a znode without a path');
+    // The root's path is empty here, and a slash ends the section.
+    if (path.scan().isRoot) break;
+    reader.readBuffer(data);
     const aclId = reader.readLongAsNumber();
-    const stat = {
-      czxid: toZxid(reader.readLong()),
-      mzxid: toZxid(reader.readLong()),
-      ctime: reader.readLongAsNumber(),
-      mtime: reader.readLongAsNumber(),
-      version: reader.readInt(),
-      cversion: reader.readInt(),
-      aversion: reader.readInt(),
-      owner: reader.readLong(),
-      pzxid: toZxid(reader.readLong()),
-    };
-    if (!tree.restore({ path: path === '' ? '/' : path, data, aclId, stat })) {
+    reader.readBytes(PERSISTED_STAT_BYTES, stat);
+    if (!tree.restoreAt(path.range.length === 0 ? ROOT_PATH : path, data, aclId, stat)) {
       throw reader.problem(`the parent of ${path} does not precede it`);
     }
   }
@@ -208,12 +202,15 @@ class SealedReader {
     return this.#view.getInt32(at) * 0x1_0000_0000 + this.#view.getUint32(at + 4);
   }
 
-  /** A view of the chunk. */
-  readBuffer(): Uint8Array | null {
+  readBuffer(into: ByteRange): ByteRange {
     const length = this.readInt();
-    if (length === -1) return null;
+    return length === -1 ? into.setNull() : this.readBytes(length, into);
+  }
+
+  /** The range stays valid, because chunks are never overwritten. */
+  readBytes(length: number, into: ByteRange): ByteRange {
     const at = this.#advance(length);
-    return this.#chunk.subarray(at, at + length);
+    return into.set(this.#chunk, this.#view, at, length);
   }
 
   readString(): string | null {

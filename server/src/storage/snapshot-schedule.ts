@@ -25,9 +25,9 @@ export class SnapshotSchedule {
     this.#draw();
   }
 
-  /** Counts a transaction. @returns whether a snapshot is due, which resets the counts */
-  isDueAfter(bytes: number): boolean {
-    this.#transactions++;
+  /** Counts transactions. @returns whether a snapshot is due, which resets the counts */
+  isDueAfter(bytes: number, transactions = 1): boolean {
+    this.#transactions += transactions;
     this.#bytes += bytes;
     if (this.#transactions <= this.#transactionsMax && this.#bytes <= this.#bytesMax) return false;
     this.#draw();

@@ -31,6 +31,12 @@ export interface SnapshotWriterOptions {
 const SLICE_BYTES_DEFAULT = 128 * 1024;
 
 /**
+ * The file is synced after this many bytes, because one sync of a whole large snapshot would stall the syncs of the
+ * log. They count before compression: the small writes of compressed slices may not yield to the event loop.
+ */
+const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
+
+/**
  * Writes a snapshot of the database as it was when the writer was created, while transactions continue. It serializes a
  * slice only after the previous one is written. It needs memory for one slice and for znodes that change meanwhile.
  *
@@ -43,6 +49,7 @@ export class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
   readonly #slices: Generator<Uint8Array, void, void>;
   #bytes = 0;
+  #unsyncedBytes = 0;
   #abandoned = false;
 
   constructor(options: SnapshotWriterOptions) {
@@ -99,8 +106,13 @@ export class SnapshotWriter {
 
   #writeNext(file: DiskFile, done: Done): void {
     if (this.#abandoned) return done(new Error(`${this.name} was given up: the server stops`));
+    if (this.#unsyncedBytes >= UNSYNCED_BYTES_MAX) {
+      this.#unsyncedBytes = 0;
+      return file.sync((error) => (error === null ? this.#writeNext(file, done) : done(error)));
+    }
     const slice = this.#slices.next();
     if (slice.done === true) return done(null);
+    this.#unsyncedBytes += slice.value.length;
     const write = (bytes: Uint8Array): void => {
       file.write(this.#bytes, bytes, (error) => {
         if (error !== null) return done(error);
@@ -131,7 +143,7 @@ function slicesOf(options: SnapshotWriterOptions): Generator<Uint8Array, void, v
   const { database, withDigest, withLastZxid, sliceBytes = SLICE_BYTES_DEFAULT } = options;
   const { lastZxid } = database;
   const { digest } = database.tree;
-  const contents = snapshotContents(database, sliceBytes);
+  const contents = snapshotContents(database, sliceBytes, { reuseMemory: true });
   const writer = new JuteWriter(256);
   let checksum = ADLER32_EMPTY;
   const summed = (bytes: Uint8Array): Uint8Array => {

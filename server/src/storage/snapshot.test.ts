@@ -255,3 +255,35 @@ describe('readSnapshot', () => {
     expect(refusal(bytes).message).toContain("2147483647 elements can't follow");
   });
 });
+
+describe('a snapshot of 10 MiB', () => {
+  function write(firstSyncError?: Error) {
+    const database = new Database();
+    for (let i = 0; i < 10; i++) apply(database, createTxn(`/${i}`, Buffer.alloc(2 ** 20, i)));
+    const syncedMiB: number[] = [];
+    const { disk, completeAll } = steppedDisk({
+      onOperation: ({ kind }) => {
+        if (kind !== 'sync') return undefined;
+        syncedMiB.push(writer.bytes >> 20);
+        return syncedMiB.length === 1 ? firstSyncError : undefined;
+      },
+    });
+    const writer = new SnapshotWriter({ ...WRITER_DEFAULTS, disk, database });
+    const outcomes: (Error | null)[] = [];
+    writer.write((error) => outcomes.push(error));
+    completeAll();
+    return { database, disk, name: writer.name, syncedMiB, outcomes };
+  }
+
+  test('is synced every 4 MiB', () => {
+    const { database, disk, name, syncedMiB, outcomes } = write();
+    expect([syncedMiB, outcomes]).toEqual([[4, 8, 10], [null]]);
+    expect(read(name, disk.bytesOf(name)).tree.digest).toBe(database.tree.digest);
+  });
+
+  test('is removed if an early sync fails, although a later one would succeed', () => {
+    const error = new Error('EIO');
+    const { disk, outcomes } = write(error);
+    expect([outcomes, disk.list()]).toEqual([[error], []]);
+  });
+});

@@ -1,5 +1,7 @@
 import { type JuteWriter, toZxid, type Zxid } from 'zookeeper-protocol-ts';
-import { adler32 } from './adler32.ts';
+import { copyBytes } from '../byte-range.ts';
+import type { Batch } from '../zab/batch.ts';
+import { adler32, adler32At } from './adler32.ts';
 
 /**
  * The transaction log file, byte for byte Apache ZooKeeper's (`FileTxnLog`, `FilePadding`):
@@ -26,7 +28,7 @@ export const ENTRY_END = 0x42;
 export const RECORD_BYTES_MIN = 32;
 
 /** The offset of the zxid in a record, after the header's session id and cxid. */
-const RECORD_ZXID_OFFSET = 12;
+export const RECORD_ZXID_OFFSET = 12;
 /** A file is extended when it has less room left than this, as in Apache ZooKeeper. */
 const ROOM_BYTES_MIN = 4096;
 
@@ -57,6 +59,21 @@ export function writeLogEntry(writer: JuteWriter, record: Uint8Array): void {
   writer.writeLongFromNumber(adler32(record));
   writer.writeBuffer(record);
   writer.writeByte(ENTRY_END);
+}
+
+/** Writes an entry for each transaction. */
+export function writeLogEntries(writer: JuteWriter, batch: Batch): void {
+  let at = writer.reserve(batch.txnBytes + batch.count * (ENTRY_HEAD_BYTES + 1));
+  const [from, to] = [batch.view, writer.view];
+  batch.scan((start, end) => {
+    const length = end - start;
+    to.setInt32(at, 0);
+    to.setUint32(at + 4, adler32At(from, start, length));
+    to.setInt32(at + 8, length);
+    copyBytes(from, start, length, to, at + ENTRY_HEAD_BYTES);
+    at += ENTRY_HEAD_BYTES + length;
+    to.setUint8(at++, ENTRY_END);
+  });
 }
 
 /**

@@ -1,6 +1,8 @@
 import { toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { ByteRange } from '../byte-range.ts';
 import type { DiskFile } from '../ports.ts';
-import { adler32 } from './adler32.ts';
+import { Stamp } from '../tree/stamp.ts';
+import { adler32At } from './adler32.ts';
 import { StorageError } from './storage-error.ts';
 import {
   ENTRY_END,
@@ -9,6 +11,7 @@ import {
   LOG_MAGIC,
   LOG_VERSION,
   RECORD_BYTES_MIN,
+  RECORD_ZXID_OFFSET,
   zxidOfLogName,
   zxidOfRecord,
 } from './txn-log-format.ts';
@@ -52,44 +55,71 @@ const CHUNK_BYTES = 256 * 1024;
 const ZEROS = new Uint8Array(CHUNK_BYTES);
 
 /**
- * Reads the entries of a log in order, chunk by chunk, and returns how they ended. The memory it takes is a chunk, or
+ * Moves through the entries of a log, chunk by chunk, without an object for each. The memory it takes is a chunk, or
  * one entry if that is larger.
  *
  * Apache ZooKeeper treats a length of 0 or a missing 'B' as the end of the file, and a wrong checksum as an error. Here
  * all three end the file if no valid transaction follows. If one follows, they are damage, because truncating could
  * drop acknowledged transactions. Beyond `synced` they always end the file: a power loss may persist only the later
  * part of a write.
- *
- * @param file closed by the caller
- * @param name the file's name, for messages
- * @throws StorageError LOG_DAMAGED, or LOG_UNREADABLE for a file that is not a transaction log
  */
+export class TxnLogScanner {
+  /** The current entry: its transaction, its zxid, and where it starts in the file. */
+  readonly record = new ByteRange();
+  readonly stamp = new Stamp();
+  offset = 0;
+  readonly #bytes: FileWindow;
+  readonly #name: string;
+  readonly #synced: Zxid | undefined;
+  #nextOffset: number;
+  /** Why there is no entry at `#nextOffset`. */
+  #problem: string | undefined;
+
+  /**
+   * @param file closed by the caller
+   * @param name the file's name, for messages
+   * @throws StorageError LOG_UNREADABLE for a file that is not a transaction log
+   */
+  constructor(file: ReadableFile, name: string, { synced, from = 0 }: ReadTxnLogOptions = {}) {
+    this.#bytes = new FileWindow(file);
+    this.#name = name;
+    this.#synced = synced;
+    this.#problem = from === 0 ? problemOfHeader(this.#bytes, name) : undefined;
+    this.#nextOffset = this.#problem === undefined ? Math.max(from, LOG_HEADER_BYTES) : 0;
+  }
+
+  /** @returns whether there is another entry */
+  next(): boolean {
+    const { record } = this;
+    this.#problem ??= readEntry(this.#bytes, this.#nextOffset, record);
+    if (this.#problem !== undefined) return false;
+    this.stamp.readZxid(record.view, record.start + RECORD_ZXID_OFFSET);
+    this.offset = this.#nextOffset;
+    this.#nextOffset += ENTRY_HEAD_BYTES + record.length + 1;
+    return true;
+  }
+
+  get entry(): TxnLogEntry {
+    return { zxid: this.stamp.zxid, bytes: this.record.toBytes(), offset: this.offset };
+  }
+
+  /** How the entries ended, once {@link next} has returned false. @throws StorageError LOG_DAMAGED */
+  end(): TxnLogEnd {
+    const last = this.offset === 0 ? undefined : this.stamp.zxid;
+    const place = { name: this.#name, offset: this.#nextOffset, last };
+    return endAt({ ...place, bytes: this.#bytes, synced: this.#synced, problem: this.#problem ?? PADDING });
+  }
+}
+
+/** The entries of a {@link TxnLogScanner} as objects. Returns how they ended. */
 export function* readTxnLog(
   file: ReadableFile,
   name: string,
-  { synced, from = 0 }: ReadTxnLogOptions = {},
+  options?: ReadTxnLogOptions,
 ): Generator<TxnLogEntry, TxnLogEnd> {
-  const bytes = new FileWindow(file);
-  const headerProblem = from === 0 ? problemOfHeader(bytes, name) : undefined;
-  if (headerProblem !== undefined)
-    return endAt({ bytes, name, synced, offset: 0, problem: headerProblem, last: undefined });
-
-  let offset = Math.max(from, LOG_HEADER_BYTES);
-  let last: Zxid | undefined;
-  for (;;) {
-    const found = findAt(bytes, offset);
-    switch (found.kind) {
-      case 'entry':
-        last = found.entry.zxid;
-        yield found.entry;
-        offset = found.endOffset;
-        break;
-      case 'padding':
-        return endAt({ bytes, name, synced, offset, problem: 'zeros in place of a transaction', last });
-      case 'broken':
-        return endAt({ bytes, name, synced, offset, problem: found.problem, last });
-    }
-  }
+  const scanner = new TxnLogScanner(file, name, options);
+  while (scanner.next()) yield scanner.entry;
+  return scanner.end();
 }
 
 /** Describes a torn header. Returns undefined for a valid header, and throws for any other. */
@@ -115,25 +145,32 @@ function problemOfHeader(bytes: FileWindow, name: string): string | undefined {
 
 /** Reads the entry at `offset`, and no further. The entry's bytes are a view of the window's chunk. */
 export function findAt(bytes: FileWindow, offset: number): Found {
-  const head = bytes.at(offset, ENTRY_HEAD_BYTES);
-  if (isZero(head)) return { kind: 'padding' };
-  if (head.length < ENTRY_HEAD_BYTES) return broken('the file ends inside a checksum');
-  const view = new DataView(head.buffer, head.byteOffset, head.length);
-  const length = view.getInt32(8);
-  const room = bytes.size - offset - ENTRY_HEAD_BYTES - 1;
-  if (length < RECORD_BYTES_MIN || length > room)
-    return broken(`a transaction of ${length} bytes, with room for ${room}`);
-  // Check the end marker before reading the record, because the length may be garbage.
-  if (bytes.byteAt(offset + ENTRY_HEAD_BYTES + length) !== ENTRY_END) {
-    return broken('a transaction that was not written to its end');
-  }
-  const record = bytes.at(offset + ENTRY_HEAD_BYTES, length);
-  if (view.getUint32(0) !== 0 || view.getUint32(4) !== adler32(record)) return broken('a checksum that does not match');
+  const range = new ByteRange();
+  const problem = readEntry(bytes, offset, range);
+  if (problem !== undefined) return problem === PADDING ? { kind: 'padding' } : { kind: 'broken', problem };
+  const record = range.toBytes();
   const entry = { zxid: zxidOfRecord(record), bytes: record, offset };
-  return { kind: 'entry', entry, endOffset: offset + ENTRY_HEAD_BYTES + length + 1 };
+  return { kind: 'entry', entry, endOffset: offset + ENTRY_HEAD_BYTES + record.length + 1 };
 }
 
-const broken = (problem: string): Found => ({ kind: 'broken', problem });
+const PADDING = 'zeros in place of a transaction';
+
+/** Moves `record` to the transaction of the entry at `offset`. @returns the problem if there is no valid entry */
+function readEntry(bytes: FileWindow, offset: number, record: ByteRange): string | undefined {
+  const { view, start, length: headBytes } = bytes.locate(offset, ENTRY_HEAD_BYTES, record);
+  const length = headBytes < ENTRY_HEAD_BYTES ? 0 : view.getInt32(start + 8);
+  if (length === 0 && isZero(record.toBytes())) return PADDING;
+  if (headBytes < ENTRY_HEAD_BYTES) return 'the file ends inside a checksum';
+  const room = bytes.size - offset - ENTRY_HEAD_BYTES - 1;
+  if (length < RECORD_BYTES_MIN || length > room) return `a transaction of ${length} bytes, with room for ${room}`;
+  // Check the end marker before reading the record, because the length may be garbage.
+  if (bytes.byteAt(offset + ENTRY_HEAD_BYTES + length) !== ENTRY_END)
+    return 'a transaction that was not written to its end';
+  bytes.locate(offset + ENTRY_HEAD_BYTES, length, record);
+  const matches =
+    view.getUint32(start) === 0 && view.getUint32(start + 4) === adler32At(record.view, record.start, record.length);
+  return matches ? undefined : 'a checksum that does not match';
+}
 
 interface Break {
   readonly bytes: FileWindow;
@@ -180,7 +217,7 @@ export function nextEntry(bytes: FileWindow, from: number, last: Zxid | undefine
 export class FileWindow {
   readonly size: number;
   readonly #file: ReadableFile;
-  #chunk: Uint8Array = new Uint8Array();
+  #chunk = new ByteRange();
   #chunkOffset = 0;
 
   constructor(file: ReadableFile) {
@@ -190,17 +227,23 @@ export class FileWindow {
 
   /** Fewer than `length` bytes at the end of the file. */
   at(offset: number, length: number): Uint8Array {
-    const start = offset - this.#chunkOffset;
-    if (start >= 0 && start + length <= this.#chunk.length) return this.#chunk.subarray(start, start + length);
-    this.#chunk = this.#file.readAt(offset, Math.max(length, CHUNK_BYTES));
-    this.#chunkOffset = offset;
-    return this.#chunk.subarray(0, length);
+    return this.locate(offset, length, new ByteRange()).toBytes();
+  }
+
+  /** Like {@link at}, without a view. */
+  locate(offset: number, length: number, into: ByteRange): ByteRange {
+    if (offset < this.#chunkOffset || offset + length > this.#chunkOffset + this.#chunk.length) {
+      this.#chunk = ByteRange.of(this.#file.readAt(offset, Math.max(length, CHUNK_BYTES)));
+      this.#chunkOffset = offset;
+    }
+    const { bytes, view } = this.#chunk;
+    return into.set(bytes, view, offset - this.#chunkOffset, Math.min(length, bytes.length));
   }
 
   /** Reads one byte without replacing the current chunk. */
   byteAt(offset: number): number | undefined {
     const start = offset - this.#chunkOffset;
-    if (start >= 0 && start < this.#chunk.length) return this.#chunk[start];
+    if (start >= 0 && start < this.#chunk.length) return this.#chunk.bytes[start];
     return this.#file.readAt(offset, 1)[0];
   }
 
@@ -209,7 +252,7 @@ export class FileWindow {
     for (let at = offset; at < this.size; ) {
       const start = at - this.#chunkOffset;
       const inChunk = start >= 0 && start < this.#chunk.length;
-      const rest = inChunk ? this.#chunk.subarray(start) : this.at(at, CHUNK_BYTES);
+      const rest = inChunk ? this.#chunk.bytes.subarray(start) : this.at(at, CHUNK_BYTES);
       if (rest.length === 0) return undefined;
       if (!isZero(rest)) return at + rest.findIndex((byte) => byte !== 0);
       at += rest.length;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
+import { Batch } from '../zab/batch.ts';
 import { type DiskOperation, MemoryDisk } from './memory-disk.ts';
 import { readSyncedMark } from './synced-mark.ts';
 import { recordOf } from './txn-log.fixture.ts';
@@ -43,7 +44,7 @@ function makeLog(options: Partial<TxnLogOptions> & { files?: [string, Uint8Array
     while (queue.length > 0) complete();
   };
   const append = (...zxids: number[]) => {
-    for (const zxid of zxids) log.append(toZxid(BigInt(zxid)), recordOf(BigInt(zxid)));
+    for (const zxid of zxids) log.append(Batch.of({ zxid: toZxid(BigInt(zxid)), bytes: recordOf(BigInt(zxid)) }));
   };
   const zxidsIn = (name: string) => [...readTxnLog(disk.open(name), name)].map((entry) => Number(entry.zxid));
   const failOn = (kind: DiskOperation['kind'], error: Error) => {
@@ -194,7 +195,7 @@ describe('TxnLog', () => {
     const { log, operations, complete, completeAll, pass } = makeLog({ preallocateBytes: 100 });
     let done = 0;
     for (let zxid = 1n; zxid <= 40n; zxid++) {
-      log.append(toZxid(zxid), recordOf(zxid));
+      log.append(Batch.of({ zxid: toZxid(zxid), bytes: recordOf(zxid) }));
       if (zxid % 7n === 0n) log.roll();
       log.flush();
       const inFlight = operations.filter((operation) => !operation.startsWith('open')).slice(done);
@@ -210,7 +211,7 @@ describe('TxnLog', () => {
 
   test('starts a file named for the zxid of its first transaction, in lower-case hex', () => {
     const { log, append, logsOf, completeAll } = makeLog({ lastZxid: toZxid(0x1_0000_00aan) });
-    log.append(toZxid(0x1_0000_00abn), recordOf(0x1_0000_00abn));
+    log.append(Batch.of({ zxid: toZxid(0x1_0000_00abn), bytes: recordOf(0x1_0000_00abn) }));
     log.flush();
     completeAll();
     expect(logsOf()).toEqual(['log.1000000ab']);
@@ -264,7 +265,7 @@ describe('TxnLog', () => {
 
   test('preallocates enough for a batch that is larger than an allocation', () => {
     const { log, completeAll, disk, zxidsIn } = makeLog({ preallocateBytes: 1000 });
-    log.append(toZxid(1n), recordOf(1n, 12_345));
+    log.append(Batch.of({ zxid: toZxid(1n), bytes: recordOf(1n, 12_345) }));
     log.flush();
     completeAll();
     expect(zxidsIn('log.1')).toEqual([1]);

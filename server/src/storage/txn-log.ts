@@ -1,8 +1,9 @@
 import { JuteWriter, toError, type Zxid } from 'zookeeper-protocol-ts';
 import { assert, assertNever } from '../invariant.ts';
 import type { Clock, Disk, DiskFile, Done, Millis } from '../ports.ts';
+import type { Batch } from '../zab/batch.ts';
 import { SyncedMark } from './synced-mark.ts';
-import { LOG_HEADER_BYTES, logName, paddedSize, writeLogEntry, writeLogHeader } from './txn-log-format.ts';
+import { LOG_HEADER_BYTES, logName, paddedSize, writeLogEntries, writeLogHeader } from './txn-log-format.ts';
 
 /** Apache ZooKeeper's `preAllocSize`: a log file grows by this many bytes of zeros at a time. */
 export const PREALLOCATE_BYTES_DEFAULT = 64 * 1024 * 1024;
@@ -36,32 +37,37 @@ export interface TxnLogOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-/** How often the synced mark is updated while batches are written. */
+/** How often the synced mark is updated while groups are written. */
 const MARK_EVERY_MS: Millis = 100;
 
+const CHUNK_BYTES = 64 * 1024;
+const SPARE_BYTES_MAX = 1024 * 1024;
+
 /** Entries that go to the disk in one write and one sync. */
-interface Batch {
+interface Group {
   readonly bytes: Uint8Array;
+  /** Owns the memory of `bytes`. */
+  readonly writer: JuteWriter;
   readonly lastZxid: Zxid;
-  /** The first zxid of the file that the batch starts. Undefined if it continues the current file. */
+  /** The first zxid of the file that the group starts. Undefined if it continues the current file. */
   readonly startsFile: Zxid | undefined;
 }
 
 /**
  * - `idle`: nothing in flight.
- * - `writing`: one batch is between its write and the end of its sync.
+ * - `writing`: one group is between its write and the end of its sync.
  * - `failed`: the disk refused something. Final.
  * - `closed`: final.
  */
 type State =
   | { readonly kind: 'idle' }
-  | { readonly kind: 'writing'; readonly batch: Batch }
+  | { readonly kind: 'writing'; readonly group: Group }
   | { readonly kind: 'failed'; readonly error: Error }
   | { readonly kind: 'closed' };
 
 /**
  * The transaction log appends records in zxid order and reports how far they are durable. Records appended during a
- * sync form the next batch, which starts when that sync ends. This is group commit without a timer.
+ * sync form the next group, which starts when that sync ends. This is group commit without a timer.
  *
  * Invariants: zxids increase (LOG-1). Records are reported as synced in order, once their file's name is durable and a
  * sync started after their write has completed (LOG-3). One operation on the log file is in flight at a time (LOG-4).
@@ -86,21 +92,23 @@ export class TxnLog {
   /** Records on disk how far the log is durable. Undefined if `forceSync` is off. */
   readonly #mark: SyncedMark | undefined;
   #markedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The open file; undefined before the first batch. Between batches all of it is synced. */
+  /** The open file; undefined before the first group. Between groups all of it is synced. */
   #file: DiskFile | undefined;
   /** Where the next write goes. */
   #position = 0;
   /** The size of the file with its padding. */
   #fileBytes = 0;
 
-  /** Entries appended since the last batch was cut off. */
-  readonly #writer = new JuteWriter(64 * 1024);
+  /** Entries appended since the last group was cut off. */
+  #writer = new JuteWriter(CHUNK_BYTES);
+  /** The writer of the last finished group. Fresh memory for each group would cause frequent full collections. */
+  #spare: JuteWriter | undefined;
   /** The file that the entries in `#writer` start. */
   #startsFile: Zxid | undefined;
   /** The next append starts a file. */
   #rolled = true;
-  /** Batches that a roll has cut off, oldest first, not yet in flight. */
-  readonly #sealed: Batch[] = [];
+  /** Groups that a roll has cut off, oldest first, not yet in flight. */
+  readonly #sealed: Group[] = [];
   #sealedBytes = 0;
   /** Set by `close`: called when everything is on the disk. */
   #closing: Done[] | undefined;
@@ -136,28 +144,25 @@ export class TxnLog {
 
   /** Bytes appended that are not durable yet. */
   get queuedBytes(): number {
-    const inFlight = this.#state.kind === 'writing' ? this.#state.batch.bytes.length : 0;
+    const inFlight = this.#state.kind === 'writing' ? this.#state.group.bytes.length : 0;
     return inFlight + this.#sealedBytes + this.#writer.length;
   }
 
-  /**
-   * Collects a record for the next {@link flush}. The record is copied.
-   * @param record TxnHeader, body and maybe a digest, with this zxid
-   */
-  append(zxid: Zxid, record: Uint8Array): void {
+  /** Copies a batch for the next {@link flush}. */
+  append(batch: Batch): void {
     if (this.#state.kind === 'failed') return;
     assert(this.#state.kind !== 'closed' && this.#closing === undefined, 'LOG-1: nothing is appended to a closed log');
-    assert(zxid > this.#lastAppended, 'LOG-1: appended zxids rise');
+    assert(batch.first > this.#lastAppended, 'LOG-1: appended zxids rise');
     if (this.#rolled) {
       this.#rolled = false;
-      this.#startsFile = zxid;
+      this.#startsFile = batch.first;
       writeLogHeader(this.#writer);
     }
-    writeLogEntry(this.#writer, record);
-    this.#lastAppended = zxid;
+    writeLogEntries(this.#writer, batch);
+    this.#lastAppended = batch.last;
   }
 
-  /** Starts writing what was appended. While a batch is in flight it waits for that one, and then starts by itself. */
+  /** Starts writing what was appended. While a group is in flight it waits for that one, and then starts by itself. */
   flush(): void {
     if (this.#state.kind === 'idle') this.#writeNext();
   }
@@ -190,29 +195,34 @@ export class TxnLog {
     }
   }
 
-  /** Turns the appended entries into a batch, which goes into one file. */
+  /** Turns the appended entries into a group, which goes into one file. */
   #seal(): void {
     if (this.#writer.length === 0) return;
-    const batch = { bytes: this.#writer.take(), lastZxid: this.#lastAppended, startsFile: this.#startsFile };
+    const writer = this.#writer;
+    this.#writer = this.#spare ?? new JuteWriter(CHUNK_BYTES);
+    this.#spare = undefined;
+    // Nothing is ever taken from these writers, so their bytes start where their memory does.
+    const bytes = new Uint8Array(writer.view.buffer, writer.view.byteOffset, writer.length);
+    const group = { bytes, writer, lastZxid: this.#lastAppended, startsFile: this.#startsFile };
     this.#startsFile = undefined;
-    this.#sealed.push(batch);
-    this.#sealedBytes += batch.bytes.length;
+    this.#sealed.push(group);
+    this.#sealedBytes += group.bytes.length;
   }
 
   #writeNext(): void {
-    assert(this.#state.kind === 'idle', 'LOG-4: one batch is in flight');
+    assert(this.#state.kind === 'idle', 'LOG-4: one group is in flight');
     if (this.#sealed.length === 0) this.#seal();
-    const batch = this.#sealed.shift();
-    if (batch === undefined) return;
-    this.#sealedBytes -= batch.bytes.length;
-    this.#state = { kind: 'writing', batch };
-    const { startsFile } = batch;
-    if (startsFile === undefined) return this.#preallocate(batch);
-    this.#beforeFile(this.#then(() => this.#startFile(batch, startsFile)));
+    const group = this.#sealed.shift();
+    if (group === undefined) return;
+    this.#sealedBytes -= group.bytes.length;
+    this.#state = { kind: 'writing', group };
+    const { startsFile } = group;
+    if (startsFile === undefined) return this.#preallocate(group);
+    this.#beforeFile(this.#then(() => this.#startFile(group, startsFile)));
   }
 
   /** The name and the mark are durable before there is a record in the file. */
-  #startFile(batch: Batch, firstZxid: Zxid): void {
+  #startFile(group: Group, firstZxid: Zxid): void {
     const name = logName(firstZxid);
     this.#file?.close();
     this.#file = undefined;
@@ -228,14 +238,14 @@ export class TxnLog {
     if (this.#file.size > 0)
       return this.#file.truncate(
         0,
-        this.#then(() => this.#markFile(batch, firstZxid)),
+        this.#then(() => this.#markFile(group, firstZxid)),
       );
-    this.#markFile(batch, firstZxid);
+    this.#markFile(group, firstZxid);
   }
 
-  #markFile(batch: Batch, firstZxid: Zxid): void {
-    if (this.#mark === undefined) return this.#preallocate(batch);
-    const named = this.#then(() => this.#preallocate(batch));
+  #markFile(group: Group, firstZxid: Zxid): void {
+    if (this.#mark === undefined) return this.#preallocate(group);
+    const named = this.#then(() => this.#preallocate(group));
     this.#mark.begin(
       firstZxid,
       this.#lastSynced,
@@ -243,37 +253,37 @@ export class TxnLog {
     );
   }
 
-  #preallocate(batch: Batch): void {
+  #preallocate(group: Group): void {
     const start = Math.max(this.#position, LOG_HEADER_BYTES);
-    const end = this.#position + batch.bytes.length;
+    const end = this.#position + group.bytes.length;
     let size = paddedSize(start, this.#fileBytes, this.#preallocateBytes);
-    // Apache ZooKeeper looks at the position before each transaction; one batch may need several allocations.
+    // Apache ZooKeeper looks at the position before each transaction; one group may need several allocations.
     if (end > size) size = paddedSize(end, size, this.#preallocateBytes);
-    if (size === this.#fileBytes) return this.#write(batch);
+    if (size === this.#fileBytes) return this.#write(group);
     this.#open().truncate(
       size,
       this.#then(() => {
         this.#fileBytes = size;
-        this.#write(batch);
+        this.#write(group);
       }),
     );
   }
 
-  #write(batch: Batch): void {
+  #write(group: Group): void {
     this.#advanceMark();
     this.#open().write(
       this.#position,
-      batch.bytes,
+      group.bytes,
       this.#then(() => {
-        this.#position += batch.bytes.length;
+        this.#position += group.bytes.length;
         this.#fileBytes = Math.max(this.#fileBytes, this.#position);
-        this.#sync(batch);
+        this.#sync(group);
       }),
     );
   }
 
   /**
-   * Periodically updates the mark along with a batch. The system takes seconds to persist it, unless a sync of the same
+   * Periodically updates the mark along with a group. The system takes seconds to persist it, unless a sync of the same
    * disk does so.
    */
   #advanceMark(): void {
@@ -285,26 +295,28 @@ export class TxnLog {
   }
 
   /** Starts the sync only now that the write is done: a sync promises nothing about a write that is still under way. */
-  #sync(batch: Batch): void {
-    if (this.#mark === undefined) return this.#complete(batch);
+  #sync(group: Group): void {
+    if (this.#mark === undefined) return this.#complete(group);
     const start = this.#clock.now();
     this.#open().sync(
       this.#then(() => {
         const ms = this.#clock.now() - start;
         this.#onSyncTime(ms);
         if (ms > this.#syncWarningMs) this.#onSlowSync(ms, this.#fileBytes);
-        this.#complete(batch);
+        this.#complete(group);
       }),
     );
   }
 
-  #complete(batch: Batch): void {
-    assert(batch.lastZxid > this.#lastSynced, 'LOG-3: synced zxids rise');
-    assert(batch.lastZxid <= this.#lastAppended, 'LOG-3: synced beyond what was appended');
-    this.#lastSynced = batch.lastZxid;
+  #complete(group: Group): void {
+    assert(group.lastZxid > this.#lastSynced, 'LOG-3: synced zxids rise');
+    assert(group.lastZxid <= this.#lastAppended, 'LOG-3: synced beyond what was appended');
+    group.writer.rewind(0);
+    if (group.bytes.length <= SPARE_BYTES_MAX) this.#spare = group.writer;
+    this.#lastSynced = group.lastZxid;
     this.#state = { kind: 'idle' };
     if (this.#position > this.#fileBytesMax && this.#sealed.length === 0) this.roll();
-    this.#onSynced(batch.lastZxid);
+    this.#onSynced(group.lastZxid);
     this.flush();
     this.#closeIfIdle();
   }
@@ -321,12 +333,12 @@ export class TxnLog {
     else this.#mark.end(this.#lastSynced, finish);
   }
 
-  /** Continues with the next step of the batch, or fails the log permanently. */
+  /** Continues with the next step of the group, or fails the log permanently. */
   #then(next: () => void): Done {
     return (error) => {
       // The mark failed meanwhile.
       if (this.#state.kind === 'failed') return;
-      assert(this.#state.kind === 'writing', 'LOG-4: a completion without a batch in flight');
+      assert(this.#state.kind === 'writing', 'LOG-4: a completion without a group in flight');
       return error === null ? next() : this.#fail(error);
     };
   }
@@ -341,7 +353,7 @@ export class TxnLog {
   }
 
   #open(): DiskFile {
-    assert(this.#file !== undefined, 'LOG-4: a batch is written to an open file');
+    assert(this.#file !== undefined, 'LOG-4: a group is written to an open file');
     return this.#file;
   }
 }

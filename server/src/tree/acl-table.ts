@@ -1,4 +1,5 @@
 import { type Acl, OPEN_ACL } from 'zookeeper-protocol-ts';
+import { ByteRange } from '../byte-range.ts';
 import { assert } from '../invariant.ts';
 import { crc32 } from './crc32.ts';
 
@@ -21,7 +22,8 @@ export class AclTable {
     this.#isLoading = entries !== undefined;
     for (const [id, acl] of entries ?? []) {
       const key = keyOf(acl);
-      this.#entries.set(id, { acl, key, users: 0 });
+      // Checks recognize the open ACL by its identity.
+      this.#entries.set(id, { acl: key === OPEN_ACL_KEY ? OPEN_ACL : acl, key, users: 0 });
       this.#ids.set(key, id);
       if (id > this.#lastId) this.#lastId = id;
     }
@@ -117,7 +119,9 @@ const NOBODY_ACL: readonly Acl[] = [{ perms: 0, id: { scheme: 'world', id: 'anyo
 function keyOf(acl: readonly Acl[]): string {
   const key = acl.map(({ perms, id }) => `${perms}:${keyPart(id.scheme)}${keyPart(id.id)}`).join('');
   // A map compares long keys of equal length one by one. With a checksum in front, each comparison ends early.
-  return key.length > HASHED_LENGTH_MAX ? `${crc32(Buffer.from(key))}#${key}` : key;
+  if (key.length <= HASHED_LENGTH_MAX) return key;
+  const { view, start, length } = ByteRange.of(key);
+  return `${crc32(view, start, length)}#${key}`;
 }
 
 /** V8 hashes longer strings by their length alone. */

@@ -1,69 +1,43 @@
 /**
- * CRC-32 as in zlib (polynomial 0xedb88320, reflected): the checksum of one znode in the digest of the tree. Four bytes
- * a step ("slicing by four"): the tables say what a byte does to the remainder 0, 1, 2 or 3 bytes later.
+ * CRC-32 as in zlib (polynomial 0xedb88320, reflected): the checksum of one znode in the digest of the tree. Eight bytes
+ * a step ("slicing by eight"): table n says what a byte does to the remainder n bytes later.
  */
-
-/** The checksum of no bytes. */
-export const CRC32_EMPTY = 0;
 
 const POLYNOMIAL = 0xedb8_8320;
-const [TABLE_0, TABLE_1, TABLE_2, TABLE_3] = makeTables();
+/** Eight tables of 256 entries. */
+const TABLES = makeTables();
+
+const lookUp = (table: number, byte: number): number => TABLES[(table << 8) | (byte & 0xff)] as number;
 
 /**
- * The checksum of a part of `bytes`, as a signed 32-bit number; `>>> 0` makes it unsigned.
+ * The checksum of `length` bytes, as a signed 32-bit number; `>>> 0` makes it unsigned.
  * @param checksum the checksum of the bytes before them, to continue from
  */
-export function crc32(
-  bytes: Uint8Array,
-  checksum: number = CRC32_EMPTY,
-  start = 0,
-  end: number = bytes.length,
-): number {
+export function crc32(view: DataView, start: number, length: number, checksum = 0): number {
   let crc = ~checksum;
   let at = start;
-  // The bytes are in range: `end` is at most the length. So are the indices of the tables.
-  for (const last = end - 3; at < last; at += 4) {
-    crc ^=
-      (bytes[at] as number) |
-      ((bytes[at + 1] as number) << 8) |
-      ((bytes[at + 2] as number) << 16) |
-      ((bytes[at + 3] as number) << 24);
-    crc =
-      (TABLE_3[crc & 0xff] as number) ^
-      (TABLE_2[(crc >>> 8) & 0xff] as number) ^
-      (TABLE_1[(crc >>> 16) & 0xff] as number) ^
-      (TABLE_0[crc >>> 24] as number);
+  const end = start + length;
+  for (; at + 8 <= end; at += 8) {
+    const low = crc ^ view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
+    crc = lookUp(3, high) ^ lookUp(2, high >> 8) ^ lookUp(1, high >> 16) ^ lookUp(0, high >> 24);
+    crc ^= lookUp(7, low) ^ lookUp(6, low >> 8) ^ lookUp(5, low >> 16) ^ lookUp(4, low >> 24);
   }
-  for (; at < end; at++) crc = (crc >>> 8) ^ (TABLE_0[(crc ^ (bytes[at] as number)) & 0xff] as number);
+  if (at + 4 <= end) {
+    const word = crc ^ view.getInt32(at, true);
+    crc = lookUp(3, word) ^ lookUp(2, word >> 8) ^ lookUp(1, word >> 16) ^ lookUp(0, word >> 24);
+    at += 4;
+  }
+  for (; at < end; at++) crc = (crc >>> 8) ^ lookUp(0, crc ^ view.getUint8(at));
   return ~crc;
 }
 
-/** The checksum of a text's UTF-8, without encoding it when it is ASCII, as paths mostly are. */
-export function crc32OfText(text: string, checksum: number = CRC32_EMPTY): number {
-  let crc = ~checksum;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    if (unit > 0x7f) return crc32(UTF8.encode(text), checksum);
-    crc = (crc >>> 8) ^ (TABLE_0[(crc ^ unit) & 0xff] as number);
-  }
-  return ~crc;
-}
-
-const UTF8 = new TextEncoder();
-
-function makeTables(): readonly [Int32Array, Int32Array, Int32Array, Int32Array] {
-  const tables = [new Int32Array(256), new Int32Array(256), new Int32Array(256), new Int32Array(256)] as const;
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte;
+function makeTables(): Int32Array {
+  const tables = new Int32Array(8 * 256);
+  for (let at = 0; at < tables.length; at++) {
+    let crc = at < 256 ? at : (tables[at - 256] as number);
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    tables[0][byte] = crc;
-  }
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = tables[0][byte] as number;
-    for (const table of tables.slice(1)) {
-      crc = (crc >>> 8) ^ (tables[0][crc & 0xff] as number);
-      table[byte] = crc;
-    }
+    tables[at] = crc;
   }
   return tables;
 }

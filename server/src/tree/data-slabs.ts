@@ -1,4 +1,6 @@
+import { type ByteRange, copyBytes, viewOf } from '../byte-range.ts';
 import { assert } from '../invariant.ts';
+import { Arena } from './arena.ts';
 
 /**
  * The bytes of many small values, in a few large pieces of memory. One `Uint8Array` for each value would cost several
@@ -9,30 +11,34 @@ import { assert } from '../invariant.ts';
  * the value's length.
  */
 export class DataSlabs {
-  readonly #slabs: Uint8Array[] = [];
+  readonly #slabs: Memory[] = [];
   readonly #classes: SizeClass[] = [];
   /** Values with memory of their own, by place; those places are negative. */
-  readonly #large = new Map<number, Uint8Array>();
-  #nextLarge = -1;
+  readonly #large = new Map<number, Memory>();
+  /** Released places of large values. They are reused, so that places keep fitting 32 bits. */
+  readonly #freeLarge: number[] = [];
+  readonly #arena: Arena;
+
+  constructor(arena = new Arena()) {
+    this.#arena = arena;
+  }
 
   /** Copies a value in. @returns its place */
-  store(bytes: Uint8Array): number {
-    if (bytes.length > CELL_BYTES_MAX) {
-      const place = this.#nextLarge--;
-      this.#large.set(place, Uint8Array.from(bytes));
-      return place;
-    }
-    const place = this.#allocate(sizeClassOf(bytes.length));
-    this.#slabOf(place).set(bytes, offsetOf(place));
+  store({ view, start, length }: ByteRange): number {
+    const place = length > CELL_BYTES_MAX ? this.#allocateLarge(length) : this.#allocate(sizeClassOf(length));
+    copyBytes(view, start, length, this.#slabOf(place).view, offsetOf(place));
     return place;
   }
 
-  /** A view of a value, valid until the value is released. */
-  view(place: number, length: number): Uint8Array {
-    const large = this.#large.get(place);
-    if (large !== undefined) return large;
-    const start = offsetOf(place);
-    return this.#slabOf(place).subarray(start, start + length);
+  /** Copies a value out. */
+  copy(place: number, length: number, to: DataView, at: number): void {
+    copyBytes(this.#slabOf(place).view, offsetOf(place), length, to, at);
+  }
+
+  /** Moves the range to a value. It is valid until the value is released. */
+  locate(place: number, length: number, range: ByteRange): ByteRange {
+    const { bytes, view } = this.#slabOf(place);
+    return range.set(bytes, view, offsetOf(place), length);
   }
 
   /** Frees a value's memory. */
@@ -40,6 +46,7 @@ export class DataSlabs {
     if (place < 0) {
       const known = this.#large.delete(place);
       assert(known, 'DATA-1: a large value is given back once');
+      this.#freeLarge.push(place);
       return;
     }
     const sizeClass = this.#classes[sizeClassOf(length)];
@@ -47,50 +54,50 @@ export class DataSlabs {
     sizeClass.free.push(place);
   }
 
-  #allocate(index: number): number {
-    const sizeClass = this.#sizeClass(index);
-    const reused = sizeClass.free.pop();
-    if (reused !== undefined) return reused;
-    if (sizeClass.next + sizeClass.cellUnits > sizeClass.end) {
-      sizeClass.next = this.#slabs.length * SLAB_UNITS;
-      sizeClass.end = sizeClass.next + SLAB_UNITS;
-      assert(sizeClass.end <= PLACES_MAX, 'DATA-2: a place is a 32-bit number: 32 GiB of small values are the most');
-      this.#slabs.push(new Uint8Array(sizeClass.isNew ? FIRST_SLAB_BYTES : SLAB_BYTES));
-      sizeClass.isNew = false;
-    }
-    const place = sizeClass.next;
-    sizeClass.next += sizeClass.cellUnits;
-    this.#growFor(place, sizeClass.cellUnits);
+  #allocateLarge(length: number): number {
+    const place = this.#freeLarge.pop() ?? -1 - this.#large.size;
+    this.#large.set(place, memoryOf(Buffer.alloc(length)));
     return place;
   }
 
-  /**
-   * The first slab of a size class starts small, because most trees are small. Growing copies it, so existing views
-   * stay valid.
-   */
-  #growFor(place: number, cellUnits: number): void {
-    const slab = this.#slabOf(place);
-    if (offsetOf(place) + cellUnits * UNIT_BYTES <= slab.length) return;
-    const grown = new Uint8Array(Math.min(slab.length * 4, SLAB_BYTES));
-    grown.set(slab);
-    this.#slabs[Math.floor(place / SLAB_UNITS)] = grown;
+  #allocate(index: number): number {
+    const sizeClass = this.#classes[index] ?? this.#addSizeClass(index);
+    const reused = sizeClass.free.pop();
+    if (reused !== undefined) return reused;
+    if (sizeClass.next + sizeClass.cellUnits > sizeClass.end) this.#addSlab(sizeClass);
+    const place = sizeClass.next;
+    sizeClass.next += sizeClass.cellUnits;
+    return place;
   }
 
-  #sizeClass(index: number): SizeClass {
-    let sizeClass = this.#classes[index];
-    if (sizeClass === undefined) {
-      sizeClass = { cellUnits: CELL_UNITS[index] ?? 0, free: [], next: 0, end: 0, isNew: true };
-      this.#classes[index] = sizeClass;
-    }
+  #addSlab(sizeClass: SizeClass): void {
+    const { slabUnits } = sizeClass;
+    sizeClass.next = this.#slabs.length * SLAB_UNITS;
+    sizeClass.end = sizeClass.next + slabUnits;
+    assert(sizeClass.end <= PLACES_MAX, 'DATA-2: a place is a 32-bit number: 32 GiB of small values are the most');
+    this.#slabs.push(memoryOf(this.#arena.allocate(slabUnits * UNIT_BYTES)));
+    sizeClass.slabUnits = Math.min(slabUnits * 4, SLAB_UNITS);
+  }
+
+  #addSizeClass(index: number): SizeClass {
+    const sizeClass = { cellUnits: CELL_UNITS[index] ?? 0, free: [], next: 0, end: 0, slabUnits: FIRST_SLAB_UNITS };
+    this.#classes[index] = sizeClass;
     return sizeClass;
   }
 
-  #slabOf(place: number): Uint8Array {
-    const slab = this.#slabs[Math.floor(place / SLAB_UNITS)];
+  #slabOf(place: number): Memory {
+    const slab = place < 0 ? this.#large.get(place) : this.#slabs[place >> SLAB_BITS];
     assert(slab !== undefined, 'DATA-3: a place is in a slab');
     return slab;
   }
 }
+
+interface Memory {
+  readonly bytes: Buffer;
+  readonly view: DataView;
+}
+
+const memoryOf = (bytes: Buffer): Memory => ({ bytes, view: viewOf(bytes) });
 
 interface SizeClass {
   /** The size of its cells. */
@@ -100,18 +107,19 @@ interface SizeClass {
   /** The next place that was never used, and the end of its slab. In units. */
   next: number;
   end: number;
-  /** It has no slab yet. */
-  isNew: boolean;
+  /** The size of its next slab. The first ones are small, because most trees are small. */
+  slabUnits: number;
 }
 
+const UNIT_BITS = 4;
 /** Cells begin at multiples of this. */
-const UNIT_BYTES = 16;
+const UNIT_BYTES = 1 << UNIT_BITS;
 /** Places fit a signed 32-bit column. */
 const PLACES_MAX = 0x7fff_ffff;
-const SLAB_BYTES = 1024 * 1024;
-const SLAB_UNITS = SLAB_BYTES / UNIT_BYTES;
+const SLAB_BITS = 16;
+const SLAB_UNITS = 1 << SLAB_BITS;
 /** Larger than any cell. It need not be a multiple of the cell size. */
-const FIRST_SLAB_BYTES = 16 * 1024;
+const FIRST_SLAB_UNITS = 1024;
 
 /** The largest value that shares a slab. */
 export const CELL_BYTES_MAX = 4096;
@@ -135,6 +143,6 @@ const CLASS_OF_UNITS: readonly number[] = (() => {
   return table;
 })();
 
-const sizeClassOf = (length: number): number => CLASS_OF_UNITS[Math.ceil(length / UNIT_BYTES)] ?? 0;
+const sizeClassOf = (length: number): number => CLASS_OF_UNITS[(length + UNIT_BYTES - 1) >> UNIT_BITS] ?? 0;
 
-const offsetOf = (place: number): number => (place % SLAB_UNITS) * UNIT_BYTES;
+const offsetOf = (place: number): number => (place < 0 ? 0 : (place & (SLAB_UNITS - 1)) * UNIT_BYTES);

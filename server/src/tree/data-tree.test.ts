@@ -384,3 +384,23 @@ describe('a snapshot', () => {
     tree.assertConsistent();
   });
 });
+
+describe('slots', () => {
+  const fields = { acl: null, owner: 0n, parentCversion: -1, zxid: toZxid(1n), time: 0 };
+  const add = (tree: DataTree, path: string) => tree.create({ ...fields, path, data: Buffer.from(path) });
+
+  it('keep their znodes while the tree grows to several pages', () => {
+    const tree = new DataTree();
+    for (let i = 0; i < 25_000; i++) add(tree, `/${i}`);
+    tree.assertConsistent();
+    const intact = [...tree.znodes()].filter((node) => `${Buffer.from(tree.data(node) ?? [])}` === tree.pathOf(node));
+    expect(intact.length).toBe(25_000);
+  });
+
+  it('of a deleted parent get no children', () => {
+    const tree = new DataTree();
+    for (const path of ['/a', '/a/b']) add(tree, path);
+    for (const path of ['/a/b', '/a']) tree.delete(path, toZxid(2n));
+    expect(add(tree, '/a/c')).toBeUndefined();
+  });
+});

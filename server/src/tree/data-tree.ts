@@ -4,21 +4,24 @@ import {
   parentOf,
   READ_ACL,
   type SessionId,
-  STAT_BYTES,
   type Stat,
   toSessionId,
   toZxid,
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { assert, InvariantError } from '../invariant.ts';
+import { ByteRange, equalBytes } from '../byte-range.ts';
+import { assert } from '../invariant.ts';
 import { AclTable } from './acl-table.ts';
 import { CONTAINER_OWNER, isEphemeralOwner, NO_OWNER, ownerSeenByClients, ttlOf } from './owner.ts';
 import { PathIndex } from './path-index.ts';
+import { Stamp } from './stamp.ts';
+import { assertConsistent } from './tree-consistency.ts';
 import { TreeDigest } from './tree-digest.ts';
 import { TreeImage } from './tree-image.ts';
 import { ROOT, StatField, type Znode, ZnodeColumns } from './znode.ts';
-import { type Contents, type NewZnode, NO_STAT, type RestoredZnode } from './znode-contents.ts';
+import { type CreateFields, encodeStat, type NewZnode, type RestoredZnode } from './znode-contents.ts';
+import { isReserved, ROOT_PATH, ZnodePath } from './znode-path.ts';
 
 /** The znode that shows the members of the ensemble. */
 export const CONFIG_PATH = '/zookeeper/config';
@@ -30,27 +33,30 @@ export const CONFIG_PATH = '/zookeeper/config';
  * Changes are idempotent, because the log is replayed over fuzzy snapshots that may already contain them. Creating an
  * existing znode or deleting a missing one still updates the parent, whose counters never decrease.
  *
+ * The methods that end in `At` take fields in place, and serve requests. Their twins take strings and objects.
+ *
  * Invariants: every znode except the root appears once among its parent's children (TREE-1). A session's ephemerals are
  * exactly the znodes that it owns (TREE-2). The sets of containers and TTL znodes match the owner fields (TREE-5). An
  * ACL's reference count is the number of znodes that have it (TREE-6). {@link assertConsistent} checks all four.
  */
 export class DataTree {
-  readonly #slots = new PathIndex();
-  /**
-   * Caches the last parent lookup, because siblings are often created or restored together. Cleared when that parent is
-   * deleted.
-   */
-  #lastParent: { readonly path: string; readonly node: Znode } | undefined;
   readonly #columns = new ZnodeColumns();
+  readonly #slots = new PathIndex<Znode>(this.#columns);
   readonly #acls: AclTable;
   readonly #digest = new TreeDigest(this.#columns);
   /** The images in progress. Each is notified before a znode changes. */
-  readonly #images = new Set<TreeImage>();
-  readonly #ephemerals = new Map<SessionId, Set<string>>();
+  #images: TreeImage[] = [];
+  readonly #ephemerals = new Map<SessionId, Set<Znode>>();
   readonly #containers = new Set<Znode>();
   readonly #ttlZnodes = new Set<Znode>();
   /** Restored parents whose children did not come oldest first. Empty when the tree is restored. */
   readonly #unsorted = new Set<Znode>();
+  /** Reused within one step each. */
+  readonly #path = new ZnodePath();
+  readonly #stamp = new Stamp();
+  readonly #otherStamp = new Stamp();
+  /** The parent that was found last, or the root. Siblings often follow each other, in snapshots and in requests. */
+  #lastParent = ROOT;
   #ephemeralCount = 0;
   #approximateBytes = 0;
 
@@ -61,7 +67,7 @@ export class DataTree {
    */
   constructor(restoredAcls?: Iterable<readonly [id: number, acl: readonly Acl[]]>) {
     this.#acls = new AclTable(restoredAcls);
-    this.#add('/', { data: NO_BYTES, aclId: this.#acls.acquire(null), stat: NO_STAT });
+    this.#add(ROOT_PATH, NO_BYTES, null, NO_OWNER, new Stamp());
     if (restoredAcls === undefined) this.#addReserved();
   }
 
@@ -86,7 +92,16 @@ export class DataTree {
   }
 
   find(path: string): Znode | undefined {
+    return this.#slots.get(ZnodePath.of(path));
+  }
+
+  findAt(path: ZnodePath): Znode | undefined {
     return this.#slots.get(path);
+  }
+
+  /** Whether it is below /zookeeper. */
+  isReserved(node: Znode): boolean {
+    return isReserved(this.#columns.pathBytes(node));
   }
 
   pathOf(node: Znode): string {
@@ -95,7 +110,13 @@ export class DataTree {
 
   /** A view of the stored bytes. Do not modify it. It is valid until the znode is set or deleted. */
   data(node: Znode): Uint8Array | null {
-    return this.#columns.dataOf(node);
+    const data = this.#columns.dataBytes(node);
+    return data.isNull ? null : data.toBytes();
+  }
+
+  /** Writes {@link data} as a buffer. */
+  writeData(node: Znode, writer: JuteWriter): void {
+    this.#columns.dataBytes(node).write(writer);
   }
 
   /** Shared by all znodes with the same ACL. */
@@ -116,6 +137,22 @@ export class DataTree {
       names.push(this.pathOf(child).slice(nameStart));
     }
     return names;
+  }
+
+  /** Writes {@link children} as a vector. @returns the bytes of the names */
+  writeChildren(node: Znode, writer: JuteWriter): number {
+    const columns = this.#columns;
+    const nameStart = node === ROOT ? 1 : columns.pathBytes(node).length + 1;
+    let bytes = 0;
+    writer.writeInt(this.numChildren(node));
+    for (let child = columns.firstChildOf(node); child !== ROOT; child = columns.nextSiblingOf(child)) {
+      const name = columns.pathBytes(child);
+      name.start += nameStart;
+      name.length -= nameStart;
+      name.write(writer);
+      bytes += name.length;
+    }
+    return bytes;
   }
 
   numChildren(node: Znode): number {
@@ -182,12 +219,10 @@ export class DataTree {
 
   /** Writes the 68 bytes of {@link stat} without building the object. All but two fields are copied from the slot. */
   writeStat(node: Znode, writer: JuteWriter): void {
-    this.#columns.writeStatInts(node, writer, StatField.czxid, StatField.cversion);
-    writer.writeInt(this.#cversionSeenByClients(node));
-    writer.writeInt(this.aversion(node));
+    const at = this.#columns.writeStat(node, writer);
+    writer.view.setInt32(at + StatField.cversion, this.#cversionSeenByClients(node));
     const owner = this.owner(node);
-    writer.writeLong(owner === NO_OWNER ? owner : ownerSeenByClients(owner));
-    this.#columns.writeStatInts(node, writer, StatField.dataLength, STAT_BYTES);
+    if (owner !== NO_OWNER) writer.view.setBigInt64(at + StatField.owner, ownerSeenByClients(owner));
   }
 
   /**
@@ -196,18 +231,22 @@ export class DataTree {
    * @returns undefined if it exists already, or if its parent doesn't exist
    */
   create({ path, data, acl, owner, parentCversion, zxid, time }: NewZnode): Znode | undefined {
+    const fields = { path: ZnodePath.of(path), data: ByteRange.of(data), acl, parentCversion };
+    return this.createAt(fields, owner, Stamp.of(zxid, time));
+  }
+
+  createAt({ path, data, acl, parentCversion }: CreateFields, owner: bigint, stamp: Stamp): Znode | undefined {
     const parent = this.#findParent(path);
     if (parent === undefined) return undefined;
     this.#raiseCversion(parent, parentCversion);
-    this.#raisePzxid(parent, zxid);
+    this.#raisePzxid(parent, stamp);
     const existing = this.#slots.get(path);
     if (existing !== undefined) {
       this.#beforeChange(existing);
       this.#replaceAcl(existing, acl);
       return undefined;
     }
-    const stat = { ...NO_STAT, czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: time, mtime: time, owner };
-    const node = this.#add(path, { data, aclId: this.#acls.acquire(acl), stat });
+    const node = this.#add(path, data, acl, owner, stamp);
     this.#columns.link(node, parent);
     return node;
   }
@@ -218,12 +257,16 @@ export class DataTree {
    * @returns false if it doesn't exist
    */
   delete(path: string, zxid: Zxid): boolean {
+    return this.deleteAt(ZnodePath.of(path), Stamp.of(zxid));
+  }
+
+  deleteAt(path: ZnodePath, stamp: Stamp): boolean {
     const node = this.#slots.get(path);
     assert(node !== ROOT, 'TREE-1: the root is deleted');
-    const parent = node === undefined ? this.#slots.get(parentOf(path)) : this.#columns.parentOf(node);
-    if (parent !== undefined) this.#raisePzxid(parent, zxid);
+    const parent = node === undefined ? this.#findParent(path) : this.#columns.parentOf(node);
+    if (parent !== undefined) this.#raisePzxid(parent, stamp);
     if (node === undefined) return false;
-    this.#removeSubtree(node, zxid);
+    this.#removeSubtree(node, stamp);
     return true;
   }
 
@@ -232,22 +275,27 @@ export class DataTree {
    * @param version the version afterwards
    */
   setData(node: Znode, data: Uint8Array | null, version: number, zxid: Zxid, time: number): void {
-    this.#beforeChange(node);
+    this.setDataAt(node, ByteRange.of(data), version, Stamp.of(zxid, time));
+  }
+
+  setDataAt(node: Znode, data: ByteRange, version: number, stamp: Stamp): void {
+    this.#replaceData(node, data);
     const columns = this.#columns;
-    this.#approximateBytes -= columns.int(node, StatField.dataLength);
-    columns.setData(node, data);
-    this.#approximateBytes += columns.int(node, StatField.dataLength);
     columns.setInt(node, StatField.version, version);
-    columns.setLong(node, StatField.mzxid, zxid);
-    columns.setTime(node, StatField.mtime, time);
+    columns.setZxid(node, StatField.mzxid, stamp);
+    columns.setTime(node, StatField.mtime, stamp.time);
   }
 
   /**
    * Copies in new data without changing versions or zxids. Quota usage is updated this way, outside any transaction.
    */
-  overwriteData(node: Znode, data: Uint8Array): void {
+  overwriteData(node: Znode, data: Uint8Array | string): void {
+    this.#replaceData(node, ByteRange.of(data));
+  }
+
+  #replaceData(node: Znode, data: ByteRange): void {
     this.#beforeChange(node);
-    this.#approximateBytes += data.length - this.#columns.int(node, StatField.dataLength);
+    this.#approximateBytes += data.length - this.dataLength(node);
     this.#columns.setData(node, data);
   }
 
@@ -260,8 +308,8 @@ export class DataTree {
 
   /** Paths of the znodes that a session owns, oldest first. */
   ephemeralsOf(session: SessionId): readonly string[] {
-    const paths = this.#ephemerals.get(session);
-    if (paths !== undefined) return [...paths];
+    const nodes = this.#ephemerals.get(session);
+    if (nodes !== undefined) return Array.from(nodes, (node) => this.pathOf(node));
     if (ttlOf(session) === undefined) return [];
     // Apache ZooKeeper with server id 255 and under five hours of machine uptime creates session ids that look like TTL
     // owners.
@@ -287,7 +335,7 @@ export class DataTree {
 
   /** Znodes at and below a path, and the bytes of their data; zeros for a missing one. */
   usageOf(path: string): { readonly count: number; readonly bytes: number } {
-    const top = this.#slots.get(path);
+    const top = this.find(path);
     if (top === undefined) return { count: 0, bytes: 0 };
     return { count: this.#columns.subtreeCount(top), bytes: this.#columns.subtreeBytes(top) };
   }
@@ -306,13 +354,13 @@ export class DataTree {
   /** Begins the image of a snapshot: all znodes as they are now. {@link endImage} must end it. */
   startImage(): TreeImage {
     const image = new TreeImage(this.#columns);
-    this.#images.add(image);
+    this.#images.push(image);
     return image;
   }
 
   /** The image needs no more znodes, or is given up. */
   endImage(image: TreeImage): void {
-    this.#images.delete(image);
+    this.#images = this.#images.filter((other) => other !== image);
   }
 
   /** The ACL table: id and list. A znode with {@link aclId} -1 has the open ACL, which is not in it. */
@@ -328,28 +376,23 @@ export class DataTree {
    * Inserts a znode from a snapshot, replacing any existing one. The root is `/`, whatever the file calls it.
    * @returns false if its parent didn't come before: then the snapshot is broken
    */
-  restore({ path, ...znode }: RestoredZnode): boolean {
-    const contents = { ...znode, aclId: this.#acls.acquireRestored(znode.aclId) };
-    if (path === '/') {
-      this.#refill(ROOT, path, contents);
-      return true;
-    }
-    const parent = path.startsWith('/') ? this.#findParent(path) : undefined;
+  restore({ path, data, aclId, stat }: RestoredZnode): boolean {
+    return this.restoreAt(ZnodePath.of(path), ByteRange.of(data), aclId, encodeStat(stat));
+  }
+
+  restoreAt(path: ZnodePath, data: ByteRange, aclId: number, stat: ByteRange): boolean {
+    const parent = path.isAbsolute ? this.#findParent(path) : undefined;
     if (parent === undefined) return false;
-    const node = this.#columns.allocate(path);
-    // Duplicates are rare, so inserting first is cheaper than a lookup for every znode.
-    if (this.#slots.set(path, node)) {
-      this.#fillNew(node, path, contents);
-      this.#columns.link(node, parent);
-      const previous = this.#columns.previousSiblingOf(node);
-      if (previous !== node && this.#byAge(previous, node) > 0) this.#unsorted.add(parent);
-      return true;
-    }
-    this.#columns.release(node);
-    const existing = this.#childOf(parent, path);
-    this.#slots.set(path, existing);
-    this.#refill(existing, path, contents);
-    this.#unsorted.add(parent);
+    const keptAclId = this.#acls.acquireRestored(aclId);
+    const existing = this.#slots.get(path);
+    if (existing !== undefined) this.#forgetContents(existing);
+    const node = existing ?? this.#allocate(path);
+    this.#columns.setPersistedStat(node, stat);
+    this.#fill(node, data, keptAclId, this.owner(node));
+    if (node === ROOT) return true;
+    if (existing === undefined) this.#columns.link(node, parent);
+    const previous = this.#columns.previousSiblingOf(node);
+    if (existing !== undefined || (previous !== node && this.#byAge(previous, node) > 0)) this.#unsorted.add(parent);
     return true;
   }
 
@@ -380,9 +423,9 @@ export class DataTree {
    * order.
    */
   #byAge(a: Znode, b: Znode): number {
-    const [czxidOfA, czxidOfB] = [this.#columns.long(a, StatField.czxid), this.#columns.long(b, StatField.czxid)];
-    if (czxidOfA !== czxidOfB) return czxidOfA < czxidOfB ? -1 : 1;
-    return this.pathOf(a) < this.pathOf(b) ? -1 : 1;
+    const czxidOfA = this.#columns.readZxid(a, StatField.czxid, this.#stamp);
+    const czxidOfB = this.#columns.readZxid(b, StatField.czxid, this.#otherStamp);
+    return czxidOfA.compare(czxidOfB) || (this.pathOf(a) < this.pathOf(b) ? -1 : 1);
   }
 
   /**
@@ -390,58 +433,16 @@ export class DataTree {
    * @throws InvariantError
    */
   assertConsistent(): void {
-    const owned = new Map<bigint, number>();
-    const users = new Map<number, number>();
-    let linked = 1;
-    let approximateBytes = 0;
-    for (const [path, node] of this.#slots.entries()) {
-      assert(this.pathOf(node) === path, 'TREE-1: a path leads to the slot of another', { path });
-      let children = 0;
-      let count = this.#columns.subtreeCount(node);
-      let bytes = this.#columns.subtreeBytes(node);
-      for (let child = this.#columns.firstChildOf(node); child !== ROOT; child = this.#columns.nextSiblingOf(child)) {
-        const childPath = this.pathOf(child);
-        assert(this.#slots.get(childPath) === child, 'TREE-1: a child that no path leads to', { childPath });
-        assert(parentOf(childPath) === path, 'TREE-1: a child of another', { childPath, path });
-        children++;
-        count -= this.#columns.subtreeCount(child);
-        bytes -= this.#columns.subtreeBytes(child);
-      }
-      assert(count === 1 && bytes === this.dataLength(node), 'TREE-1: the totals of a subtree are wrong', { path });
-      assert(children === this.numChildren(node), 'TREE-1: numChildren is wrong', { path, children });
-      linked += children;
-      const owner = this.owner(node);
-      if (isEphemeralOwner(owner)) {
-        owned.set(owner, (owned.get(owner) ?? 0) + 1);
-        const inIndex = this.#ephemerals.get(toSessionId(owner))?.has(path) === true;
-        assert(inIndex, 'TREE-2: an ephemeral that its session lacks', { path });
-      }
-      assert(this.#containers.has(node) === (owner === CONTAINER_OWNER), 'TREE-5: containers', { path });
-      assert(this.#ttlZnodes.has(node) === (ttlOf(owner) !== undefined), 'TREE-5: TTL znodes', { path });
-      const dataLength = this.#columns.int(node, StatField.dataLength);
-      assert(dataLength === (this.data(node)?.length ?? 0), 'a stat has the length of other data', { path });
-      approximateBytes += path.length + dataLength;
-      users.set(this.aclId(node), (users.get(this.aclId(node)) ?? 0) + 1);
-    }
-    assert(linked === this.#slots.size, 'TREE-1: a znode that is nobody’s child');
-    assert(approximateBytes === this.#approximateBytes, 'approximateDataSize is wrong');
-    assert(owned.size === this.#ephemerals.size, 'TREE-2: a session with ephemerals that no znode names');
-    for (const [session, paths] of this.#ephemerals) {
-      assert(owned.get(session) === paths.size, 'TREE-2: a session has more ephemerals than znodes', { session });
-    }
-    for (const [id] of this.#acls) {
-      assert(this.#acls.usersOf(id) === (users.get(id) ?? 0), 'TREE-6: users of an ACL', { id });
-    }
+    assertConsistent(this, { columns: this.#columns, acls: this.#acls, ephemerals: this.#ephemerals });
   }
 
-  #findParent(path: string): Znode | undefined {
-    const last = this.#lastParent;
-    if (last !== undefined && path.lastIndexOf('/') === last.path.length && path.startsWith(last.path))
-      return last.node;
-    const parent = parentOf(path);
-    const node = this.#slots.get(parent);
-    if (node !== undefined) this.#lastParent = { path: parent, node };
-    return node;
+  #findParent(path: ZnodePath): Znode | undefined {
+    const { view, start, length } = this.#columns.pathBytes(this.#lastParent);
+    const isSibling = length === path.lastSlash && equalBytes(view, start, length, path.range.view, path.range.start);
+    if (isSibling) return this.#lastParent;
+    const parent = this.#slots.get(path.parent(this.#path));
+    this.#lastParent = parent ?? ROOT;
+    return parent;
   }
 
   #cversionSeenByClients(node: Znode): number {
@@ -458,16 +459,20 @@ export class DataTree {
     this.#columns.setInt(node, StatField.cversion, raised);
   }
 
-  #raisePzxid(node: Znode, zxid: Zxid): void {
-    if (zxid <= this.#columns.long(node, StatField.pzxid)) return;
+  #raisePzxid(node: Znode, stamp: Stamp): void {
+    if (stamp.compare(this.#columns.readZxid(node, StatField.pzxid, this.#stamp)) <= 0) return;
     this.#beforeChange(node);
-    this.#columns.setLong(node, StatField.pzxid, zxid);
+    this.#columns.setZxid(node, StatField.pzxid, stamp);
   }
 
   /** Call this before changing any field that the digest or an image covers. */
   #beforeChange(node: Znode): void {
-    if (this.#images.size > 0) for (const image of this.#images) image.beforeChange(node);
+    if (this.#images.length > 0) this.#notifyImages(node);
     this.#digest.changed(node);
+  }
+
+  #notifyImages(node: Znode): void {
+    for (const image of this.#images) image.beforeChange(node);
   }
 
   #replaceAcl(node: Znode, acl: readonly Acl[] | null): void {
@@ -482,7 +487,7 @@ export class DataTree {
    * the digest.
    */
   setConfig(text: Uint8Array, time: number, version: Zxid = ZERO_ZXID): void {
-    const node = this.#slots.get(CONFIG_PATH);
+    const node = this.find(CONFIG_PATH);
     assert(node !== undefined, 'TREE-1: a reserved znode is missing');
     // After a reconfiguration, its transaction has set the text already.
     if (version === ZERO_ZXID || this.stat(node).mzxid !== version) this.setData(node, text, -1, version, time);
@@ -490,69 +495,48 @@ export class DataTree {
 
   #addReserved(): void {
     for (const path of ['/zookeeper', '/zookeeper/quota', CONFIG_PATH]) {
-      if (this.#slots.get(path) !== undefined) continue;
-      const parent = this.#slots.get(parentOf(path));
+      if (this.find(path) !== undefined) continue;
+      const parent = this.find(parentOf(path));
       assert(parent !== undefined, 'TREE-1: a reserved znode has no parent', { path });
-      const isConfig = path === CONFIG_PATH;
-      const aclId = this.#acls.acquire(isConfig ? READ_ACL : null);
+      const node = this.#add(ZnodePath.of(path), NO_BYTES, null, NO_OWNER, new Stamp());
+      this.#columns.link(node, parent);
       // Apache ZooKeeper sets this ACL with the version "any", and stores that.
-      const stat = isConfig ? { ...NO_STAT, aversion: -1 } : NO_STAT;
-      this.#columns.link(this.#add(path, { data: NO_BYTES, aclId, stat }), parent);
+      if (path === CONFIG_PATH) this.setAcl(node, READ_ACL, -1);
     }
   }
 
   /** Adds a znode without linking it to a parent. */
-  #add(path: string, contents: Contents): Znode {
-    const node = this.#columns.allocate(path);
-    this.#slots.set(path, node);
-    this.#fillNew(node, path, contents);
+  #add(path: ZnodePath, data: ByteRange, acl: readonly Acl[] | null, owner: bigint, stamp: Stamp): Znode {
+    const node = this.#allocate(path);
+    this.#columns.setNewStat(node, stamp);
+    if (owner !== NO_OWNER) this.#columns.setLong(node, StatField.owner, owner);
+    this.#fill(node, data, this.#acls.acquire(acl), owner);
     return node;
   }
 
-  #fillNew(node: Znode, path: string, contents: Contents): void {
-    this.#approximateBytes += path.length;
-    this.#fill(node, path, contents);
+  #allocate(path: ZnodePath): Znode {
+    const node = this.#columns.allocate(path.range);
+    this.#slots.add(path, node);
+    this.#approximateBytes += path.units;
+    return node;
   }
 
-  #refill(node: Znode, path: string, contents: Contents): void {
-    this.#forgetContents(node);
-    this.#fill(node, path, contents);
-  }
-
-  /** Finds the child with this path by a linear search. */
-  #childOf(parent: Znode, path: string): Znode {
-    for (let child = this.#columns.firstChildOf(parent); child !== ROOT; child = this.#columns.nextSiblingOf(child)) {
-      if (this.pathOf(child) === path) return child;
-    }
-    throw new InvariantError(`TREE-1: ${path} is not among its parent's children`);
-  }
-
-  #fill(node: Znode, path: string, { data, aclId, stat }: Contents): void {
-    const columns = this.#columns;
+  #fill(node: Znode, data: ByteRange, aclId: number, owner: bigint): void {
     this.#digest.changed(node);
-    columns.setAclId(node, aclId);
-    columns.setLong(node, StatField.czxid, stat.czxid);
-    columns.setLong(node, StatField.mzxid, stat.mzxid);
-    columns.setTime(node, StatField.ctime, stat.ctime);
-    columns.setTime(node, StatField.mtime, stat.mtime);
-    columns.setInt(node, StatField.version, stat.version);
-    columns.setInt(node, StatField.cversion, stat.cversion);
-    columns.setInt(node, StatField.aversion, stat.aversion);
-    columns.setLong(node, StatField.owner, stat.owner);
-    columns.setLong(node, StatField.pzxid, stat.pzxid);
-    columns.setData(node, data);
-    this.#approximateBytes += columns.int(node, StatField.dataLength);
-    if (stat.owner !== NO_OWNER) this.#rememberOwner(node, path, stat.owner);
+    this.#columns.setAclId(node, aclId);
+    this.#columns.setData(node, data);
+    this.#approximateBytes += data.length;
+    if (owner !== NO_OWNER) this.#rememberOwner(node, owner);
   }
 
-  #rememberOwner(node: Znode, path: string, owner: bigint): void {
+  #rememberOwner(node: Znode, owner: bigint): void {
     if (owner === CONTAINER_OWNER) this.#containers.add(node);
     else if (ttlOf(owner) !== undefined) this.#ttlZnodes.add(node);
     else if (isEphemeralOwner(owner)) {
       const session = toSessionId(owner);
-      const paths = this.#ephemerals.get(session);
-      if (paths === undefined) this.#ephemerals.set(session, new Set([path]));
-      else paths.add(path);
+      const nodes = this.#ephemerals.get(session);
+      if (nodes === undefined) this.#ephemerals.set(session, new Set([node]));
+      else nodes.add(node);
       this.#ephemeralCount++;
     }
   }
@@ -567,19 +551,19 @@ export class DataTree {
     this.#ttlZnodes.delete(node);
     if (!isEphemeralOwner(owner)) return;
     const session = toSessionId(owner);
-    const paths = this.#ephemerals.get(session);
-    assert(paths?.delete(this.pathOf(node)) === true, 'TREE-2: an ephemeral that its session lacks');
-    if (paths.size === 0) this.#ephemerals.delete(session);
+    const nodes = this.#ephemerals.get(session);
+    assert(nodes?.delete(node) === true, 'TREE-2: an ephemeral that its session lacks');
+    if (nodes.size === 0) this.#ephemerals.delete(session);
     this.#ephemeralCount--;
   }
 
   /** Deepest first, and without recursion: a path may have as many components as a request has bytes. */
-  #removeSubtree(top: Znode, zxid: Zxid): void {
+  #removeSubtree(top: Znode, stamp: Stamp): void {
     let node = top;
     for (;;) {
       const child = this.#columns.firstChildOf(node);
       if (child !== ROOT) {
-        assert(this.czxid(child) >= zxid, 'TREE-1: a znode with children of its own life is deleted');
+        assert(this.czxid(child) >= stamp.zxid, 'TREE-1: a znode with children of its own life is deleted');
         node = child;
         continue;
       }
@@ -591,15 +575,16 @@ export class DataTree {
   }
 
   #remove(node: Znode): void {
-    const path = this.pathOf(node);
-    if (this.#images.size > 0) for (const image of this.#images) image.beforeChange(node);
+    this.#columns.pathBytes(node, this.#path.range);
+    const path = this.#path.scan();
+    if (this.#images.length > 0) this.#notifyImages(node);
     this.#digest.removed(node);
     this.#forgetContents(node);
-    this.#approximateBytes -= path.length;
-    this.#slots.delete(path);
-    if (this.#lastParent?.node === node) this.#lastParent = undefined;
+    this.#approximateBytes -= path.units;
+    this.#slots.delete(path, node);
     this.#columns.unlink(node);
     this.#columns.release(node);
+    if (node === this.#lastParent) this.#lastParent = ROOT;
   }
 
   /** The znode after `node` in a walk through the subtree of `top`, parents first; `top` at the end. */
@@ -620,4 +605,4 @@ export class DataTree {
 const INCREMENT = -1;
 
 /** Shared by all znodes with empty data. */
-const NO_BYTES = new Uint8Array(0);
+const NO_BYTES = ByteRange.of(new Uint8Array(0));

@@ -35,6 +35,7 @@ export interface AclSettings {
  * @param wanted `Permission` bits; one of several is enough, as for getACL
  */
 export function isAllowed(acl: readonly Acl[], wanted: number, principal: Principal): boolean {
+  if (acl === OPEN_ACL) return true;
   const { identities, isSuperuser } = principal;
   if (acl.length === 0 || isSuperuser) return true;
   if (acl.length * identities.length > COMPARISONS_MAX) return isInIndex(acl, wanted, principal);
@@ -80,7 +81,7 @@ export function validAcl(
 ): readonly Acl[] | undefined {
   if (acl === null || acl.length === 0) return undefined;
   // Most ACLs are the open one. Using the shared constant keeps no part of the request alive.
-  if (isOpenToAll(acl)) return OPEN_ACL;
+  if (acl === OPEN_ACL || isOpenToAll(acl)) return OPEN_ACL;
   const entries = withoutRepetitions(acl);
   if (!entries.every((entry) => isAuthEntry(entry) || isValid(entry.id, settings))) return undefined;
   const authEntries = entries.filter(isAuthEntry).length;

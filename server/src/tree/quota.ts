@@ -21,6 +21,8 @@ export class Quotas {
   readonly #filter = new AncestorFilter();
   /** Path → the limit that its last checked write exceeded. That warning has already been issued. */
   readonly #over = new Map<string, string>();
+  /** By limited path. Any change of a quota's znode clears it. */
+  readonly #parsed = new Map<string, ParsedQuota>();
   #warnings: string[] = [];
 
   /** Loads the quotas of a tree and recounts their usage, because a fuzzy snapshot has outdated counts. */
@@ -52,12 +54,11 @@ export class Quotas {
   check(path: string, { bytes, count }: Usage, { enforced }: { enforced: boolean }): ErrorCode {
     const limited = this.#nearest(path);
     if (limited === undefined) return ErrorCode.OK;
-    const limits = this.#numbersAt(limitsPathOf(limited));
+    const { limits, usage } = this.#parse(limited);
     if (limits === undefined) return enforced ? ErrorCode.MARSHALLING_ERROR : ErrorCode.OK;
-    const usage = this.#numbersAt(statsPathOf(limited));
     if (usage === undefined) return ErrorCode.OK;
     const excesses = [excessOf('count', usage, limits, count), excessOf('bytes', usage, limits, bytes)];
-    const [excess] = excesses.filter((one) => one !== undefined);
+    const excess = excesses[0] ?? excesses[1];
     if (excess === undefined) this.#over.delete(limited);
     else if (this.#over.get(limited) !== excess.limit) {
       this.#over.set(limited, excess.limit);
@@ -112,37 +113,48 @@ export class Quotas {
   }
 
   #use(path: string, { bytes, count }: Usage): void {
+    if (path.startsWith(ROOT_OF_QUOTAS)) this.#parsed.clear();
     const limited = this.#nearest(path);
     if (limited === undefined) return;
-    const usage = this.#numbersAt(statsPathOf(limited));
-    if (usage === undefined) return;
+    const quota = this.#parse(limited);
+    const { usage, stats } = quota;
+    if (usage === undefined || stats === undefined || (quota.isWritten && bytes === 0 && count === 0)) return;
     usage.set('count', numberIn(usage, 'count') + count);
     usage.set('bytes', numberIn(usage, 'bytes') + bytes);
-    this.#write(limited, usage);
+    this.#tree.overwriteData(stats, quotaText(usage));
+    quota.isWritten = true;
   }
 
   #recount(limited: string): void {
     const { count, bytes } = this.#tree.usageOf(limited);
-    this.#write(
-      limited,
-      new Map([
-        ['count', count],
-        ['bytes', bytes],
-      ]),
-    );
+    const stats = this.#tree.find(statsPathOf(limited));
+    if (stats !== undefined) this.#tree.overwriteData(stats, quotaText(new Map(Object.entries({ count, bytes }))));
   }
 
-  #write(limited: string, usage: ReadonlyMap<string, number>): void {
-    const node = this.#tree.find(statsPathOf(limited));
-    if (node !== undefined) this.#tree.overwriteData(node, Buffer.from(quotaText(usage)));
+  #parse(limited: string): ParsedQuota {
+    let quota = this.#parsed.get(limited);
+    if (quota === undefined) {
+      const stats = this.#tree.find(statsPathOf(limited));
+      const limits = this.#numbersIn(this.#tree.find(limitsPathOf(limited)));
+      quota = { limits, usage: this.#numbersIn(stats), stats, isWritten: false };
+      this.#parsed.set(limited, quota);
+    }
+    return quota;
   }
 
   /** Undefined if the znode is missing or can't be read: then it is left as it is. */
-  #numbersAt(path: string): Map<string, number> | undefined {
-    const node: Znode | undefined = this.#tree.find(path);
+  #numbersIn(node: Znode | undefined): Map<string, number> | undefined {
     const data = node === undefined ? null : this.#tree.data(node);
     return data === null || data.length > TEXT_BYTES_MAX ? undefined : readQuotaText(Buffer.from(data).toString());
   }
+}
+
+interface ParsedQuota {
+  readonly limits: ReadonlyMap<string, number> | undefined;
+  readonly usage: Map<string, number> | undefined;
+  readonly stats: Znode | undefined;
+  /** Whether `stats` has the text of `usage` as the server formats it. A client may have written another. */
+  isWritten: boolean;
 }
 
 /** What a write adds. */
@@ -151,7 +163,7 @@ export interface Usage {
   readonly count: number;
 }
 
-/** Longer data counts as unreadable, because each write parses it. All four numbers at their largest take 124 bytes. */
+/** Longer data counts as unreadable, because writes parse it. All four numbers at their largest take 124 bytes. */
 const TEXT_BYTES_MAX = 256;
 
 const ROOT_OF_QUOTAS = '/zookeeper/quota';

@@ -10,7 +10,7 @@ import type { Znode } from './znode.ts';
  */
 export function mayRead(tree: DataTree, node: Znode, principal: Principal, wanted: number = Permission.READ): boolean {
   if (!isAllowed(tree.aclOf(node), wanted, principal)) return false;
-  const quotaAcl = quotaAclOf(tree, tree.pathOf(node));
+  const quotaAcl = tree.isReserved(node) ? quotaAclOf(tree, tree.pathOf(node)) : undefined;
   return quotaAcl === undefined || isAllowed(quotaAcl, wanted, principal);
 }
 

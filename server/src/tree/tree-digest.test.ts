@@ -1,7 +1,8 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { OPEN_ACL, toSessionId, toZxid } from 'zookeeper-protocol-ts';
-import { crc32, crc32OfText } from './crc32.ts';
+import { viewOf } from '../byte-range.ts';
+import { crc32 } from './crc32.ts';
 import { DataTree } from './data-tree.ts';
 import { NO_OWNER } from './owner.ts';
 import type { Znode } from './znode.ts';
@@ -38,15 +39,10 @@ describe('crc32', () => {
   test('is that of zlib, for every length, in parts, and between two offsets', () => {
     const bytes = Uint8Array.from({ length: 70 }, (_, i) => (i * 73 + 200) & 0xff);
     for (let length = 0; length <= bytes.length; length++) {
-      const part = bytes.subarray(0, length);
-      expect(crc32(part) >>> 0).toBe(zlib(part));
-      expect(crc32(part.subarray(5), crc32(part.subarray(0, 5))) >>> 0).toBe(zlib(part));
-      expect(crc32(bytes, 0, length, 70) >>> 0).toBe(zlib(bytes.subarray(length)));
+      const first = crc32(viewOf(bytes), 0, length);
+      expect(first >>> 0).toBe(zlib(bytes.subarray(0, length)));
+      expect(crc32(viewOf(bytes), length, 70 - length, first) >>> 0).toBe(zlib(bytes));
     }
-  });
-
-  test.each(['', '/a', '/zookeeper', '/größe/名前/😀'])('of the text %j is that of its UTF-8', (text) => {
-    expect(crc32OfText(text) >>> 0).toBe(zlib(Buffer.from(text)));
   });
 });
 

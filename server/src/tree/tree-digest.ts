@@ -1,4 +1,5 @@
-import { ROOT, type Znode, type ZnodeColumns } from './znode.ts';
+import type { Znode, ZnodeColumns } from './znode.ts';
+import { isReserved } from './znode-path.ts';
 
 /** The digest version in snapshots and transactions. Older versions are obsolete. */
 export const DIGEST_VERSION = 2;
@@ -67,14 +68,10 @@ export class TreeDigest {
   }
 
   #digestOf(node: Znode): number {
-    const path = this.#columns.pathOf(node);
-    if (path.startsWith(UNCOUNTED)) return 0;
-    return this.#columns.crcOf(node, node === ROOT ? '' : path);
+    // Reserved znodes may differ between otherwise equal servers, because each server counts quota usage itself.
+    return isReserved(this.#columns.pathBytes(node)) ? 0 : this.#columns.crcOf(node);
   }
 }
-
-/** These znodes may differ between otherwise equal servers, because each server counts quota usage itself. */
-const UNCOUNTED = '/zookeeper/';
 
 /** The size of the queue. Recomputing this many znodes takes well under a millisecond. */
 const NOTED_MAX = 1024;

@@ -1,12 +1,10 @@
 import { JuteWriter } from 'zookeeper-protocol-ts';
-import { ROOT, StatField, type Znode, type ZnodeColumns } from './znode.ts';
+import { ROOT, type Znode, type ZnodeColumns } from './znode.ts';
 
 /**
  * A point-in-time image of a changing tree, serialized in slices in snapshot format. If an unwritten znode is about to
  * change, it is written immediately, after its unwritten ancestors. Each znode is thus written once, in its old state,
  * and after its parent.
- *
- * The form of a znode: `path string, data buffer, acl long, StatPersisted` (60 bytes); the path of the root is empty.
  *
  * Invariant: a slot is marked exactly if there was no znode in it at the beginning, or if that znode has been
  * written; the parent of a marked znode is marked.
@@ -15,7 +13,9 @@ export class TreeImage {
   readonly #columns: ZnodeColumns;
   /** Indexed by slot. Slots beyond its end were unused when the image began. */
   readonly #marked: Uint8Array;
-  readonly #writer = new JuteWriter(SLICE_CHUNK_BYTES);
+  /** Two writers take turns, because fresh memory for each slice would cause full garbage collections. */
+  #writer = new JuteWriter();
+  #taken = new JuteWriter();
   #next = 0;
 
   constructor(columns: ZnodeColumns) {
@@ -26,8 +26,7 @@ export class TreeImage {
 
   /** Called before a znode is deleted, or any of its serialized fields changes. */
   beforeChange(node: Znode): void {
-    // A slot beyond the end reads as undefined, and is skipped.
-    if (this.#marked[node] === 0) this.#writeWithAncestors(node);
+    if (node < this.#marked.length && this.#marked[node] === 0) this.#writeWithAncestors(node);
   }
 
   /**
@@ -38,14 +37,19 @@ export class TreeImage {
     while (this.#next < this.#marked.length) {
       if (this.#writer.length >= bytes) return false;
       const node = this.#next++ as Znode;
-      if (this.#marked[node] === 0) this.#writeWithAncestors(node);
+      if (this.#marked[node] !== 0) continue;
+      if (this.#marked[this.#columns.parentOf(node)] === 0) this.#writeWithAncestors(node);
+      else this.#write(node);
     }
     return true;
   }
 
-  /** What was written since the last call. */
+  /** What was written since the last call. The bytes are valid until the next call. */
   take(): Uint8Array {
-    return this.#writer.take();
+    [this.#writer, this.#taken] = [this.#taken, this.#writer];
+    this.#writer.rewind(0);
+    const { view, length } = this.#taken;
+    return new Uint8Array(view.buffer, view.byteOffset, length);
   }
 
   #writeWithAncestors(node: Znode): void {
@@ -62,14 +66,6 @@ export class TreeImage {
 
   #write(node: Znode): void {
     this.#marked[node] = 1;
-    const columns = this.#columns;
-    const writer = this.#writer;
-    writer.writeString(node === ROOT ? '' : columns.pathOf(node));
-    writer.writeBuffer(columns.dataOf(node));
-    writer.writeLongFromNumber(columns.aclIdOf(node));
-    columns.writeStatInts(node, writer, StatField.czxid, StatField.dataLength);
-    columns.writeStatInts(node, writer, StatField.pzxid, StatField.end);
+    this.#columns.writePersisted(node, this.#writer);
   }
 }
-
-const SLICE_CHUNK_BYTES = 512 * 1024;

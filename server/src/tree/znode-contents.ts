@@ -1,5 +1,7 @@
-import { type Acl, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
-import { NO_OWNER } from './owner.ts';
+import { type Acl, JuteWriter, type Zxid } from 'zookeeper-protocol-ts';
+import { ByteRange } from '../byte-range.ts';
+import { PERSISTED_STAT_BYTES } from './znode.ts';
+import type { ZnodePath } from './znode-path.ts';
 
 /** The contents of a znode that a transaction creates or a snapshot restores. */
 
@@ -33,28 +35,27 @@ export interface PersistedStat {
   readonly pzxid: Zxid;
 }
 
-/** All of a znode but its path and its place in the tree. */
-export interface Contents {
+/** A znode as a snapshot has it. */
+export interface RestoredZnode {
+  readonly path: string;
   readonly data: Uint8Array | null;
   /** An id in the ACL table, or -1. */
   readonly aclId: number;
   readonly stat: PersistedStat;
 }
 
-/** The stat of the root and the reserved znodes. */
-export const NO_STAT: PersistedStat = {
-  czxid: ZERO_ZXID,
-  mzxid: ZERO_ZXID,
-  ctime: 0,
-  mtime: 0,
-  version: 0,
-  cversion: 0,
-  aversion: 0,
-  owner: NO_OWNER,
-  pzxid: ZERO_ZXID,
-};
+/** {@link NewZnode} as a transaction has it, read in place. */
+export interface CreateFields extends Pick<NewZnode, 'acl' | 'parentCversion'> {
+  readonly path: ZnodePath;
+  readonly data: ByteRange;
+}
 
-/** A znode as a snapshot has it. */
-export interface RestoredZnode extends Contents {
-  readonly path: string;
+export function encodeStat(stat: PersistedStat): ByteRange {
+  const writer = new JuteWriter(PERSISTED_STAT_BYTES);
+  for (const zxid of [stat.czxid, stat.mzxid]) writer.writeLong(zxid);
+  for (const time of [stat.ctime, stat.mtime]) writer.writeLongFromNumber(time);
+  for (const version of [stat.version, stat.cversion, stat.aversion]) writer.writeInt(version);
+  writer.writeLong(stat.owner);
+  writer.writeLong(stat.pzxid);
+  return ByteRange.of(writer.take());
 }

@@ -42,6 +42,10 @@ export class WatchTable<W> {
     return this.#bytes;
   }
 
+  get isEmpty(): boolean {
+    return this.#watches === 0;
+  }
+
   /** Why the last watch was refused, if one was refused since the last call. */
   takeRefusal(): WatchRefusal | undefined {
     const refusal = this.#refusal;

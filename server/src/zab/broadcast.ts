@@ -2,9 +2,9 @@ import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Membership } from '../membership.ts';
+import type { Batch } from './batch.ts';
 import type { Output } from './contract.ts';
 import type { History } from './history.ts';
-import type { Proposal } from './proposal.ts';
 
 /** The outputs of a commit. */
 type CommitOutput = Extract<Output, { readonly kind: 'deliver' | 'syncCompleted' }>;
@@ -50,11 +50,11 @@ export class Broadcast {
     return this.#lastCommitted;
   }
 
-  propose(proposal: Proposal): void {
-    assert(proposal.zxid === this.nextZxid, 'LOG-2: a proposal must have the next zxid');
-    this.#lastProposed = proposal.zxid;
-    this.#history.append(proposal);
-    this.#membership.onLogged(proposal.bytes);
+  propose(batch: Batch): void {
+    assert(batch.first === this.nextZxid, 'LOG-2: a proposal must have the next zxid');
+    this.#lastProposed = batch.last;
+    this.#history.append(batch);
+    this.#membership.onLogged(batch);
   }
 
   /**
@@ -73,11 +73,11 @@ export class Broadcast {
     if (zxid === this.#lastCommitted) return [];
     this.#lastCommitted = zxid;
     const outputs: CommitOutput[] = [];
-    for (const proposal of this.#history.deliverUpTo(this.#lastCommitted)) {
+    for (const batch of this.#history.deliverUpTo(this.#lastCommitted)) {
       // A quorum for a later proposal confirms the leader as well as a ping does. So no write overtakes a sync.
-      if (this.#syncs.length > 0) this.#completeSyncs((proposal.zxid - 1n) as Zxid, Number.POSITIVE_INFINITY, outputs);
-      outputs.push({ kind: 'deliver', proposal });
-      this.#completeSyncs(proposal.zxid, this.#confirmedRound, outputs);
+      if (this.#syncs.length > 0) this.#completeSyncs((batch.first - 1n) as Zxid, Number.POSITIVE_INFINITY, outputs);
+      outputs.push({ kind: 'deliver', batch });
+      this.#completeSyncs(batch.last, this.#confirmedRound, outputs);
     }
     return outputs;
   }

@@ -1,6 +1,6 @@
 import type { Brand, Epoch, ServerId, SessionId, Zxid } from 'zookeeper-protocol-ts';
+import type { Batch } from './batch.ts';
 import type { ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } from './messages.ts';
-import type { Proposal } from './proposal.ts';
 
 /**
  * The inputs and outputs of the ZAB state machines. The server reports an event, and performs the returned outputs in
@@ -18,8 +18,8 @@ export const send = (link: LinkId, message: QuorumMessage): Output => ({ kind: '
 export type Input =
   /** The deadline has come. */
   | { readonly kind: 'tick' }
-  /** Replicate and commit this proposal: leaders only. */
-  | { readonly kind: 'propose'; readonly proposal: Proposal }
+  /** Replicate and commit this batch: leaders only. */
+  | { readonly kind: 'propose'; readonly batch: Batch }
   /** The log is durable up to here. */
   | { readonly kind: 'synced'; readonly zxid: Zxid }
   /** Report when everything proposed so far is committed, and a quorum has confirmed the leader: leaders only. */
@@ -60,9 +60,9 @@ export type EpochKind = 'accepted' | 'current';
 /** An action for the server. It must perform outputs in order. */
 export type Output =
   /** Append to the log; answered by `synced` when it is durable. */
-  | { readonly kind: 'append'; readonly proposal: Proposal }
+  | { readonly kind: 'append'; readonly batch: Batch }
   /** Committed: apply it. In the order of the zxids, each once. */
-  | { readonly kind: 'deliver'; readonly proposal: Proposal }
+  | { readonly kind: 'deliver'; readonly batch: Batch }
   | { readonly kind: 'syncCompleted'; readonly id: number }
   /** Answered by `epochSaved` when it is durable. */
   | { readonly kind: 'saveEpoch'; readonly which: EpochKind; readonly epoch: Epoch }
@@ -92,8 +92,8 @@ export type Output =
   | { readonly kind: 'dial'; readonly leader: ServerId; readonly link: LinkId }
   | { readonly kind: 'send'; readonly link: LinkId; readonly message: QuorumMessage }
   | { readonly kind: 'close'; readonly link: LinkId; readonly reason: string }
-  /** Process a request that a learner forwarded. */
-  | { readonly kind: 'ask'; readonly link: LinkId; readonly request: ForwardedRequest }
+  /** Process requests that a learner forwarded. */
+  | { readonly kind: 'ask'; readonly link: LinkId; readonly requests: readonly ForwardedRequest[] }
   /** Clients of a learner are alive. */
   | { readonly kind: 'touch'; readonly sessions: readonly TouchedSession[] }
   /** Check whether a session that a client wants to resume on a learner is valid. */

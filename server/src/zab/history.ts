@@ -1,6 +1,7 @@
 import { counterOf, epochOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
+import type { Batch } from './batch.ts';
 import type { Proposal } from './proposal.ts';
 
 /** Byte limit for the recent proposals. Apache ZooKeeper has none. */
@@ -8,15 +9,15 @@ const RECENT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** How a learner gets from its history to the leader's. */
 export type Sync =
-  | { readonly kind: 'diff' | 'trunc'; readonly zxid: Zxid; readonly proposals: readonly Proposal[] }
+  | { readonly kind: 'diff' | 'trunc'; readonly zxid: Zxid; readonly batches: readonly Batch[] }
   /** The learner's history ends before the proposals in memory. The log may have the missing ones. */
   | { readonly kind: 'older' }
   | { readonly kind: 'snap' };
 
 export interface HistoryOptions {
-  /** Keep this many delivered proposals (`commitLogCount`), or up to twice as many. 0 if there are no learners. */
+  /** Keep at least this many delivered proposals (`commitLogCount`). 0 if there are no learners. */
   readonly recentMax: number;
-  readonly recent?: readonly Proposal[];
+  readonly recent?: readonly Batch[];
   /** The largest proposal that a learner is sure to accept. Default: no limit. */
   readonly proposalBytesMax?: number;
 }
@@ -40,14 +41,15 @@ export class History {
   #lastDelivered: Zxid;
   #lastSynced: Zxid;
   /** Logged and not delivered, oldest first. */
-  #pending = new Fifo<Proposal>();
+  #pending = new Fifo<Batch>();
   /**
    * Delivered proposals, oldest first. A gap empties the list (ZOOKEEPER-4925). It includes all that are not yet
    * durable here, so each delivered proposal is in memory or in the log.
    */
-  #recent: Proposal[] = [];
+  #recent: Batch[] = [];
   /** The zxid just before `#recent`; undefined if unknown. */
   #beforeRecent: Zxid | undefined;
+  #recentCount = 0;
   #recentBytes = 0;
   readonly #recentMax: number;
   readonly #proposalBytesMax: number;
@@ -65,7 +67,7 @@ export class History {
     this.#lastDelivered = lastZxid;
     this.#lastSynced = lastZxid;
     this.#setRecent([], recent.length === 0 ? lastZxid : undefined);
-    if (recentMax > 0) for (const proposal of recent) this.#keep(proposal);
+    if (recentMax > 0) for (const batch of recent) this.#keep(batch);
   }
 
   /** The last appended zxid, which may not be written yet. */
@@ -88,27 +90,22 @@ export class History {
     return this.#lastDelivered;
   }
 
-  get pending(): Iterable<Proposal> {
+  get pending(): Iterable<Batch> {
     return this.#pending;
   }
 
-  /** The logged zxids from `after` (exclusive) to `upTo` that are still in memory, oldest first. */
-  logged(after: Zxid, upTo: Zxid): Zxid[] {
-    const zxids: Zxid[] = [];
-    const first = this.#recent.findLastIndex(({ zxid }) => zxid <= after) + 1;
-    for (const { zxid } of this.#recent.slice(first)) if (zxid <= upTo) zxids.push(zxid);
-    for (let i = 0; i < this.#pending.length; i++) {
-      const { zxid } = this.#pending.at(i);
-      if (zxid > upTo) break;
-      if (zxid > after) zxids.push(zxid);
-    }
-    return zxids;
+  /** The logged transactions from `since` (exclusive) to `until` that are still in memory, oldest first. */
+  logged(since: Zxid, until: Zxid): Batch[] {
+    const batches = this.#recent.slice(this.#recent.findLastIndex(({ last }) => last <= since) + 1);
+    for (let i = 0; i < this.#pending.length && this.#pending.at(i).first <= until; i++)
+      batches.push(this.#pending.at(i));
+    return upTo(after(batches, since), until);
   }
 
-  append(proposal: Proposal): void {
-    assert(proposal.zxid > this.#lastLogged, 'LOG-1: appended zxids rise');
-    this.#lastLogged = proposal.zxid;
-    this.#pending.push(proposal);
+  append(batch: Batch): void {
+    assert(batch.first > this.#lastLogged, 'LOG-1: appended zxids rise');
+    this.#lastLogged = batch.last;
+    this.#pending.push(batch);
   }
 
   onSynced(zxid: Zxid): void {
@@ -116,41 +113,47 @@ export class History {
   }
 
   /** Removes and returns the pending proposals up to `zxid`. The caller must deliver them now, in order. */
-  deliverUpTo(zxid: Zxid): Proposal[] {
-    const delivered: Proposal[] = [];
-    for (let next = this.#pending.peek(); next !== undefined && next.zxid <= zxid; next = this.#pending.peek()) {
-      this.#pending.shift();
-      this.#lastDelivered = next.zxid;
+  deliverUpTo(zxid: Zxid): Batch[] {
+    const delivered: Batch[] = [];
+    for (;;) {
+      const oldest = this.#pending.peek();
+      const next = oldest?.upTo(zxid);
+      if (next === undefined) return delivered;
+      const rest = oldest?.after(zxid);
+      if (rest === undefined) this.#pending.shift();
+      else this.#pending.replaceOldest(rest);
+      this.#lastDelivered = next.last;
       delivered.push(next);
       if (this.#recentMax > 0) this.#keep(next);
     }
-    return delivered;
   }
 
-  #keep(proposal: Proposal): void {
-    this.#recent.push(proposal);
-    this.#recentBytes += proposal.bytes.length;
+  #keep(batch: Batch): void {
+    this.#recent.push(batch);
+    this.#recentCount += batch.count;
+    this.#recentBytes += batch.txnBytes;
     const { count, bytes } = this.#trimBeyond;
-    if (this.#recent.length > count || this.#recentBytes > bytes) this.#trim();
+    if (this.#recentCount > count || this.#recentBytes > bytes) this.#trim();
   }
 
-  /** Drops the oldest proposals, but only durable ones. */
+  /** Drops the oldest batches, but only durable ones. */
   #trim(): void {
-    const kept = this.#recent.slice(-this.#recentMax);
-    const keepsCount = bytesOf(kept) <= RECENT_BYTES_MAX / 2;
-    const from = this.#recent.length - (keepsCount ? kept.length : 1);
-    const durable = this.#recent.findLastIndex(({ zxid }) => zxid <= this.#lastSynced) + 1;
+    let from = this.#recent.length;
+    for (let kept = 0; from > 0 && kept < this.#recentMax; from--) kept += this.#recent[from - 1]?.count ?? 0;
+    if (bytesOf(this.#recent.slice(from)) > RECENT_BYTES_MAX / 2) from = this.#recent.length - 1;
+    const durable = this.#recent.findLastIndex(({ last }) => last <= this.#lastSynced) + 1;
     const dropped = Math.min(from, durable);
-    this.#setRecent(this.#recent.slice(dropped), this.#recent[dropped - 1]?.zxid ?? this.#beforeRecent);
+    this.#setRecent(this.#recent.slice(dropped), this.#recent[dropped - 1]?.last ?? this.#beforeRecent);
   }
 
-  #setRecent(recent: Proposal[], before: Zxid | undefined): void {
+  #setRecent(recent: Batch[], before: Zxid | undefined): void {
     this.#recent = recent;
     this.#beforeRecent = before;
+    this.#recentCount = recent.reduce((sum, { count }) => sum + count, 0);
     this.#recentBytes = bytesOf(recent);
     // Trim rarely, because each trim copies the remaining proposals.
     this.#trimBeyond = {
-      count: Math.max(this.#recentMax, recent.length) * 2,
+      count: Math.max(this.#recentMax, this.#recentCount) * 2,
       bytes: Math.max(RECENT_BYTES_MAX, this.#recentBytes * 2),
     };
   }
@@ -159,7 +162,7 @@ export class History {
   truncate(zxid: Zxid): void {
     this.deliverUpTo(zxid);
     this.#pending = new Fifo();
-    const recent = this.#recent.filter((proposal) => proposal.zxid <= zxid);
+    const recent = upTo(this.#recent, zxid);
     this.#setRecent(recent, recent.length === 0 ? zxid : this.#beforeRecent);
     this.#lastLogged = zxid;
     this.#lastSynced = zxid;
@@ -176,11 +179,11 @@ export class History {
   }
 
   /** The proposals delivered after `zxid`; undefined if `zxid` is unknown or they aren't all in memory. */
-  deliveredSince(zxid: Zxid): readonly Proposal[] | undefined {
+  deliveredSince(zxid: Zxid): readonly Batch[] | undefined {
     if (zxid === this.#lastDelivered) return [];
     if (zxid === this.#beforeRecent) return this.#recent.slice();
-    const index = this.#recent.findIndex((proposal) => proposal.zxid === zxid);
-    return index === -1 ? undefined : this.#recent.slice(index + 1);
+    const isKnown = this.#recent.some(({ first, last }) => first <= zxid && zxid <= last);
+    return isKnown ? after(this.#recent, zxid) : undefined;
   }
 
   /**
@@ -192,26 +195,29 @@ export class History {
    */
   syncFor(last: Zxid): Sync {
     const sync = this.#syncFor(last);
-    if (!('proposals' in sync)) return sync;
-    return sync.proposals.some(({ bytes }) => bytes.length > this.#proposalBytesMax) ? { kind: 'snap' } : sync;
+    if (!('batches' in sync)) return sync;
+    const isTooLarge = ({ bytes }: Proposal): boolean => bytes.length > this.#proposalBytesMax;
+    return sync.batches.some((batch) => [...batch].some(isTooLarge)) ? { kind: 'snap' } : sync;
   }
 
   #syncFor(last: Zxid): Sync {
     const max = this.#lastDelivered;
     const missing = this.deliveredSince(last);
-    if (missing !== undefined) return { kind: 'diff', zxid: max, proposals: missing };
+    if (missing !== undefined) return { kind: 'diff', zxid: max, batches: missing };
     const startsEpoch = counterOf(last) === 0;
-    if (last > max && !startsEpoch) return { kind: 'trunc', zxid: max, proposals: [] };
-    const [first] = this.#recent;
-    if (first === undefined || last < first.zxid) return { kind: last < max ? 'older' : 'snap' };
-    let index = this.#recent.findIndex((proposal) => proposal.zxid >= last);
+    if (last > max && !startsEpoch) return { kind: 'trunc', zxid: max, batches: [] };
+    const [oldest] = this.#recent;
+    if (oldest === undefined || last < oldest.first) return { kind: last < max ? 'older' : 'snap' };
+    let index = this.#recent.findIndex((batch) => batch.last >= last);
     if (index === -1) index = this.#recent.length;
     const next = this.#recent[index];
-    if (startsEpoch) return { kind: 'diff', zxid: max, proposals: this.#recent.slice(index) };
+    if (startsEpoch) return { kind: 'diff', zxid: max, batches: this.#recent.slice(index) };
     const previous = this.#recent[index - 1];
-    if (previous === undefined || next === undefined || epochOf(next.zxid) !== epochOf(last)) return { kind: 'snap' };
-    return { kind: 'trunc', zxid: previous.zxid, proposals: this.#recent.slice(index) };
+    if (previous === undefined || next === undefined || epochOf(next.first) !== epochOf(last)) return { kind: 'snap' };
+    return { kind: 'trunc', zxid: previous.last, batches: this.#recent.slice(index) };
   }
 }
 
-const bytesOf = (proposals: readonly Proposal[]): number => proposals.reduce((sum, { bytes }) => sum + bytes.length, 0);
+const bytesOf = (batches: readonly Batch[]): number => batches.reduce((sum, { txnBytes }) => sum + txnBytes, 0);
+const upTo = (batches: readonly Batch[], zxid: Zxid): Batch[] => batches.flatMap((batch) => batch.upTo(zxid) ?? []);
+const after = (batches: readonly Batch[], zxid: Zxid): Batch[] => batches.flatMap((batch) => batch.after(zxid) ?? []);

@@ -1,14 +1,14 @@
 /** One test for each sentence of what a leader must do, in the order of a reign. */
 
 import { describe, expect, it } from 'vitest';
-import { toEpoch } from 'zookeeper-protocol-ts';
+import { JuteReader, toEpoch } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
 import { Membership } from '../membership.ts';
 import type { Output } from './contract.ts';
 import { History } from './history.ts';
 import { Leader } from './leader.ts';
 import type { QuorumMessage } from './messages.ts';
-import { ensembleOf, kindsOf, link, proposal, saidOn, server, TIMING, zxid } from './zab.fixture.ts';
+import { batch, ensembleOf, kindsOf, link, saidOn, server, TIMING, zxid } from './zab.fixture.ts';
 
 /** Server 1 of three voters and an observer, with the history up to 1/5, elected at time 0. Learner N is on link N. */
 function leaderWith({ accepted = 1, current = 1, recentMax = 500 } = {}) {
@@ -150,7 +150,7 @@ describe('a leader in synchronization', () => {
 
   it('counts itself only when all of its history is durable', () => {
     const { leader, history, introduce, accept, hear } = leaderWith();
-    history.append(proposal(1, 6));
+    history.append(batch(1, 6));
     introduce(2);
     leader.onEpochSaved('accepted');
     accept(2, zxid(1, 6));
@@ -196,14 +196,14 @@ describe('a leader in synchronization', () => {
   it('sends proposals with their commits to a learner that lacks them', () => {
     const started = established();
     for (const counter of [1, 2]) {
-      started.leader.propose(proposal(2, counter));
+      started.leader.propose(batch(2, counter));
       started.hear(2, { kind: 'ack', zxid: zxid(2, counter) });
       started.leader.onSynced(zxid(2, counter));
     }
     started.introduce(3);
     expect(saidOn(started.accept(3, zxid(2, 1), 2), 3)).toEqual([
       { kind: 'diff', zxid: zxid(2, 2) },
-      { kind: 'proposal', proposal: proposal(2, 2) },
+      { kind: 'proposal', batch: batch(2, 2) },
       { kind: 'commit', zxid: zxid(2, 2) },
       { kind: 'newLeader', epoch: 2, configuration: started.ensemble.text },
     ]);
@@ -211,17 +211,17 @@ describe('a leader in synchronization', () => {
 
   it('forwards proposals from the step in which the sync of a learner was chosen, before NEWLEADER what was open then', () => {
     const started = established();
-    started.leader.propose(proposal(2, 1));
+    started.leader.propose(batch(2, 1));
     started.introduce(3);
     expect(saidOn(started.accept(3), 3).map(({ kind }) => kind)).toEqual(['diff', 'proposal', 'newLeader']);
-    expect(saidOn(started.leader.propose(proposal(2, 2)), 3)).toEqual([{ kind: 'proposal', proposal: proposal(2, 2) }]);
+    expect(saidOn(started.leader.propose(batch(2, 2)), 3)).toEqual([{ kind: 'proposal', batch: batch(2, 2) }]);
   });
 
   it('tells a learner between NEWLEADER and UPTODATE of no commit, and of all of them then (ZOOKEEPER-4394)', () => {
     const started = established();
     started.introduce(3);
     started.accept(3);
-    started.leader.propose(proposal(2, 1));
+    started.leader.propose(batch(2, 1));
     started.leader.onSynced(zxid(2, 1));
     expect(saidOn(started.hear(2, { kind: 'ack', zxid: zxid(2, 1) }), 3)).toEqual([]);
     expect(saidOn(started.hear(3, { kind: 'ack', zxid: zxid(2, 0) }), 3)).toEqual([
@@ -241,7 +241,7 @@ function withHistory(count: number): Started {
 
 function commit({ leader, history, hear }: Started, counter: number): Output[] {
   return [
-    ...leader.propose(proposal(2, counter)),
+    ...leader.propose(batch(2, counter)),
     ...hear(2, { kind: 'ack', zxid: zxid(2, counter) }),
     ...synced({ leader, history }, counter),
   ];
@@ -267,18 +267,16 @@ describe('a leader with a learner that is far behind', () => {
     ]);
     // What is committed meanwhile is not told before the log is through: in order, each once.
     expect(saidOn([...commit(started, 21), ...commit(started, 22)], 3)).toEqual([]);
-    started.leader.propose(proposal(2, 23));
+    started.leader.propose(batch(2, 23));
     expect(saidOn(started.leader.onHistorySent(link(3), 0), 3)).toEqual([
       ...[21, 22].flatMap((counter) => [
-        { kind: 'proposal', proposal: proposal(2, counter) },
+        { kind: 'proposal', batch: batch(2, counter) },
         { kind: 'commit', zxid: zxid(2, counter) },
       ]),
-      { kind: 'proposal', proposal: proposal(2, 23) },
+      { kind: 'proposal', batch: batch(2, 23) },
       { kind: 'newLeader', epoch: 2, configuration: started.ensemble.text },
     ]);
-    expect(saidOn(started.leader.propose(proposal(2, 24)), 3)).toEqual([
-      { kind: 'proposal', proposal: proposal(2, 24) },
-    ]);
+    expect(saidOn(started.leader.propose(batch(2, 24)), 3)).toEqual([{ kind: 'proposal', batch: batch(2, 24) }]);
   });
 
   it('goes on with the log as long as more was delivered meanwhile than is at hand (ZOOKEEPER-2418)', () => {
@@ -299,7 +297,7 @@ describe('a leader with a learner that is far behind', () => {
     started.accept(3, zxid(2, 20), 2);
     started.hear(3, { kind: 'ack', zxid: zxid(2, 0) });
     for (let counter = 21; counter <= 40; counter++) {
-      started.leader.propose(proposal(2, counter));
+      started.leader.propose(batch(2, counter));
       for (const from of [2, 3]) started.hear(from, { kind: 'ack', zxid: zxid(2, counter) });
     }
     expect(started.history.lastDelivered).toBe(zxid(2, 40));
@@ -309,7 +307,7 @@ describe('a leader with a learner that is far behind', () => {
     ]);
     started.leader.onLogSearched(link(4), { last: zxid(2, 1), next: zxid(2, 2) }, 0);
     const said = saidOn(started.leader.onHistorySent(link(4), 0), 4);
-    expect(said[0]).toEqual({ kind: 'proposal', proposal: proposal(2, 21) });
+    expect(said[0]).toEqual({ kind: 'proposal', batch: batch(2, 21) });
     expect(said).toHaveLength(2 * 20 + 1);
   });
 
@@ -362,7 +360,7 @@ describe('a leader with a learner that is far behind', () => {
   it('does not count what it acknowledges before NEWLEADER', () => {
     const started = withHistory(20);
     started.introduce(3);
-    started.leader.propose(proposal(2, 21));
+    started.leader.propose(batch(2, 21));
     synced(started, 21);
     for (const step of [
       () => started.accept(3, zxid(2, 1), 2),
@@ -421,7 +419,7 @@ describe('an established leader', () => {
     hear(9, { kind: 'learnerInfo', learner: server(9), isVoter: true, acceptedEpoch: toEpoch(1) });
     accept(9);
     expect(saidOn(hear(9, { kind: 'ack', zxid: zxid(2, 0) }), 9)).toEqual([{ kind: 'upToDate' }]);
-    expect(saidOn(leader.propose(proposal(2, 1)), 9)).toEqual([{ kind: 'proposal', proposal: proposal(2, 1) }]);
+    expect(saidOn(leader.propose(batch(2, 1)), 9)).toEqual([{ kind: 'proposal', batch: batch(2, 1) }]);
     leader.onSynced(zxid(2, 1));
     expect(hear(9, { kind: 'ack', zxid: zxid(2, 1) })).toEqual([]);
     expect(saidOn(hear(2, { kind: 'ack', zxid: zxid(2, 1) }), 9)).toEqual([{ kind: 'commit', zxid: zxid(2, 1) }]);
@@ -429,30 +427,30 @@ describe('an established leader', () => {
 
   it('appends and sends a proposal at once, and commits it only with its own durable log or those of a quorum', () => {
     const { leader, hear } = established();
-    const outputs = leader.propose(proposal(2, 1));
-    expect(outputs[0]).toEqual({ kind: 'append', proposal: proposal(2, 1) });
-    expect(saidOn(outputs, 2)).toEqual([{ kind: 'proposal', proposal: proposal(2, 1) }]);
+    const outputs = leader.propose(batch(2, 1));
+    expect(outputs[0]).toEqual({ kind: 'append', batch: batch(2, 1) });
+    expect(saidOn(outputs, 2)).toEqual([{ kind: 'proposal', batch: batch(2, 1) }]);
     expect(hear(2, { kind: 'ack', zxid: zxid(2, 1) })).toEqual([]);
     expect(leader.onSynced(zxid(2, 1))).toEqual([
       { kind: 'send', link: 2, message: { kind: 'commit', zxid: zxid(2, 1) } },
-      { kind: 'deliver', proposal: proposal(2, 1) },
+      { kind: 'deliver', batch: batch(2, 1) },
     ]);
   });
 
   it('informs observers when it commits, and proposes nothing to them', () => {
     const started = established();
     joined(started, 4);
-    expect(saidOn(started.leader.propose(proposal(2, 1)), 4)).toEqual([]);
+    expect(saidOn(started.leader.propose(batch(2, 1)), 4)).toEqual([]);
     started.leader.onSynced(zxid(2, 1));
     expect(saidOn(started.hear(2, { kind: 'ack', zxid: zxid(2, 1) }), 4)).toEqual([
-      { kind: 'inform', proposal: proposal(2, 1) },
+      { kind: 'inform', batch: batch(2, 1) },
     ]);
   });
 
   it('takes no notice of acknowledgements of observers, of other epochs, and of what was not proposed', () => {
     const started = established();
     joined(started, 4);
-    started.leader.propose(proposal(2, 1));
+    started.leader.propose(batch(2, 1));
     started.leader.onSynced(zxid(2, 1));
     expect(started.hear(4, { kind: 'ack', zxid: zxid(2, 1) })).toEqual([]);
     expect(started.hear(2, { kind: 'ack', zxid: zxid(1, 1) })).toEqual([]);
@@ -468,7 +466,7 @@ describe('an established leader', () => {
 
   it('drops a follower that answers pings and acknowledges nothing', () => {
     const { leader, hear } = established();
-    leader.propose(proposal(2, 1));
+    leader.propose(batch(2, 1));
     for (let now = 50; now < 500; now += 50) {
       leader.onTick(now);
       hear(2, { kind: 'pong', zxid: zxid(2, 1), touched: [] }, now);
@@ -502,14 +500,14 @@ describe('an established leader', () => {
   it('answers a sync before it commits a later proposal', () => {
     const { leader, hear } = established();
     leader.sync(1, 0);
-    leader.propose(proposal(2, 1));
+    leader.propose(batch(2, 1));
     leader.onSynced(zxid(2, 1));
     expect(kindsOf(hear(2, { kind: 'ack', zxid: zxid(2, 1) }))).toEqual(['syncCompleted', 'send', 'deliver']);
   });
 
   it('answers a sync behind what was proposed before it', () => {
     const { leader, hear } = established();
-    leader.propose(proposal(2, 1));
+    leader.propose(batch(2, 1));
     leader.sync(1, 0);
     expect(kindsOf(hear(2, { kind: 'pong', zxid: zxid(0, 1), touched: [] }))).toEqual(['touch']);
     leader.onSynced(zxid(2, 1));
@@ -518,10 +516,12 @@ describe('an established leader', () => {
 
   it('hands on what learners ask, once they serve', () => {
     const started = established();
-    const request = { sessionId: 5n, cxid: 1, type: 1, body: Buffer.alloc(0), identities: [] } as never;
+    const request = { sessionId: 5n, cxid: 1, type: 1, body: new JuteReader(Buffer.alloc(0)), identities: [] } as never;
     started.introduce(3);
-    expect(started.hear(3, { kind: 'request', request })).toEqual([]);
-    expect(started.hear(2, { kind: 'request', request })).toEqual([{ kind: 'ask', link: 2, request }]);
+    expect(started.hear(3, { kind: 'request', requests: [request] })).toEqual([]);
+    expect(started.hear(2, { kind: 'request', requests: [request] })).toEqual([
+      { kind: 'ask', link: 2, requests: [request] },
+    ]);
   });
 
   it('refuses a learner that says what only leaders say', () => {
@@ -529,6 +529,39 @@ describe('an established leader', () => {
   });
 
   it('proposes nothing before it is established', () => {
-    expect(() => synchronizing().leader.propose(proposal(2, 1))).toThrow(InvariantError);
+    expect(() => synchronizing().leader.propose(batch(2, 1))).toThrow(InvariantError);
+  });
+});
+
+describe('a leader with a partly acknowledged batch', () => {
+  function partly() {
+    const started = established();
+    joined(started, 4);
+    started.leader.propose(batch(2, 1, 5));
+    started.leader.onSynced(zxid(2, 5));
+    return { ...started, outputs: started.hear(2, { kind: 'ack', zxid: zxid(2, 2) }) };
+  }
+
+  it('commits exactly the part that a quorum has', () => {
+    const { outputs, hear } = partly();
+    expect(saidOn(outputs, 2)).toEqual([{ kind: 'commit', zxid: zxid(2, 2), count: 2 }]);
+    expect(saidOn(outputs, 4)).toEqual([{ kind: 'inform', batch: batch(2, 1, 2) }]);
+    expect(outputs.at(-1)).toEqual({ kind: 'deliver', batch: batch(2, 1, 2) });
+    expect(hear(2, { kind: 'ack', zxid: zxid(2, 5) }).at(-1)).toEqual({ kind: 'deliver', batch: batch(2, 3, 5) });
+  });
+
+  it('sends a follower whose log ends within it the committed part and then the open part', () => {
+    const { introduce, accept } = partly();
+    introduce(3);
+    expect(saidOn(accept(3, zxid(2, 1)), 3).slice(0, -1)).toEqual([
+      { kind: 'diff', zxid: zxid(2, 2) },
+      { kind: 'proposal', batch: batch(2, 2) },
+      { kind: 'commit', zxid: zxid(2, 2) },
+      { kind: 'proposal', batch: batch(2, 3, 5) },
+    ]);
+  });
+
+  it('ends its epoch after the last zxid that it offers', () => {
+    expect(partly().leader.zxidsLeft).toBe(0xffff_fffe - 5);
   });
 });

@@ -13,6 +13,7 @@ import type { Ensemble } from '../ensemble.ts';
 import { assert } from '../invariant.ts';
 import type { Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
+import type { Batch } from './batch.ts';
 import { Broadcast } from './broadcast.ts';
 import { type EpochKind, type LinkId, type LogPlace, type Output, send, type ZabState } from './contract.ts';
 import type { History } from './history.ts';
@@ -20,7 +21,7 @@ import type { LearnerProgress } from './learner-progress.ts';
 import { LearnerSync } from './learner-sync.ts';
 import { GrantedLease, LeaderLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
-import type { Proposal } from './proposal.ts';
+import { runOf } from './packet-runs.ts';
 
 /** The epochs that are on the disk. */
 export interface Epochs {
@@ -135,6 +136,11 @@ export class Leader {
     return this.#broadcast().nextZxid;
   }
 
+  /** How many more transactions this epoch can have. */
+  get zxidsLeft(): number {
+    return this.#counterMax - counterOf(this.#broadcast().lastProposed);
+  }
+
   /** The number of incomplete syncs. */
   get pendingSyncs(): number {
     return this.#phase.kind === 'broadcast' ? this.#phase.broadcast.pendingSyncs : 0;
@@ -203,7 +209,7 @@ export class Leader {
       case 'secret':
         return learner.phase === 'serving' && learner.version !== undefined ? [{ kind: 'secret', link, message }] : [];
       case 'request':
-        return learner.phase === 'serving' ? [{ kind: 'ask', link, request: message.request }] : [];
+        return learner.phase === 'serving' ? [{ kind: 'ask', link, requests: message.requests }] : [];
       case 'revalidate':
         if (learner.phase !== 'serving') return [];
         return [{ kind: 'revalidate', link, sessionId: message.sessionId, timeoutMs: message.timeoutMs }];
@@ -264,16 +270,15 @@ export class Leader {
     return this.#commit(this.#phase.broadcast.onAck(this.#self, zxid));
   }
 
-  propose(proposal: Proposal): Output[] {
-    this.#broadcast().propose(proposal);
-    const outputs: Output[] = [{ kind: 'append', proposal }];
-    const message: QuorumMessage = { kind: 'proposal', proposal };
+  propose(batch: Batch): Output[] {
+    this.#broadcast().propose(batch);
+    const outputs: Output[] = [{ kind: 'append', batch }];
+    const message: QuorumMessage = { kind: 'proposal', batch };
     for (const { link, isVoter, phase } of this.#learners.values()) {
       if (isVoter && isForwarded(phase)) outputs.push(send(link, message));
     }
     // The next proposal would need a new epoch, which only an election can begin (ZOOKEEPER-1277).
-    if (counterOf(proposal.zxid) >= this.#counterMax)
-      outputs.push(...this.abandon('the zxids of this epoch are used up'));
+    if (counterOf(batch.last) >= this.#counterMax) outputs.push(...this.abandon('the zxids of this epoch are used up'));
     return outputs;
   }
 
@@ -424,7 +429,7 @@ export class Leader {
     this.#phase = { kind: 'synchronization' };
     const outputs: Output[] = this.#history
       .deliverUpTo(this.#history.lastLogged)
-      .map((proposal) => ({ kind: 'deliver', proposal }));
+      .map((batch) => ({ kind: 'deliver', batch }));
     for (const learner of this.#learners.values())
       if (learner.phase === 'accepted') outputs.push(...this.#startSync(learner));
     return [...outputs, ...this.#countSelf()];
@@ -440,7 +445,7 @@ export class Leader {
     if (phase !== 'syncing') return sent;
     const outputs = [...sent];
     // Only voters get uncommitted proposals. Observers are informed on commit.
-    if (isVoter) for (const proposal of this.#history.pending) outputs.push(send(link, { kind: 'proposal', proposal }));
+    if (isVoter) for (const batch of this.#history.pending) outputs.push(send(link, { kind: 'proposal', batch }));
     // The learner has to acknowledge only the proposals after this zxid.
     learner.acked = this.#phase.kind === 'broadcast' ? this.#phase.broadcast.lastCommitted : makeZxid(this.#epoch, 0);
     outputs.push(send(link, { kind: 'newLeader', epoch: this.#epoch, configuration: this.#listAtUpToDate.text }));
@@ -510,7 +515,7 @@ export class Leader {
   #commit(committed: ReturnType<Broadcast['onAck']>): Output[] {
     const outputs: Output[] = [];
     for (const output of committed) {
-      if (output.kind === 'deliver') this.#sendCommit(output.proposal, outputs);
+      if (output.kind === 'deliver') this.#sendCommit(output.batch, outputs);
       outputs.push(output);
     }
     return this.#membership.onCommitted(this.#history.lastDelivered) ? [...outputs, ...this.#onActivated()] : outputs;
@@ -527,13 +532,13 @@ export class Leader {
     return this.#membership.weightOf(this.#self) > 0;
   }
 
-  #sendCommit(proposal: Proposal, outputs: Output[]): void {
+  #sendCommit(batch: Batch, outputs: Output[]): void {
     // A leader that leaves designates no other: an election is fast, and finds the longest history (ZOOKEEPER-2746).
-    const designated = proposal.zxid === this.#membership.proposed?.version ? this.#self : undefined;
-    const commit: QuorumMessage = { kind: 'commit', zxid: proposal.zxid, designated };
+    const designated = batch.last === this.#membership.proposed?.version ? this.#self : undefined;
+    const commit: QuorumMessage = { kind: 'commit', ...runOf(batch), designated };
     for (const { link, phase, isVoter, isRelayed, heldCommits } of this.#learners.values()) {
       if (isRelayed || !isForwarded(phase)) continue;
-      if (!isVoter) outputs.push(send(link, { kind: 'inform', proposal, designated }));
+      if (!isVoter) outputs.push(send(link, { kind: 'inform', batch, designated }));
       else if (phase === 'serving') outputs.push(send(link, commit));
       else heldCommits.push(commit);
     }

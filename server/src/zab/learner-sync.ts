@@ -1,10 +1,10 @@
 import { counterOf, epochOf } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
+import { Batch } from './batch.ts';
 import { type LinkId, type LogPlace, type Output, send } from './contract.ts';
 import type { History } from './history.ts';
 import type { LearnerProgress } from './learner-progress.ts';
 import type { QuorumMessage } from './messages.ts';
-import type { Proposal } from './proposal.ts';
 
 /** The part of a learner's record that synchronization uses. */
 export type SyncProgress = Pick<LearnerProgress, 'link' | 'id' | 'phase' | 'lastZxid'>;
@@ -40,7 +40,7 @@ export class LearnerSync {
         return [{ kind: 'searchLog', link, zxid: lastZxid, upTo: this.#history.lastReadable }];
     }
     learner.phase = 'syncing';
-    return [send(link, { kind: sync.kind, zxid: sync.zxid }), ...committed(link, sync.proposals)];
+    return [send(link, { kind: sync.kind, zxid: sync.zxid }), ...committed(link, sync.batches)];
   }
 
   /**
@@ -93,8 +93,11 @@ export class LearnerSync {
   }
 }
 
-const committed = (link: LinkId, proposals: readonly Proposal[]): Output[] =>
-  proposals.flatMap((proposal) => [
-    send(link, { kind: 'proposal', proposal }),
-    send(link, { kind: 'commit', zxid: proposal.zxid }),
-  ]);
+/** During synchronization, each proposal is followed by its commit, as from an Apache ZooKeeper leader. */
+const committed = (link: LinkId, batches: readonly Batch[]): Output[] =>
+  batches
+    .flatMap((batch) => [...batch])
+    .flatMap((proposal) => [
+      send(link, { kind: 'proposal', batch: Batch.of(proposal) }),
+      send(link, { kind: 'commit', zxid: proposal.zxid }),
+    ]);

@@ -7,7 +7,7 @@ import { Membership } from '../membership.ts';
 import type { Output } from './contract.ts';
 import { History } from './history.ts';
 import { Learner } from './learner.ts';
-import { ensembleOf, kindsOf, link, proposal, saidOn, TIMING, zxid } from './zab.fixture.ts';
+import { batch, ensembleOf, kindsOf, link, saidOn, TIMING, zxid } from './zab.fixture.ts';
 
 const LEADER = 3;
 
@@ -128,16 +128,14 @@ describe('a learner that is told the epoch', () => {
 describe('a learner that is brought to the history of its leader', () => {
   it('logs what is proposed, and neither acknowledges nor delivers it before NEWLEADER and UPTODATE', () => {
     const { hear, synced } = synchronizing();
-    expect(hear({ kind: 'proposal', proposal: proposal(1, 6) })).toEqual([
-      { kind: 'append', proposal: proposal(1, 6) },
-    ]);
+    expect(hear({ kind: 'proposal', batch: batch(1, 6) })).toEqual([{ kind: 'append', batch: batch(1, 6) }]);
     expect(hear({ kind: 'commit', zxid: zxid(1, 6) })).toEqual([]);
     expect(synced(1, 6)).toEqual([]);
   });
 
   it('acknowledges NEWLEADER only when its history and then its epoch are durable', () => {
     const { learner, hear, synced } = synchronizing();
-    hear({ kind: 'proposal', proposal: proposal(1, 6) });
+    hear({ kind: 'proposal', batch: batch(1, 6) });
     expect(hear(NEW_LEADER)).toEqual([]);
     expect(synced(1, 6)).toEqual([{ kind: 'saveEpoch', which: 'current', epoch: 2 }]);
     expect(saidOn(learner.onEpochSaved('current'), LEADER)[0]).toEqual({ kind: 'ack', zxid: zxid(2, 0) });
@@ -145,16 +143,16 @@ describe('a learner that is brought to the history of its leader', () => {
 
   it('saves the epoch once, however often its log is synced', () => {
     const { hear, synced } = synchronizing();
-    hear({ kind: 'proposal', proposal: proposal(1, 6) });
+    hear({ kind: 'proposal', batch: batch(1, 6) });
     hear(NEW_LEADER);
     synced(1, 6);
-    hear({ kind: 'proposal', proposal: proposal(2, 1) });
+    hear({ kind: 'proposal', batch: batch(2, 1) });
     expect(synced(2, 1)).toEqual([]);
   });
 
   it('acknowledges a proposal that was durable before NEWLEADER right behind it (ZOOKEEPER-4685)', () => {
     const { learner, hear, synced } = synchronizing();
-    hear({ kind: 'proposal', proposal: proposal(1, 6) });
+    hear({ kind: 'proposal', batch: batch(1, 6) });
     synced(1, 6);
     hear(NEW_LEADER);
     expect(saidOn(learner.onEpochSaved('current'), LEADER)).toEqual([
@@ -165,7 +163,7 @@ describe('a learner that is brought to the history of its leader', () => {
 
   it('acknowledges with NEWLEADER all that was committed before it, however much that is', () => {
     const { learner, hear, synced } = synchronizing();
-    for (const counter of [6, 7, 8]) hear({ kind: 'proposal', proposal: proposal(1, counter) });
+    for (const counter of [6, 7, 8]) hear({ kind: 'proposal', batch: batch(1, counter) });
     hear({ kind: 'commit', zxid: zxid(1, 7) });
     hear(NEW_LEADER);
     synced(1, 8);
@@ -177,7 +175,7 @@ describe('a learner that is brought to the history of its leader', () => {
 
   it('delivers with UPTODATE what was committed before, in order, and serves then', () => {
     const { learner, hear, synced } = synchronizing();
-    for (const counter of [6, 7]) hear({ kind: 'proposal', proposal: proposal(1, counter) });
+    for (const counter of [6, 7]) hear({ kind: 'proposal', batch: batch(1, counter) });
     hear({ kind: 'commit', zxid: zxid(1, 6) });
     hear(NEW_LEADER);
     synced(1, 7);
@@ -185,29 +183,27 @@ describe('a learner that is brought to the history of its leader', () => {
     const outputs = hear({ kind: 'upToDate' });
     expect(saidOn(outputs, LEADER)).toEqual([{ kind: 'ack', zxid: zxid(2, 0) }]);
     expect(outputs.slice(1)).toEqual([
-      { kind: 'deliver', proposal: proposal(1, 6) },
+      { kind: 'deliver', batch: batch(1, 6) },
       { kind: 'established', epoch: 2 },
     ]);
   });
 
   it('keeps a proposal that is not committed across NEWLEADER and UPTODATE (ZOOKEEPER-4394)', () => {
     const { hear } = acknowledged();
-    hear({ kind: 'proposal', proposal: proposal(2, 1) });
+    hear({ kind: 'proposal', batch: batch(2, 1) });
     hear({ kind: 'upToDate' });
-    expect(hear({ kind: 'commit', zxid: zxid(2, 1) })).toEqual([{ kind: 'deliver', proposal: proposal(2, 1) }]);
+    expect(hear({ kind: 'commit', zxid: zxid(2, 1) })).toEqual([{ kind: 'deliver', batch: batch(2, 1) }]);
   });
 
   it('has its history cut before it reads on, and is not in a hurry meanwhile', () => {
     const { learner, history, hear } = accepted();
     expect(hear({ kind: 'trunc', zxid: zxid(1, 3) })).toEqual([{ kind: 'truncate', after: zxid(1, 3) }]);
-    expect(() => hear({ kind: 'proposal', proposal: proposal(1, 4) })).toThrow(InvariantError);
+    expect(() => hear({ kind: 'proposal', batch: batch(1, 4) })).toThrow(InvariantError);
     expect(learner.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
     history.truncate(zxid(1, 3));
     learner.onHistoryChanged(5000);
     expect(learner.nextDeadline()).toBe(6000);
-    expect(hear({ kind: 'proposal', proposal: proposal(1, 4) }, 5000)).toEqual([
-      { kind: 'append', proposal: proposal(1, 4) },
-    ]);
+    expect(hear({ kind: 'proposal', batch: batch(1, 4) }, 5000)).toEqual([{ kind: 'append', batch: batch(1, 4) }]);
   });
 
   it('has its history replaced before it reads on, and waits for a silent leader only as long as the snapshot arrives', () => {
@@ -235,11 +231,11 @@ describe('a learner that is brought to the history of its leader', () => {
 
   it('drops a proposal that it has already', () => {
     const { hear } = synchronizing();
-    expect(hear({ kind: 'proposal', proposal: proposal(1, 5) })).toEqual([]);
+    expect(hear({ kind: 'proposal', batch: batch(1, 5) })).toEqual([]);
   });
 
   it.each([
-    ['a proposal that leaves a gap', { kind: 'proposal', proposal: proposal(1, 8) }],
+    ['a proposal that leaves a gap', { kind: 'proposal', batch: batch(1, 8) }],
     ['a commit of what was not proposed', { kind: 'commit', zxid: zxid(1, 8) }],
     ['NEWLEADER of another epoch', { ...NEW_LEADER, epoch: toEpoch(3) }],
     ['UPTODATE before NEWLEADER', { kind: 'upToDate' }],
@@ -256,15 +252,13 @@ describe('a learner that is brought to the history of its leader', () => {
 describe('a follower', () => {
   it('acknowledges a proposal when it is durable, and not before', () => {
     const { hear, synced } = serving();
-    expect(hear({ kind: 'proposal', proposal: proposal(2, 1) })).toEqual([
-      { kind: 'append', proposal: proposal(2, 1) },
-    ]);
+    expect(hear({ kind: 'proposal', batch: batch(2, 1) })).toEqual([{ kind: 'append', batch: batch(2, 1) }]);
     expect(saidOn(synced(2, 1), LEADER)).toEqual([{ kind: 'ack', zxid: zxid(2, 1) }]);
   });
 
   it('acknowledges each proposal that one sync has made durable, once', () => {
     const { hear, synced } = serving();
-    for (const counter of [1, 2, 3]) hear({ kind: 'proposal', proposal: proposal(2, counter) });
+    for (const counter of [1, 2, 3]) hear({ kind: 'proposal', batch: batch(2, counter) });
     expect(saidOn(synced(2, 2), LEADER)).toEqual([
       { kind: 'ack', zxid: zxid(2, 1) },
       { kind: 'ack', zxid: zxid(2, 2) },
@@ -274,8 +268,8 @@ describe('a follower', () => {
 
   it('delivers what is committed, also before its own log has it durably', () => {
     const { hear } = serving();
-    hear({ kind: 'proposal', proposal: proposal(2, 1) });
-    expect(hear({ kind: 'commit', zxid: zxid(2, 1) })).toEqual([{ kind: 'deliver', proposal: proposal(2, 1) }]);
+    hear({ kind: 'proposal', batch: batch(2, 1) });
+    expect(hear({ kind: 'commit', zxid: zxid(2, 1) })).toEqual([{ kind: 'deliver', batch: batch(2, 1) }]);
   });
 
   it('answers pings with what its clients did, and hands on the answers of its leader', () => {
@@ -303,10 +297,35 @@ describe('a follower', () => {
 describe('an observer', () => {
   it('logs and delivers what it is informed of, and acknowledges none of it', () => {
     const { hear, synced } = serving({ isVoter: false });
-    expect(hear({ kind: 'inform', proposal: proposal(2, 1) })).toEqual([
-      { kind: 'append', proposal: proposal(2, 1) },
-      { kind: 'deliver', proposal: proposal(2, 1) },
+    expect(hear({ kind: 'inform', batch: batch(2, 1) })).toEqual([
+      { kind: 'append', batch: batch(2, 1) },
+      { kind: 'deliver', batch: batch(2, 1) },
     ]);
     expect(synced(2, 1)).toEqual([]);
+  });
+});
+
+describe('a follower with a batch', () => {
+  it('appends the new part, acknowledges the durable part, and delivers the committed part', () => {
+    const { hear, synced } = serving();
+    hear({ kind: 'proposal', batch: batch(2, 1) });
+    synced(2, 1);
+    expect(hear({ kind: 'proposal', batch: batch(2, 1, 6) })).toEqual([{ kind: 'append', batch: batch(2, 2, 6) }]);
+    expect(saidOn(synced(2, 3), LEADER)).toEqual([{ kind: 'ack', zxid: zxid(2, 3), count: 2 }]);
+    expect(hear({ kind: 'commit', zxid: zxid(2, 4) }).at(-1)).toEqual({ kind: 'deliver', batch: batch(2, 2, 4) });
+    expect(saidOn(synced(2, 6), LEADER)).toEqual([
+      { kind: 'ack', zxid: zxid(2, 4) },
+      { kind: 'ack', zxid: zxid(2, 6), count: 2 },
+    ]);
+  });
+
+  it.each([2, 4])('keeps only the %i transactions of it that the next leader has', (kept) => {
+    const { learner, hear, history } = serving();
+    hear({ kind: 'proposal', batch: batch(2, 1, 6) });
+    hear({ kind: 'commit', zxid: zxid(2, 2) });
+    expect(kindsOf(learner.onLinkClosed(link(LEADER), 0))).toEqual(['abandoned']);
+    history.truncate(zxid(2, kept));
+    expect([...history.pending]).toEqual([]);
+    expect(history.deliveredSince(zxid(2, 1))?.flatMap((each) => [...each])).toEqual([...batch(2, 2, kept)]);
   });
 });

@@ -2,12 +2,13 @@ import { type Epoch, epochOf, makeZxid, type ServerId, toHex, type Zxid } from '
 import { assert } from '../invariant.ts';
 import { isReconfigured, type Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
+import type { Batch } from './batch.ts';
 import { type EpochKind, type LinkId, type Output, send, type ZabState } from './contract.ts';
 import type { History } from './history.ts';
 import type { Epochs, ZabTiming } from './leader.ts';
 import { LearnerLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
-import type { Proposal } from './proposal.ts';
+import { runOf } from './packet-runs.ts';
 
 export interface LearnerOptions {
   readonly self: ServerId;
@@ -219,11 +220,11 @@ export class Learner {
       case 'upToDate':
         return this.#onUpToDate();
       case 'proposal':
-        return this.#onProposal(message.proposal);
+        return this.#onProposal(message.batch);
       case 'commit':
         return this.#onCommit(message.zxid, message.designated);
       case 'inform':
-        return [...this.#onProposal(message.proposal), ...this.#onCommit(message.proposal.zxid, message.designated)];
+        return [...this.#onProposal(message.batch), ...this.#onCommit(message.batch.last, message.designated)];
       case 'revalidated':
         return [{ kind: 'revalidated', sessionId: message.sessionId, isValid: message.isValid }];
       case 'secret':
@@ -317,17 +318,18 @@ export class Learner {
     }
   }
 
-  #onProposal(proposal: Proposal): Output[] {
-    const { zxid } = proposal;
+  #onProposal(received: Batch): Output[] {
     const last = this.#history.lastLogged;
     // A proposal may arrive twice: with the history, and in broadcast.
-    if (zxid <= last) return [];
+    const batch = received.after(last);
+    if (batch === undefined) return [];
+    const zxid = batch.first;
     if (epochOf(zxid) === epochOf(last) && zxid !== last + 1n) {
       return this.#abandon(`proposal ${toHex(zxid)} does not follow ${toHex(last)}`);
     }
-    this.#membership.onLogged(proposal.bytes);
-    this.#history.append(proposal);
-    return [{ kind: 'append', proposal }];
+    this.#membership.onLogged(batch);
+    this.#history.append(batch);
+    return [{ kind: 'append', batch }];
   }
 
   #onCommit(zxid: Zxid, designated: ServerId | undefined): Output[] {
@@ -378,16 +380,16 @@ export class Learner {
 
   #deliver(): Output[] {
     if (this.#phase.kind !== 'broadcast') return [];
-    return this.#history.deliverUpTo(this.#committed).map((proposal) => ({ kind: 'deliver', proposal }));
+    return this.#history.deliverUpTo(this.#committed).map((batch) => ({ kind: 'deliver', batch }));
   }
 
   /** Acknowledges each durable proposal separately, as an Apache ZooKeeper leader expects. */
   #acknowledge(): Output[] {
     if (!this.#isVoter || (this.#phase.kind !== 'acknowledged' && this.#phase.kind !== 'broadcast')) return [];
     const outputs: Output[] = [];
-    for (const zxid of this.#history.logged(this.#acked, this.#history.lastSynced)) {
-      this.#acked = zxid;
-      outputs.push(this.#send({ kind: 'ack', zxid }));
+    for (const batch of this.#history.logged(this.#acked, this.#history.lastSynced)) {
+      this.#acked = batch.last;
+      outputs.push(this.#send({ kind: 'ack', ...runOf(batch) }));
     }
     return outputs;
   }

@@ -11,7 +11,12 @@ import {
   toZxid,
 } from 'zookeeper-protocol-ts';
 import { type QuorumMessage, type Sender, toMessage, toPacket, writeMessage } from './messages.ts';
-import { proposal, server, zxid } from './zab.fixture.ts';
+import { batch, server, zxid } from './zab.fixture.ts';
+
+expect.addEqualityTesters([
+  (a, b) =>
+    a instanceof JuteReader && b instanceof JuteReader ? a.peekRemaining().equals(b.peekRemaining()) : undefined,
+]);
 
 const hexOf = (message: QuorumMessage): string => {
   const writer = new JuteWriter();
@@ -63,13 +68,8 @@ const CASES: [string, Sender, QuorumMessage, string][] = [
     `0000000a00000002000000000000000176${NULL}`,
   ],
   ['UPTODATE', 'leader', { kind: 'upToDate' }, `0000000cffffffffffffffff${NULL}${NULL}`],
-  [
-    'PROPOSAL',
-    'leader',
-    { kind: 'proposal', proposal: proposal(2, 1) },
-    `00000002000000020000000100000003322f31${NULL}`,
-  ],
-  ['INFORM', 'leader', { kind: 'inform', proposal: proposal(2, 1) }, `00000008000000020000000100000003322f31${NULL}`],
+  ['PROPOSAL', 'leader', { kind: 'proposal', batch: batch(2, 1) }, `00000002000000020000000100000003322f31${NULL}`],
+  ['INFORM', 'leader', { kind: 'inform', batch: batch(2, 1) }, `00000008000000020000000100000003322f31${NULL}`],
   ['ACK', 'learner', { kind: 'ack', zxid: zxid(2, 1) }, `000000030000000200000001${NULL}${NULL}`],
   ['COMMIT', 'leader', { kind: 'commit', zxid: zxid(2, 1) }, `000000040000000200000001${NULL}${NULL}`],
   ['PING', 'leader', { kind: 'ping', zxid: zxid(2, 1) }, `000000050000000200000001${NULL}${NULL}`],
@@ -102,7 +102,9 @@ const CASES: [string, Sender, QuorumMessage, string][] = [
     'learner',
     {
       kind: 'request',
-      request: { sessionId: toSessionId(7n), cxid: toXid(1), type: 1, body: Buffer.from('b'), identities: [] },
+      requests: [
+        { sessionId: toSessionId(7n), cxid: toXid(1), type: 1, body: new JuteReader(Buffer.from('b')), identities: [] },
+      ],
     },
     '00000001ffffffffffffffff000000110000000000000007000000010000000162' + '00000000',
   ],
@@ -111,10 +113,12 @@ const CASES: [string, Sender, QuorumMessage, string][] = [
     'learner',
     {
       kind: 'request',
-      request: {
-        ...{ sessionId: toSessionId(7n), cxid: toXid(1), type: 1, body: Buffer.alloc(0) },
-        identities: [{ scheme: 'ip', id: '::1' }],
-      },
+      requests: [
+        {
+          ...{ sessionId: toSessionId(7n), cxid: toXid(1), type: 1, body: new JuteReader(Buffer.alloc(0)) },
+          identities: [{ scheme: 'ip', id: '::1' }],
+        },
+      ],
     },
     '00000001ffffffffffffffff0000001000000000000000070000000100000001' + '00000001' + '000000026970' + '000000033a3a31',
   ],
@@ -145,7 +149,7 @@ describe('a message between leader and learner', () => {
     const data = Buffer.from('0000000000000003aabb', 'hex');
     expect(toMessage(packet(QuorumPacketType.COMMITANDACTIVATE, data.subarray(0, 8)), 'leader').kind).toBe('commit');
     expect(toMessage(packet(QuorumPacketType.INFORMANDACTIVATE, data), 'leader')).toMatchObject({
-      ...{ kind: 'inform', proposal: { bytes: Buffer.from('aabb', 'hex') } },
+      ...{ kind: 'inform', batch: expect.toSatisfy(([{ bytes }]) => bytes.toString('hex') === 'aabb') },
     });
   });
 

@@ -2,7 +2,6 @@ import {
   type Epoch,
   epochOf,
   type Id,
-  identity,
   JuteReader,
   JuteWriter,
   LEARNER_PROTOCOL_VERSION,
@@ -19,12 +18,14 @@ import {
   toSessionId,
   toXid,
   toZxid,
-  type Xid,
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { assertNever } from '../invariant.ts';
-import type { Proposal } from './proposal.ts';
+import { assert, assertNever } from '../invariant.ts';
+import { Batch } from './batch.ts';
+import { type ForwardedRequest, writeBatch, writeRequests, writeZxids, type ZxidRun } from './packet-runs.ts';
+
+export type { ForwardedRequest };
 
 /**
  * The messages between leader and learners. This file maps them to quorum packets (`LearnerHandler.packetToString`,
@@ -59,18 +60,18 @@ export type QuorumMessage =
   | { readonly kind: 'newLeader'; readonly epoch: Epoch; readonly configuration: string }
   /** A quorum has that history, so the learner may serve clients. */
   | { readonly kind: 'upToDate' }
-  | { readonly kind: 'proposal'; readonly proposal: Proposal }
+  | { readonly kind: 'proposal'; readonly batch: Batch }
   /** All proposals up to `zxid` are durable. The last of several acks can replace the others. */
-  | { readonly kind: 'ack'; readonly zxid: Zxid }
+  | ({ readonly kind: 'ack' } & ZxidRun)
   /** All proposals up to `zxid` are committed. */
-  | { readonly kind: 'commit'; readonly zxid: Zxid; readonly designated?: Designated }
+  | ({ readonly kind: 'commit'; readonly designated?: Designated } & ZxidRun)
   /** Proposal and commit in one message, for observers. */
-  | { readonly kind: 'inform'; readonly proposal: Proposal; readonly designated?: Designated }
+  | { readonly kind: 'inform'; readonly batch: Batch; readonly designated?: Designated }
   /** Every learner echoes `zxid` and does nothing else with it. Our leader puts the number of the round there. */
   | { readonly kind: 'ping'; readonly zxid: Zxid; readonly grant?: LeaseGrant }
   /** The answer to a ping: the sessions that were active since the last one, with their timeouts. */
   | { readonly kind: 'pong'; readonly zxid: Zxid; readonly touched: readonly TouchedSession[] }
-  | { readonly kind: 'request'; readonly request: ForwardedRequest }
+  | { readonly kind: 'request'; readonly requests: readonly ForwardedRequest[] }
   | { readonly kind: 'revalidate'; readonly sessionId: SessionId; readonly timeoutMs: number }
   | { readonly kind: 'revalidated'; readonly sessionId: SessionId; readonly isValid: boolean }
   /** The answer to a forwarded sync. */
@@ -96,7 +97,7 @@ export interface RelayMessage {
  */
 export type AnnouncedVersion = string | undefined;
 
-/** Only in the commit of a reconfiguration (COMMITANDACTIVATE, INFORMANDACTIVATE): the server that leads next. */
+/** Only if the last transaction is a reconfiguration (COMMITANDACTIVATE, INFORMANDACTIVATE): the next leader. */
 type Designated = ServerId | undefined;
 
 /** The learner's lease ends `ms` after it answered the ping of this round. In the data of a PING: two longs. */
@@ -129,17 +130,6 @@ export interface TouchedSession {
 
 /** In a message: id and timeout. */
 export const TOUCHED_SESSION_BYTES = 12;
-
-/** A client's request that only the leader can order. */
-export interface ForwardedRequest {
-  readonly sessionId: SessionId;
-  readonly cxid: Xid;
-  /** An operation code, as the client sent it. */
-  readonly type: number;
-  readonly body: Uint8Array;
-  /** The client's authenticated identities. */
-  readonly identities: readonly Id[];
-}
 
 /** The sender of a packet. Some packet types mean different things in each direction. */
 export type Sender = 'leader' | 'learner';
@@ -189,13 +179,13 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     case QuorumPacketType.UPTODATE:
       return { kind: 'upToDate' };
     case QuorumPacketType.PROPOSAL:
-      return { kind: 'proposal', proposal: { zxid, bytes: required(data, 'proposal') } };
+      return { kind: 'proposal', batch: Batch.of({ zxid, bytes: required(data, 'proposal') }) };
     case QuorumPacketType.INFORM:
-      return { kind: 'inform', proposal: { zxid, bytes: required(data, 'inform') } };
+      return { kind: 'inform', batch: Batch.of({ zxid, bytes: required(data, 'inform') }) };
     case QuorumPacketType.INFORMANDACTIVATE: {
       const reader = contents(data, 'inform');
       const designated = toServerId(reader.readLongAsNumber());
-      return { kind: 'inform', proposal: { zxid, bytes: reader.readRemaining() }, designated };
+      return { kind: 'inform', batch: Batch.of({ zxid, bytes: reader.readRemaining() }), designated };
     }
     case QuorumPacketType.ACK:
       return { kind: 'ack', zxid };
@@ -206,7 +196,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     case QuorumPacketType.PING:
       return sender === 'leader' ? readPing(zxid, data) : { kind: 'pong', zxid, touched: readTouched(data) };
     case QuorumPacketType.REQUEST:
-      return { kind: 'request', request: readRequest(contents(data, 'request'), authinfo) };
+      return { kind: 'request', requests: [readRequest(contents(data, 'request'), authinfo)] };
     case QuorumPacketType.REVALIDATE: {
       const reader = contents(data, 'session');
       const sessionId = toSessionId(reader.readLong());
@@ -224,6 +214,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
   }
 }
 
+/** The message must cover a single transaction or request. {@link writeMessage} takes any. */
 export function toPacket(message: QuorumMessage): QuorumPacket {
   switch (message.kind) {
     case 'learnerInfo': {
@@ -267,26 +258,19 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
     case 'upToDate':
       return packet(QuorumPacketType.UPTODATE, NO_ZXID);
     case 'proposal':
-      return packet(QuorumPacketType.PROPOSAL, message.proposal.zxid, message.proposal.bytes);
-    case 'inform': {
-      const { proposal, designated } = message;
-      if (designated === undefined) return packet(QuorumPacketType.INFORM, proposal.zxid, proposal.bytes);
-      return packet(QuorumPacketType.INFORMANDACTIVATE, proposal.zxid, writeActivation(designated, proposal.bytes));
-    }
+    case 'inform':
     case 'ack':
-      return packet(QuorumPacketType.ACK, message.zxid);
     case 'commit':
-      if (message.designated === undefined) return packet(QuorumPacketType.COMMIT, message.zxid);
-      return packet(QuorumPacketType.COMMITANDACTIVATE, message.zxid, writeActivation(message.designated, EMPTY));
+    case 'request': {
+      const reader = new JuteReader(written((writer) => writeMessage(writer, message)));
+      const only = quorumPacket.read(reader);
+      assert(reader.remaining === 0, 'ZAB-5: a run of packets is not relayed as one');
+      return only;
+    }
     case 'ping':
       return packet(QuorumPacketType.PING, message.zxid, message.grant && writeGrant(message.grant));
     case 'pong':
       return packet(QuorumPacketType.PING, message.zxid, writeTouched(message.touched));
-    case 'request': {
-      const { request } = message;
-      const data = written((writer) => writeRequest(writer, request));
-      return { ...packet(QuorumPacketType.REQUEST, NO_ZXID, data), authinfo: request.identities };
-    }
     case 'revalidate':
       return packet(
         QuorumPacketType.REVALIDATE,
@@ -316,41 +300,45 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
   }
 }
 
-/** Writes a message as a packet. Per-transaction messages are encoded directly, without a packet object. */
+/** Writes a message as one packet, or as a run of packets. */
 export function writeMessage(writer: JuteWriter, message: QuorumMessage): void {
   switch (message.kind) {
     case 'proposal':
-      return writeBare(writer, QuorumPacketType.PROPOSAL, message.proposal.zxid, message.proposal.bytes);
+      return writeBatch(writer, QuorumPacketType.PROPOSAL, message.batch);
     case 'inform':
-      if (message.designated !== undefined) return quorumPacket.write(writer, toPacket(message));
-      return writeBare(writer, QuorumPacketType.INFORM, message.proposal.zxid, message.proposal.bytes);
+      return writeInform(writer, message.batch, message.designated);
     case 'ack':
-      return writeBare(writer, QuorumPacketType.ACK, message.zxid, null);
+      return writeZxids(writer, QuorumPacketType.ACK, message);
     case 'commit':
-      if (message.designated !== undefined) return quorumPacket.write(writer, toPacket(message));
-      return writeBare(writer, QuorumPacketType.COMMIT, message.zxid, null);
-    case 'request': {
-      writer.writeInt(QuorumPacketType.REQUEST);
-      writer.writeLong(NO_ZXID);
-      const data = writer.startFrame();
-      writeRequest(writer, message.request);
-      writer.endFrame(data);
-      return writer.writeVector(message.request.identities, identity.write);
-    }
+      return writeCommit(writer, message, message.designated);
+    case 'request':
+      return writeRequests(writer, message.requests);
     default:
       return quorumPacket.write(writer, toPacket(message));
   }
 }
 
-/** A packet without identities. */
-function writeBare(writer: JuteWriter, type: QuorumPacketType, zxid: Zxid, data: Uint8Array | null): void {
-  writer.writeInt(type);
-  writer.writeLong(zxid);
-  writer.writeBuffer(data);
-  writer.writeVector(null, nothing);
+/** The number of packets that {@link writeMessage} writes. */
+export function packetsOf(message: QuorumMessage): number {
+  if ('batch' in message) return message.batch.count;
+  if (message.kind === 'request') return message.requests.length;
+  return 'count' in message ? (message.count ?? 1) : 1;
 }
 
-const nothing = (): void => undefined;
+function writeInform(writer: JuteWriter, batch: Batch, designated: Designated): void {
+  if (designated === undefined) return writeBatch(writer, QuorumPacketType.INFORM, batch);
+  for (const { zxid, bytes } of batch) {
+    if (zxid < batch.last) quorumPacket.write(writer, packet(QuorumPacketType.INFORM, zxid, bytes));
+    else
+      quorumPacket.write(writer, packet(QuorumPacketType.INFORMANDACTIVATE, zxid, writeActivation(designated, bytes)));
+  }
+}
+
+function writeCommit(writer: JuteWriter, { zxid, count = 1 }: ZxidRun, designated: Designated): void {
+  if (designated === undefined) return writeZxids(writer, QuorumPacketType.COMMIT, { zxid, count });
+  writeZxids(writer, QuorumPacketType.COMMIT, { zxid: toZxid(zxid - 1n), count: count - 1 });
+  quorumPacket.write(writer, packet(QuorumPacketType.COMMITANDACTIVATE, zxid, writeActivation(designated, EMPTY)));
+}
 
 const packet = (type: QuorumPacketType, zxid: Zxid, data: Uint8Array | null = null): QuorumPacket => ({
   type,
@@ -427,14 +415,7 @@ function readRequest(reader: JuteReader, authinfo: readonly Id[] | null): Forwar
   const sessionId = toSessionId(reader.readLong());
   const cxid = toXid(reader.readInt());
   const type = reader.readInt();
-  return { sessionId, cxid, type, body: reader.readRemaining(), identities: authinfo ?? [] };
-}
-
-function writeRequest(writer: JuteWriter, { sessionId, cxid, type, body }: ForwardedRequest): void {
-  writer.writeLong(sessionId);
-  writer.writeInt(cxid);
-  writer.writeInt(type);
-  writer.writeRaw(body);
+  return { sessionId, cxid, type, body: reader, identities: authinfo ?? [] };
 }
 
 function readTouched(data: Uint8Array | null): TouchedSession[] {

@@ -1,5 +1,6 @@
 import { makeZxid, type ServerId, toEpoch, toServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { Ensemble, type Member } from '../ensemble.ts';
+import { Batch } from './batch.ts';
 import type { LinkId, Output } from './contract.ts';
 import type { QuorumMessage } from './messages.ts';
 import type { Proposal } from './proposal.ts';
@@ -14,6 +15,12 @@ export const proposal = (epoch: number, counter: number): Proposal => ({
   zxid: zxid(epoch, counter),
   bytes: Buffer.from(`${epoch}/${counter}`),
 });
+
+/** The proposals from `first` to `last` as one batch. */
+export function batch(epoch: number, first: number, last = first): Batch {
+  const packets = Array.from({ length: last - first + 1 }, (_, i) => Batch.of(proposal(epoch, first + i)).bytes);
+  return new Batch(Buffer.concat(packets), packets.length);
+}
 
 /** Voters 1 to `voters`, and observers behind them. */
 export function ensembleOf(voters: number, observers = 0): Ensemble {

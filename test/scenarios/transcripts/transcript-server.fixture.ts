@@ -11,10 +11,11 @@ import type { Ensemble } from '../../../server/src/ensemble.ts';
 import { InvariantError } from '../../../server/src/invariant.ts';
 import { Membership } from '../../../server/src/membership.ts';
 import { type Input, type Output, QuorumPeer, type Role } from '../../../server/src/quorum-peer.ts';
+import { Batch } from '../../../server/src/zab/batch.ts';
 import type { EpochKind, LinkId } from '../../../server/src/zab/contract.ts';
 import type { ForwardedRequest, QuorumMessage, TouchedSession } from '../../../server/src/zab/messages.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
-import { messageText, proposalText, requestText, voteText, wordsOf, zxidText } from './transcript-words.fixture.ts';
+import { batchText, messageText, requestText, voteText, wordsOf, zxidText } from './transcript-words.fixture.ts';
 
 export const TIMING = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 
@@ -190,7 +191,7 @@ export class TranscriptServer {
 
   /** A client's request, as the server's own pipeline orders it. */
   propose(words: string): void {
-    this.step({ kind: 'propose', proposal: { zxid: this.peer.nextZxid, bytes: Buffer.from(words) } });
+    this.step({ kind: 'propose', batch: Batch.of({ zxid: this.peer.nextZxid, bytes: Buffer.from(words) }) });
   }
 
   sync(link?: LinkId): void {
@@ -305,7 +306,7 @@ export class TranscriptServer {
   #sendLog({ link, after, upTo }: Extract<Feed, { readonly kind: 'sendLog' }>): void {
     for (const proposal of this.#log.slice(0, this.#synced)) {
       if (proposal.zxid <= after || proposal.zxid > upTo) continue;
-      this.#send(link, { kind: 'proposal', proposal });
+      this.#send(link, { kind: 'proposal', batch: Batch.of(proposal) });
       this.#send(link, { kind: 'commit', zxid: proposal.zxid });
     }
   }
@@ -340,11 +341,11 @@ export class TranscriptServer {
       case 'close':
         return this.hangUp(output.link, output.reason);
       case 'append':
-        this.#log.push(output.proposal);
-        return this.#say(`appends ${proposalText(output.proposal)}`);
+        this.#log.push(...output.batch);
+        return this.#say(`appends ${batchText(output.batch)}`);
       case 'deliver':
-        this.#applied.push(output.proposal);
-        return this.#say(`delivers ${proposalText(output.proposal)}`);
+        this.#applied.push(...output.batch);
+        return this.#say(`delivers ${batchText(output.batch)}`);
       case 'saveEpoch':
         this.#saves.push({ which: output.which, epoch: output.epoch });
         return this.#say(`saves ${output.which} epoch ${output.epoch}`);
@@ -367,7 +368,8 @@ export class TranscriptServer {
       case 'pong':
         return this.#send(output.link, { kind: 'pong', zxid: output.zxid, touched: this.touched.splice(0) });
       case 'ask':
-        return this.#onAsked(output.link, output.request);
+        for (const request of output.requests) this.#onAsked(output.link, request);
+        return;
       case 'syncCompleted':
         return this.#onSyncCompleted(output.id);
       case 'forwardedSyncCompleted':
@@ -397,7 +399,7 @@ export class TranscriptServer {
   #onAsked(link: LinkId, request: ForwardedRequest): void {
     this.#say(`is asked by ${this.#otherEnd(link)}: ${requestText(request)}`);
     if (request.type === OpCode.sync) this.sync(link);
-    else this.propose(wordsOf(request.body).slice(2, -1));
+    else this.propose(wordsOf(request.body.peekRemaining()).slice(2, -1));
   }
 
   #onSyncCompleted(id: number): void {

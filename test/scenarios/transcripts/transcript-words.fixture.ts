@@ -5,6 +5,7 @@
 import {
   counterOf,
   epochOf,
+  JuteReader,
   makeZxid,
   OpCode,
   type QuorumPacket,
@@ -16,6 +17,7 @@ import {
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import { NOTIFICATION_VERSION, type Notification } from '../../../server/src/election/notification.ts';
+import { Batch } from '../../../server/src/zab/batch.ts';
 import { type ForwardedRequest, type QuorumMessage, toPacket } from '../../../server/src/zab/messages.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
 
@@ -41,9 +43,10 @@ export const wordsOf = (bytes: Uint8Array): string =>
   bytes.length === 0 ? '' : ` "${Buffer.from(bytes).toString('utf8')}"`;
 
 export const proposalText = ({ zxid, bytes }: Proposal): string => `${zxidText(zxid)}${wordsOf(bytes)}`;
+export const batchText = (batch: Batch): string => [...batch].map(proposalText).join(', ');
 
 export const requestText = ({ sessionId, cxid, type, body }: ForwardedRequest): string =>
-  `session ${toHex(sessionId)}, xid ${cxid}, ${type === OpCode.sync ? 'sync' : `setData${wordsOf(body)}`}`;
+  `session ${toHex(sessionId)}, xid ${cxid}, ${type === OpCode.sync ? 'sync' : `setData${wordsOf(body.peekRemaining())}`}`;
 
 // --- votes ------------------------------------------------------------------------------------------------------------
 
@@ -85,7 +88,7 @@ export function messageText(message: QuorumMessage): string {
       return 'UPTODATE';
     case 'proposal':
     case 'inform':
-      return `${message.kind.toUpperCase()} ${proposalText(message.proposal)}`;
+      return `${message.kind.toUpperCase()} ${batchText(message.batch)}`;
     case 'ack':
     case 'commit':
     case 'ping':
@@ -99,7 +102,7 @@ export function messageText(message: QuorumMessage): string {
       return `PING ${zxidText(message.zxid)} answered${heard.join('')}`;
     }
     case 'request':
-      return `REQUEST ${requestText(message.request)}`;
+      return `REQUEST ${message.requests.map(requestText).join('; ')}`;
     case 'revalidate':
       return `REVALIDATE ${toHex(message.sessionId)} for ${message.timeoutMs} ms`;
     case 'revalidated':
@@ -137,8 +140,8 @@ const READINGS: readonly Reading[] = [
   [/^SNAP (\S+)$/, ([zxid = '']) => ({ kind: 'snap', zxid: toZxidOf(zxid) })],
   [/^NEWLEADER epoch (\d+)$/, ([epoch]) => ({ kind: 'newLeader', epoch: epochOfText(epoch), configuration: '' })],
   [/^UPTODATE$/, () => ({ kind: 'upToDate' })],
-  [/^PROPOSAL (\S+)(?: "(.*)")?$/, ([zxid, words]) => ({ kind: 'proposal', proposal: proposalOf(zxid, words) })],
-  [/^INFORM (\S+)(?: "(.*)")?$/, ([zxid, words]) => ({ kind: 'inform', proposal: proposalOf(zxid, words) })],
+  [/^PROPOSAL (\S+)(?: "(.*)")?$/, ([zxid, words]) => ({ kind: 'proposal', batch: Batch.of(proposalOf(zxid, words)) })],
+  [/^INFORM (\S+)(?: "(.*)")?$/, ([zxid, words]) => ({ kind: 'inform', batch: Batch.of(proposalOf(zxid, words)) })],
   [/^ACK (\S+)$/, ([zxid = '']) => ({ kind: 'ack', zxid: toZxidOf(zxid) })],
   [/^COMMIT (\S+)$/, ([zxid = '']) => ({ kind: 'commit', zxid: toZxidOf(zxid) })],
   [/^PING (\S+)$/, ([zxid = '']) => ({ kind: 'ping', zxid: toZxidOf(zxid) })],
@@ -147,10 +150,15 @@ const READINGS: readonly Reading[] = [
     /^REQUEST session (\S+), xid (\d+), (?:sync|setData "(.*)")$/,
     ([session, xid, words]) => ({
       kind: 'request',
-      request: {
-        ...{ sessionId: sessionOf(session), cxid: toXid(Number(xid)), identities: [] },
-        ...{ type: words === undefined ? OpCode.sync : OpCode.setData, body: Buffer.from(words ?? '') },
-      },
+      requests: [
+        {
+          ...{ sessionId: sessionOf(session), cxid: toXid(Number(xid)), identities: [] },
+          ...{
+            type: words === undefined ? OpCode.sync : OpCode.setData,
+            body: new JuteReader(Buffer.from(words ?? '')),
+          },
+        },
+      ],
     }),
   ],
   [

@@ -1,9 +1,10 @@
 /** Reads member lists from the places where servers keep them: messages, transactions and the tree. */
+
 import { JuteReader, OpCode, toZxid, txn as txnCodec } from 'zookeeper-protocol-ts';
 import { EnsembleLineError, EnsembleLines } from '../../config/ensemble-lines.ts';
 import type { Database } from '../../database.ts';
 import type { Ensemble } from '../../ensemble.ts';
-import { type EnsembleReader, isReconfigured, type Membership } from '../../membership.ts';
+import { type EnsembleReader, isReconfigured, type Membership, type Transactions } from '../../membership.ts';
 
 /** Parses what `Ensemble.text` writes. Returns undefined for a text that is no valid list. */
 export function parseEnsemble(text: string): Ensemble | undefined {
@@ -22,24 +23,27 @@ export function splitLine(line: string): [key: string, value: string] {
   return [key.trim(), value.join('=').trim()];
 }
 
-/** The list in a reconfiguration; undefined for any other transaction. */
-export function proposedText(txn: Uint8Array): string | undefined {
-  // The last byte of the type, which follows session, cxid, zxid and time. No other type ends in this byte.
-  if (txn[31] !== OpCode.reconfig) return undefined;
-  const { body } = txnCodec.read(new JuteReader(txn));
-  return body.type === OpCode.reconfig ? Buffer.from(body.data ?? []).toString() : undefined;
+/** The lists of the reconfigurations in a batch. */
+export function proposedTexts(batch: Transactions): string[] {
+  const texts: string[] = [];
+  batch.scan((start, end) => {
+    // The last byte of the type, which follows session, cxid, zxid and time. No other type ends in this byte.
+    if (end - start < 32 || batch.bytes[start + 31] !== OpCode.reconfig) return;
+    const { body } = txnCodec.read(new JuteReader(batch.bytes.subarray(start, end)));
+    if (body.type === OpCode.reconfig) texts.push(Buffer.from(body.data ?? []).toString());
+  });
+  return texts;
 }
 
 export const ENSEMBLE_READER: EnsembleReader = {
   ofText: parseEnsemble,
-  ofTxn(bytes) {
-    const text = proposedText(bytes);
-    if (text === undefined) return undefined;
-    const list = parseEnsemble(text);
-    // With its old list, this server would count false quorums.
-    if (list === undefined) throw new Error(`the leader proposes an unreadable member list: ${inOneLine(text)}`);
-    return list;
-  },
+  ofBatch: (batch) =>
+    proposedTexts(batch).map((text) => {
+      const list = parseEnsemble(text);
+      // With its old list, this server would count false quorums.
+      if (list === undefined) throw new Error(`the leader proposes an unreadable member list: ${inOneLine(text)}`);
+      return list;
+    }),
 };
 
 /** The last two reconfigurations of a recovered history, oldest first. */
