@@ -98,7 +98,12 @@ export class MeasuredEnsemble implements AsyncDisposable {
     }
     const ensemble = new MeasuredEnsemble(make, folder, members);
     for (const member of members) member.start();
-    await ensemble.untilServing();
+    try {
+      await ensemble.untilServing();
+    } catch (error) {
+      await ensemble[Symbol.asyncDispose]();
+      throw error;
+    }
     return ensemble;
   }
 

@@ -1,5 +1,5 @@
 /** What `rates.ts` compares: our recipes, `redlock` and `bullmq` on Redis, and the locks of `etcd3` on etcd. */
-import { connect } from 'zookeeper-client-ts';
+import { CreateMode, connect, hasCode, nameOf } from 'zookeeper-client-ts';
 import { DistributedQueue, InterProcessMutex, string } from 'zookeeper-recipes-ts';
 import { peer } from './clients.ts';
 
@@ -34,6 +34,70 @@ async function ours(port: number): Promise<System> {
         const queue = queueAt(name);
         queue.onMessage(onJob, { prefetch });
         return queue;
+      },
+    },
+  };
+}
+
+/** The recipes' requests without retries, ownership or error handling. This shows what server and machine take. */
+async function byHand(port: number): Promise<System> {
+  const client = await connect(`${host}:${port}`);
+  const zk = client.zookeeper;
+  const folders = new Set<string>();
+  const numberOf = (name: string) => Number(name.slice(-10));
+  const whenGone = (path: string) =>
+    new Promise((resolve, reject) => {
+      zk.getData(path, { watcher: resolve }).catch((error) => (hasCode(error, 'NO_NODE') ? resolve : reject)(error));
+    });
+  const ignore = () => undefined;
+
+  async function consume(name: string, inFlight: number, onJob: () => void): Promise<void> {
+    const pathsOf = (item: string) => ({ item: `/${name}/${item}`, lock: `/${name}-locks/${item}` });
+    const waiting = (await zk.getChildren(`/${name}`)).children.sort().map(pathsOf);
+    for (let done: typeof waiting = []; done.length + waiting.length > 0; ) {
+      const next = waiting.splice(0, inFlight);
+      await Promise.all([
+        zk.multi([
+          ...done.flatMap(({ item, lock }) => [lock, item].map((path) => ({ kind: 'delete', path }) as const)),
+          ...next.map(({ item }) => ({ kind: 'check', path: item }) as const),
+          ...next.map(({ lock }) => ({ kind: 'create', path: lock, mode: CreateMode.EPHEMERAL }) as const),
+        ]),
+        ...next.flatMap(({ item, lock }) => [zk.getData(lock, { watcher: ignore }), zk.getData(item).then(onJob)]),
+      ]);
+      done = next;
+    }
+  }
+
+  return {
+    async acquire(name) {
+      // The recipe's folders are containers, which the server deletes when they are empty.
+      const folder = `/hand-${name}`;
+      if (!folders.has(name)) await client.ensurePath(folder);
+      folders.add(name);
+      let [{ path }, { children }] = await Promise.all([
+        zk.create(`${folder}/_c_${crypto.randomUUID()}-lock-`, { mode: CreateMode.EPHEMERAL_SEQUENTIAL }),
+        zk.getChildren(folder),
+      ]);
+      for (;;) {
+        children.sort((a, b) => numberOf(a) - numberOf(b));
+        const ahead = children[children.indexOf(nameOf(path)) - 1];
+        if (ahead === undefined) {
+          const watching = zk.getData(path, { watcher: ignore });
+          return { release: () => Promise.all([watching, zk.delete(path)]) };
+        }
+        await whenGone(`${folder}/${ahead}`);
+        ({ children } = await zk.getChildren(folder));
+      }
+    },
+    queue: {
+      async fill(name, length) {
+        await Promise.all([zk.create(`/${name}`), zk.create(`/${name}-locks`)]);
+        const job = { mode: CreateMode.PERSISTENT_SEQUENTIAL, data: 'job' };
+        await Promise.all(Array.from({ length }, () => zk.create(`/${name}/queue-`, job)));
+      },
+      consume(name, inFlight, onJob) {
+        const done = consume(name, inFlight, onJob);
+        return { close: () => done };
       },
     },
   };
@@ -80,5 +144,5 @@ async function etcd(port: number): Promise<System> {
   };
 }
 
-export const SYSTEMS = { ours, Redis, etcd };
+export const SYSTEMS = { ours, 'by hand': byHand, Redis, etcd };
 export type SystemName = keyof typeof SYSTEMS;

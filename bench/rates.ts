@@ -14,8 +14,11 @@ import type { SystemName } from './rates-systems.ts';
 import { freePort, MeasuredServer } from './servers.ts';
 
 /** Rounds of locks take a fixed time. Rounds of jobs end with their backlog. */
-const ROUND_MS = 1_000;
-const WARM_UP_MS = 3_000;
+const ROUND_MS = 600;
+/** For locks, and again for jobs. Eight processes share the cores, and each compiles its own code. */
+const WARM_UP_MS = 15_000;
+const PROCESSES = 8;
+const WORKERS = 4;
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 
 interface Measure {
@@ -29,66 +32,105 @@ interface Measure {
 const MEASURES: readonly Measure[] = [
   { title: 'one lock, taken and released', processes: 1, inFlight: 1 },
   { title: '100 locks at once', processes: 1, inFlight: 100 },
-  { title: '8 processes contending for one lock', processes: 8, inFlight: 1 },
-  { title: 'jobs consumed with default settings', processes: 1, inFlight: 1, jobs: 2_000 },
-  { title: 'jobs consumed, 50 in flight', processes: 1, inFlight: 50, jobs: 5_000 },
-  { title: 'jobs consumed by 4 workers, 50 in flight', processes: 4, inFlight: 50, jobs: 5_000 },
+  { title: '8 processes contending for one lock', processes: PROCESSES, inFlight: 1 },
+  { title: 'jobs consumed with default settings', processes: 1, inFlight: 1, jobs: 1_200 },
+  { title: 'jobs consumed, 50 in flight', processes: 1, inFlight: 50, jobs: 4_000 },
+  { title: 'jobs consumed by 4 workers, 50 in flight', processes: WORKERS, inFlight: 50, jobs: 4_000 },
 ];
+
+/** Processes that wait for one lock run so little code that the JIT compiler would need minutes. */
+const WARM_UP: Measure = { title: 'warm-up', processes: PROCESSES, inFlight: 20 };
 
 interface Server extends AsyncDisposable {
   readonly port: number;
   requestCount?(): Promise<number>;
 }
 
+type Round = Record<'rate' | 'cpuUs' | 'requests' | 'share', number>;
+
+const SYSTEMS = ['ours', 'by hand', 'Redis', 'etcd'] as const;
+
+/** etcd has no queue, and only our workers are measured for how they share. */
+const takesPart = (system: SystemName, { jobs, processes }: Measure): boolean =>
+  jobs === undefined || system === 'ours' || (system !== 'etcd' && processes === 1);
+
 export async function rates(rounds: number): Promise<void> {
   console.log(`Medians of ${rounds} rounds. Load average at the start: ${loadavg()[0]?.toFixed(1)}.\n`);
-  console.log(
-    `| measure | system | per second | client CPU, µs | requests | largest share, % |\n${'| --- '.repeat(6)}|`,
-  );
-  for (const system of ['ours', 'Redis', 'etcd'] as const) {
-    await using server = system === 'ours' ? await MeasuredServer.start('ours') : await startPeer(system);
+  const rows = MEASURES.filter(({ title }) => SELECTED.test(title)).map((measure) => ({
+    measure,
+    results: new Map<SystemName, Round[]>(),
+  }));
+  await using ours = await MeasuredServer.start('ours');
+  for (const system of SYSTEMS) {
+    const isPeer = system === 'Redis' || system === 'etcd';
+    await using peer = isPeer ? await startPeer(system) : undefined;
+    const server = isPeer ? peer : ours;
     if (server === undefined) continue;
-    for (const measure of MEASURES) {
-      if (!SELECTED.test(measure.title) || (system === 'etcd' && measure.jobs !== undefined)) continue;
-      console.log(
-        `| ${measure.title} | ${system} | ${(await figuresOf(measure, system, server, rounds)).join(' | ')} |`,
-      );
+    await using clients = await ClientProcesses.start(system, server.port, PROCESSES);
+    // Jobs run in an AsyncLocalStorage, which on Node 20 slows down all promises of the process.
+    await using workers = await ClientProcesses.start(system, server.port, WORKERS);
+    const ownRows = rows.filter(({ measure }) => takesPart(system, measure));
+    const ofJobs = ownRows.map(({ measure }) => measure).filter(({ jobs }) => jobs !== undefined);
+    if (ofJobs.length < ownRows.length) await warmUp([WARM_UP, WARM_UP, { ...WARM_UP, processes: 1 }], server, clients);
+    if (ofJobs.length > 0) await warmUp(ofJobs, server, workers);
+    // The measures alternate, so that a noisy moment spoils one round of each. The first round is a warm-up, too.
+    for (let round = 0; round <= rounds; round++) {
+      for (const { measure, results } of ownRows) {
+        const result = await runRound(measure, server, measure.jobs === undefined ? clients : workers);
+        if (round > 0) results.set(system, [...(results.get(system) ?? []), result]);
+      }
     }
   }
+  printTable(
+    ['per second', ...SYSTEMS, 'ours: client CPU, µs', 'requests', 'largest share, %'],
+    rows.map(({ measure, results }) => {
+      const of = (figure: keyof Round, system: SystemName = 'ours') =>
+        median(results.get(system)?.map((round) => round[figure]) ?? []);
+      const rates = SYSTEMS.map((system) => of('rate', system));
+      return [measure.title, ...rates, of('cpuUs'), of('requests').toFixed(1), of('share')];
+    }),
+  );
 }
 
-async function figuresOf(measure: Measure, system: SystemName, server: Server, rounds: number): Promise<string[]> {
-  const program = new URL('rates-process.js', import.meta.url);
-  const children = Array.from({ length: measure.processes }, () => fork(program, [system, `${server.port}`]));
-  const exits = children.map((child) => once(child, 'exit'));
-  const failure = Promise.race(exits).then(() => Promise.reject(new Error(`a client of ${system} has exited`)));
-  const results: Awaited<ReturnType<typeof runRound>>[] = [];
-  const runAll = async () => {
-    await Promise.all(children.map((child) => once(child, 'message')));
-    await runRound(measure, server, children, WARM_UP_MS);
-    while (results.length < rounds) results.push(await runRound(measure, server, children, ROUND_MS));
-  };
-  try {
-    await Promise.race([runAll(), failure]);
-  } finally {
-    for (const child of children) if (child.connected) child.disconnect();
-    await Promise.all(exits);
+export const median = (values: readonly number[]): number =>
+  values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
+
+/** Prints Markdown. Numbers are rounded. */
+export function printTable(titles: readonly string[], rows: readonly (string | number)[][]): void {
+  const toText = (cell: string | number) =>
+    Number.isNaN(cell) ? '–' : cell.toLocaleString('en', { maximumFractionDigits: 0 });
+  const lines = rows.map((row) => row.map(toText));
+  const widths = titles.map((_title, at) => Math.max(...[titles, ...lines].map((line) => line[at]?.length ?? 0)));
+  for (const line of [titles, widths.map((width) => '-'.repeat(width)), ...lines]) {
+    console.log(`| ${line.map((text, at) => text.padEnd(widths[at] ?? 0)).join(' | ')} |`);
   }
-  return (['rate', 'cpuUs', 'requests', 'share'] as const).map((figure) => {
-    const median = results.map((result) => result[figure]).sort((a, b) => a - b)[rounds >> 1];
-    return median ? median.toFixed(figure === 'requests' ? 1 : 0) : '–';
-  });
 }
 
-async function runRound({ inFlight, jobs }: Measure, server: Server, children: readonly ChildProcess[], ms: number) {
-  const name = crypto.randomUUID().slice(0, 8);
-  if (jobs !== undefined) await send(children.slice(0, 1), { kind: 'fill', name, count: jobs });
+async function warmUp(measures: readonly Measure[], server: Server, clients: ClientProcesses): Promise<void> {
+  for (const endsAt = performance.now() + WARM_UP_MS; performance.now() < endsAt; ) {
+    for (const measure of measures) await runRound(measure, server, clients);
+  }
+}
+
+async function runRound(measure: Measure, server: Server, clients: ClientProcesses): Promise<Round> {
+  const { processes, inFlight, jobs } = measure;
+  // Locks keep their paths, so that a round does not measure their creation.
+  const name = jobs === undefined ? 'lock' : crypto.randomUUID().slice(0, 8);
+  if (jobs !== undefined) await clients.send(1, { kind: 'fill', name, count: jobs });
   const before = (await server.requestCount?.()) ?? 0;
-  const reports = await (jobs === undefined
-    ? send(children, { kind: 'lock', name, inFlight, ms })
-    : drain(children, { kind: 'consume', name, inFlight }, jobs));
+  let reports = await clients.send(
+    processes,
+    jobs === undefined ? { kind: 'lock', name, inFlight, ms: ROUND_MS } : { kind: 'consume', name, inFlight },
+  );
   const sum = (field: keyof Report) => reports.reduce((total, report) => total + report[field], 0);
   const max = (field: keyof Report) => Math.max(...reports.map((report) => report[field]));
+  if (jobs !== undefined) {
+    while (sum('operations') < jobs) {
+      await sleep(100);
+      reports = await clients.send(processes, { kind: 'report' });
+    }
+    reports = await clients.send(processes, { kind: 'stop' });
+  }
   const operations = sum('operations');
   return {
     rate: (1000 * operations) / max('elapsedMs'),
@@ -98,22 +140,41 @@ async function runRound({ inFlight, jobs }: Measure, server: Server, children: r
   };
 }
 
-async function drain(children: readonly ChildProcess[], order: Order, jobs: number): Promise<Report[]> {
-  let reports = await send(children, order);
-  while (reports.reduce((done, { operations }) => done + operations, 0) < jobs) {
-    await sleep(100);
-    reports = await send(children, { kind: 'report' });
-  }
-  return send(children, { kind: 'stop' });
-}
+/** Processes of `rates-process.ts`, each with one connection. */
+export class ClientProcesses implements AsyncDisposable {
+  readonly #children: readonly ChildProcess[];
+  readonly #exits: readonly Promise<unknown>[];
+  readonly #failure: Promise<never>;
 
-const send = (children: readonly ChildProcess[], order: Order): Promise<Report[]> =>
-  Promise.all(
-    children.map(async (child) => {
-      child.send(order);
-      return (await once(child, 'message'))[0];
-    }),
-  );
+  private constructor(system: SystemName, port: number, length: number) {
+    const program = new URL('rates-process.js', import.meta.url);
+    this.#children = Array.from({ length }, () => fork(program, [system, `${port}`]));
+    this.#exits = this.#children.map((child) => once(child, 'exit'));
+    this.#failure = Promise.race(this.#exits).then(() => Promise.reject(new Error(`a client of ${system} has exited`)));
+  }
+
+  static async start(system: SystemName, port: number, count: number): Promise<ClientProcesses> {
+    const clients = new ClientProcesses(system, port, count);
+    await clients.#answersOf(clients.#children);
+    return clients;
+  }
+
+  /** Sends the order to the first `count` processes. */
+  send(count: number, order: Order): Promise<Report[]> {
+    const children = this.#children.slice(0, count);
+    for (const child of children) child.send(order);
+    return this.#answersOf(children);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#children) if (child.connected) child.disconnect();
+    await Promise.all(this.#exits);
+  }
+
+  #answersOf(children: readonly ChildProcess[]): Promise<Report[]> {
+    return Promise.race([Promise.all(children.map(async (child) => (await once(child, 'message'))[0])), this.#failure]);
+  }
+}
 
 /** Undefined, with a printed reason, if the peer is not installed. */
 async function startPeer(system: 'Redis' | 'etcd'): Promise<Server | undefined> {

@@ -19,7 +19,7 @@ import { bytes, DistributedQueue, InterProcessMutex, LeaderLatch, type Ownership
 import { MeasuredServer, makes } from './servers.ts';
 
 const jars = '/usr/share/java';
-const CLASS_PATH = [
+export const CURATOR_JARS = [
   'curator-recipes',
   'curator-framework',
   'curator-client',
@@ -28,9 +28,8 @@ const CLASS_PATH = [
   'guava',
   'slf4j-api',
   'slf4j-nop',
-]
-  .map((name) => `${jars}/${name}.jar`)
-  .join(':');
+].map((name) => `${jars}/${name}.jar`);
+const CLASS_PATH = CURATOR_JARS.join(':');
 const lockingQueue = fileURLToPath(new URL('../LockingQueue.java', import.meta.url));
 const slowLink = fileURLToPath(new URL('slow-link.js', import.meta.url));
 

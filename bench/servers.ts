@@ -9,9 +9,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-export type Make = 'ours' | 'Apache ZooKeeper';
+/** The baseline is another built checkout of ours, in the folder that BASELINE names. */
+export type Make = 'ours' | 'baseline' | 'Apache ZooKeeper';
 
 /** Where Debian's packages of Apache ZooKeeper put it; JAVA_CLASS_PATH names another place. */
 const classPath =
@@ -26,6 +28,7 @@ const classPath =
     .map((name) => `/usr/share/java/${name}.jar`)
     .join(':');
 const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
+const baselineCommand = join(process.env.BASELINE ?? '', 'server/bin/zkserver.js');
 /** Clock ticks per second in the kernel's CPU accounting. */
 const TICKS_PER_SECOND = 100;
 
@@ -40,10 +43,33 @@ export interface ServerUsage {
   readonly residentMb: number;
 }
 
-/** Runs a server on its zoo.cfg. */
-export const launch = (make: Make, zooCfg: string, { heapMax = '2g' } = {}): ChildProcess =>
-  make === 'ours'
-    ? spawn(process.execPath, [command, 'start-foreground', zooCfg], { stdio: 'ignore' })
+const running = new Set<ChildProcess>();
+process.on('exit', () => {
+  for (const child of running) child.kill('SIGKILL');
+});
+
+/** Runs a server on its zoo.cfg. It ends with this process at the latest. */
+export function launch(make: Make, zooCfg: string, { heapMax = '2g' } = {}): ChildProcess {
+  const child = spawnServer(make, zooCfg, heapMax);
+  running.add(child);
+  return child.once('exit', () => running.delete(child));
+}
+
+/** Waits up to 5 s until all servers are idle, so that one's snapshot or compiler doesn't slow another's turn. */
+export async function untilIdle(): Promise<void> {
+  const pids = [...running].flatMap(({ pid }) => pid ?? []);
+  for (let i = 0; i < 100; i++) {
+    const before = await cpuSecondsOf(pids);
+    await pause(50);
+    if ((await cpuSecondsOf(pids)) - before < 1.5 / TICKS_PER_SECOND) return;
+  }
+}
+
+const spawnServer = (make: Make, zooCfg: string, heapMax: string): ChildProcess =>
+  make !== 'Apache ZooKeeper'
+    ? spawn(process.execPath, [make === 'ours' ? command : baselineCommand, 'start-foreground', zooCfg], {
+        stdio: 'ignore',
+      })
     : spawn(
         'java',
         [`-Xmx${heapMax}`, '-Xms1g', '-cp', classPath, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', zooCfg],
@@ -94,10 +120,7 @@ export class MeasuredServer implements AsyncDisposable {
     await writeFile(file, lines.join(''));
     const startedAt = performance.now();
     const child = launch(make, file);
-    while (!(await ask(port, 'srvr'))?.includes('Mode: standalone')) {
-      if (child.exitCode !== null) throw new Error(`${make} exited with ${child.exitCode}`);
-      await new Promise((resolve) => setTimeout(resolve, 1));
-    }
+    await untilServing(child, port, make);
     return new MeasuredServer(make, port, performance.now() - startedAt, child, home);
   }
 
@@ -153,6 +176,21 @@ export class MeasuredServer implements AsyncDisposable {
   }
 }
 
+/** Apache ZooKeeper may never answer a connection that arrives while it starts, so attempts overlap. */
+async function untilServing(child: ChildProcess, port: number, make: Make): Promise<void> {
+  const deadline = performance.now() + 120_000;
+  let serves = false;
+  while (!serves) {
+    if (performance.now() > deadline) child.kill('SIGKILL');
+    if (!running.has(child)) throw new Error(`${make} did not start: ${child.exitCode ?? child.signalCode}`);
+    await pause(4);
+    const attempt = ask(port, 'srvr').then((answer) => {
+      serves ||= answer?.includes('Mode: standalone') === true;
+    });
+    await Promise.race([attempt, pause(100)]);
+  }
+}
+
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -174,4 +212,8 @@ export function ask(port: number, word: string): Promise<string | undefined> {
     socket.on('error', () => resolve(undefined));
     socket.on('end', () => resolve(answer));
   });
+}
+
+export async function cpuSecondsOf(pids: readonly number[]): Promise<number> {
+  return (await Promise.all(pids.map(usageOf))).reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
 }

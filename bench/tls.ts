@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { prepare, runLoad } from './load.ts';
+import { TIME_SCALE } from './machine.ts';
 import { freePort, type Make, MeasuredServer } from './servers.ts';
 
 /** Java compiles its TLS code while it runs. */
-const WARM_UP_SECONDS = 25;
-const ROUND_SECONDS = 4;
+const WARM_UP_SECONDS = 25 * TIME_SCALE;
+const ROUND_SECONDS = 4 * TIME_SCALE;
 
 export async function* measureTlsReads(
   make: Make,
@@ -39,7 +40,7 @@ export async function* measureTlsReads(
       window: 20,
       operation: 'get',
       seconds: ROUND_SECONDS,
-      warmUpSeconds: round === 0 ? WARM_UP_SECONDS : 1,
+      warmUpSeconds: round === 0 ? WARM_UP_SECONDS : TIME_SCALE,
     });
     yield { perSecond: operationsPerSecond, perCpuSecond: operationsPerCpuSecond };
   }
