@@ -54,6 +54,34 @@ describe('the mark of what is durable', () => {
     expect(readWith(disk, (bytes) => bytes.fill(0))).toBeUndefined();
   });
 
+  /** The file after one durable mark, which goes into the first slot. */
+  function fileOf(log: number, synced: number) {
+    const { mark, disk, completeAll } = makeMark();
+    mark.begin(zxid(log), zxid(synced), () => undefined);
+    completeAll();
+    return disk;
+  }
+
+  test('is the old one, the new one or none after a torn write, even if Adler-32 fits the mixture', () => {
+    const [before, after] = [
+      { log: 0x2_0000_0004n, zxid: 0x2_0000_000an },
+      { log: 0x3_0000_0002n, zxid: 0x3_0000_0001n },
+    ];
+    const [old, next] = [before, after].map(({ log, zxid }) => fileOf(Number(log), Number(zxid)));
+    const written = next.bytesOf(SYNCED_MARK_NAME);
+    for (let length = 0; length <= written.length; length++) {
+      const torn = readWith(old, (bytes) => bytes.set(written.subarray(0, length)));
+      expect([before, after, undefined], `${length} bytes`).toContainEqual(torn);
+    }
+  });
+
+  test("counts without a seal, or before another mark's seal, as an earlier version writes it", () => {
+    const unsealed = fileOf(5, 4).bytesOf(SYNCED_MARK_NAME).subarray(0, 32);
+    const disk = new MemoryDisk({ soon: (run) => run(), files: [[SYNCED_MARK_NAME, unsealed]] });
+    expect(readSyncedMark(disk)).toEqual({ log: 5n, zxid: 4n });
+    expect(readWith(fileOf(1, 0), (bytes) => bytes.set(unsealed))).toEqual({ log: 5n, zxid: 4n });
+  });
+
   test('is written one write at a time: what comes meanwhile is left out, and a new log waits', () => {
     const { mark, disk, complete, completeAll } = makeMark();
     mark.begin(zxid(1), zxid(0), () => undefined);

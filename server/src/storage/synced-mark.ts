@@ -1,13 +1,19 @@
 import { JuteWriter, toError, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { viewOf } from '../byte-range.ts';
 import { assert } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
+import { crc32 } from '../tree/crc32.ts';
 import { adler32 } from './adler32.ts';
 
 /**
  * The synced mark is a small file beside the logs that records how far they are durable. Apache ZooKeeper ignores it.
  *
  *     file = slot slot        512 bytes each, written in turn, so that a crash leaves one intact
- *     slot = "ZKSY", version int 1, log long, synced long, checksum long        Adler-32 of the preceding bytes
+ *     slot = "ZKSY", version int 1, log long, synced long, checksum long, seal        Adler-32 of the preceding bytes
+ *     seal = checksum int, crc int                                                    the same again, and their CRC-32
+ *
+ * Adler-32 is weak for so few bytes: a slot that is half old and half new may have the old checksum. The seal reveals
+ * that. Earlier versions neither read nor write it, so it counts only if it repeats its slot's checksum.
  *
  * `log` is the first zxid of the log file being written, `synced` the last transaction that was durable when the mark
  * was made. The slot with the later position counts.
@@ -32,6 +38,7 @@ const VERSION = 1;
 const SLOT_BYTES = 512;
 const MARK_BYTES = 32;
 const CHECKED_BYTES = 24;
+const SEAL_BYTES = 8;
 
 /** Reads the mark of a folder. Undefined if it is missing or unreadable. */
 export function readSyncedMark(disk: Disk): Synced | undefined {
@@ -48,11 +55,14 @@ export function readSyncedMark(disk: Disk): Synced | undefined {
 }
 
 function readSlot(file: DiskFile, slot: number): Synced | undefined {
-  const bytes = file.readAt(slot * SLOT_BYTES, MARK_BYTES);
+  const bytes = file.readAt(slot * SLOT_BYTES, MARK_BYTES + SEAL_BYTES);
   if (bytes.length < MARK_BYTES) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   if (view.getInt32(0) !== MAGIC || view.getInt32(4) !== VERSION) return undefined;
-  if (view.getBigInt64(CHECKED_BYTES) !== BigInt(adler32(bytes.subarray(0, CHECKED_BYTES)))) return undefined;
+  const checksum = adler32(bytes.subarray(0, CHECKED_BYTES));
+  if (view.getBigInt64(CHECKED_BYTES) !== BigInt(checksum)) return undefined;
+  const isSealed = bytes.length === MARK_BYTES + SEAL_BYTES && view.getUint32(MARK_BYTES) === checksum;
+  if (isSealed && view.getInt32(MARK_BYTES + 4) !== crc32(view, 0, CHECKED_BYTES)) return undefined;
   return { log: toZxid(view.getBigInt64(8)), zxid: toZxid(view.getBigInt64(16)) };
 }
 
@@ -130,7 +140,10 @@ export class SyncedMark {
     this.#writer.writeLong(synced);
     const marked = this.#writer.take();
     this.#writer.writeRaw(marked);
-    this.#writer.writeLongFromNumber(adler32(marked));
+    const checksum = adler32(marked);
+    this.#writer.writeLongFromNumber(checksum);
+    this.#writer.writeInt(checksum);
+    this.#writer.writeInt(crc32(viewOf(marked), 0, CHECKED_BYTES));
     this.#writing = true;
     const offset = this.#slot * SLOT_BYTES;
     this.#slot = 1 - this.#slot;
