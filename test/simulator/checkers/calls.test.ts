@@ -142,6 +142,13 @@ describe('calls', () => {
     expect(checking(txnsOf(opened, [2, created('/a', 1)], [1, set('/a', 1)]), [])).toThrow('B6');
   });
 
+  it('B6: only a refused multi may come late', () => {
+    const late = (part: TxnBody) =>
+      checking(txnsOf(opened, [2, created('/a', 1)], [1, { type: OpCode.multi, txns: [part] }]), []);
+    expect(late({ type: OpCode.error, err: ErrorCode.SESSION_EXPIRED })).not.toThrow();
+    expect(late(set('/a', 1))).toThrow('B6');
+  });
+
   it('B8: a multi is there as a whole', () => {
     const failed: TxnBody = { type: OpCode.multi, txns: [{ type: OpCode.error, err: ErrorCode.NO_NODE }] };
     const multi: Request = { kind: 'multi', paths: ['/a', '/b'], data: '' };

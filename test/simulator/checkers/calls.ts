@@ -76,7 +76,9 @@ export class CallChecker {
         throw new Error(`B4: ${toHex(other.header.zxid)} and ${toHex(zxid)} are the same request ${key}`);
       this.#written.set(key, txn);
       // A late request from the session's previous server is refused, but still gets an error transaction.
-      if (txn.body.type === OpCode.error) continue;
+      // After the session's end, a refused multi is a multi of errors.
+      const parts = txn.body.type === OpCode.multi ? txn.body.txns : [txn.body];
+      if (parts.some((part) => part.type === OpCode.error)) continue;
       if (cxid < (lastXid.get(sessionId) ?? 0)) throw new Error(`B6: request ${key} comes behind a later one`);
       lastXid.set(sessionId, cxid);
     }
