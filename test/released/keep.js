@@ -1,5 +1,5 @@
 /**
- * `node test/released/keep.js 0102efa`: keeps a released commit as a fixture, in a folder that is named for it.
+ * `node test/released/keep.js COMMIT`: keeps a released commit as a fixture, in a folder that is named for it.
  *
  * - `packages.tgz`: the packages as they were published: types and ES modules, without sources, source maps and CommonJS.
  * - `programs.tgz`: what used them: examples, tests, the code in the documents.
@@ -32,16 +32,16 @@ try {
   run('npm', ['install', '--no-audit', '--no-fund'], sources);
   run('npm', ['run', '-s', 'build'], sources);
 
-  for (const name of ['protocol', 'client', 'recipes', 'server']) {
-    run('npm', ['pack', '--silent', '--pack-destination', scratch, `./${name}`], sources);
-    const { version } = JSON.parse(readFileSync(join(sources, name, 'package.json'), 'utf8'));
-    const folder = join(packages, `zookeeper-${name}-ts`);
+  for (const source of ['protocol', 'client', 'recipes', 'server', '.']) {
+    run('npm', ['pack', '--silent', '--pack-destination', scratch, `./${source}`], sources);
+    const { name, version } = JSON.parse(readFileSync(join(sources, source, 'package.json'), 'utf8'));
+    const folder = join(packages, name);
     mkdirSync(folder);
-    const tarball = join(scratch, `zookeeper-${name}-ts-${version}.tgz`);
-    run('tar', ['-xzf', tarball, '-C', folder, '--strip-components=1'], root);
-    for (const left of ['src', 'dist/commonjs']) rmSync(join(folder, left), { recursive: true, force: true });
+    run('tar', ['-xzf', join(scratch, `${name}-${version}.tgz`), '-C', folder, '--strip-components=1'], root);
+    // The declarations of `curator-ts` stand beside its CommonJS.
+    const unneeded = source === '.' ? /^dist\/(page$|commonjs\/.*\.js$)/ : /^(src|dist\/commonjs)$|\.map$/;
     for (const file of readdirSync(folder, { recursive: true })) {
-      if (file.endsWith('.map')) rmSync(join(folder, file));
+      if (unneeded.test(file)) rmSync(join(folder, file), { recursive: true, force: true });
     }
   }
   const pack = (file, folder, names) => run('tar', ['-czf', join(kept, file), '-C', folder, ...names], root);
@@ -55,7 +55,11 @@ try {
   pack('programs.tgz', sources, [
     '--exclude=dist',
     '--exclude=docs/api',
+    '--exclude=docs/images',
     'tsconfig.base.json',
+    'protocol/fixtures/key-stores.json',
+    'protocol/fixtures/snapshot-restore.json',
+    'monitoring',
     'examples',
     ...tests,
     ...documents,
