@@ -7,34 +7,36 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { entryPoints } from './entry-points.fixture.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** Packages, what else they may import, and where programs and package doors start. */
+/** Packages, what else they may import, and where their commands start. */
 const packages = {
   protocol: {
     imports: ['node-forge/lib/asn1.js', 'node-forge/lib/rc2.js', 'node-forge/lib/util.js'],
-    doors: ['index.ts', 'tls/index.ts'],
+    commands: [],
   },
   client: {
     imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
-    doors: ['index.ts', 'rx.ts', 'cli/main.ts', 'cli/tools.ts'],
+    commands: ['cli/main.ts'],
   },
   recipes: {
-    imports: ['zookeeper-client-ts', 'zookeeper-client-ts/rx', 'rxjs', 'prom-client', '@opentelemetry/api'],
-    doors: ['index.ts', 'rx.ts', 'telemetry/prom-client.ts', 'telemetry/opentelemetry.ts'],
+    imports: [
+      'zookeeper-client-ts',
+      'zookeeper-client-ts/internal',
+      'zookeeper-client-ts/rx',
+      'rxjs',
+      'prom-client',
+      '@opentelemetry/api',
+    ],
+    commands: [],
   },
   server: {
     imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls'],
-    doors: [
-      'index.ts',
-      'node/zkserver/main.ts',
-      'node/file-tools/txnlog-tool.ts',
-      'node/file-tools/snapshot-tool.ts',
-      'testing/testing-server.ts',
-    ],
+    commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
   },
-  console: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/tools'], doors: ['index.ts'] },
+  console: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/tools'], commands: ['index.ts'] },
 } as const;
 type PackageName = keyof typeof packages;
 
@@ -76,7 +78,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'ensemble operations',
     'cli connection gzip-compression-provider',
     'watch',
-    'framework rx',
+    'framework internal rx',
     'index',
   ],
   recipes: [
@@ -86,7 +88,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'barrier cache election lock queue',
     'rx telemetry value znode',
     'discovery',
-    'index',
+    'index opentelemetry prom-client sub-path',
   ],
   server: [
     'byte-range ensemble fifo invariant ports',
@@ -103,7 +105,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'pipeline',
     'server',
     'node',
-    'index testing',
+    'index testing zkserver',
   ],
   console: ['api refusal wording', 'fields', 'ensemble znode', 'recipe', 'edit view', 'http', 'command', 'index'],
 };
@@ -296,7 +298,7 @@ describe('the sources', () => {
     expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
   });
 
-  it('are all reachable from a door of their package, or are a fake that a test uses', () => {
+  it('are all reachable from an entry point or a command', () => {
     const reached = new Set<string>();
     const reach = (path: string): void => {
       const source = byPath.get(path);
@@ -304,7 +306,9 @@ describe('the sources', () => {
       reached.add(path);
       for (const target of source.imports) if (target.startsWith('.')) reach(resolved(source, target));
     };
-    for (const [name, { doors }] of Object.entries(packages)) for (const door of doors) reach(`${name}/src/${door}`);
+    for (const { source } of entryPoints) reach(source);
+    for (const [name, { commands }] of Object.entries(packages))
+      for (const file of commands) reach(`${name}/src/${file}`);
     expect(sources.map((source) => source.path).filter((path) => !reached.has(path))).toEqual([]);
   });
 

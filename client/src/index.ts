@@ -30,15 +30,12 @@ export {
   type SessionId,
   type Stat,
   sequenceOf,
-  sequenceSuffix,
-  shareClasses,
   toHex,
   toJson,
   toSessionId,
   toZxid,
   validatePath,
   WatcherType,
-  withJson,
   type Zxid,
 } from 'zookeeper-protocol-ts';
 export type { Authorization } from './connection/credentials.ts';
@@ -95,7 +92,6 @@ export {
   UnimplementedError,
   ZooKeeperError,
 } from './errors.ts';
-export { type EventArguments, EventSource } from './event-source.ts';
 export { closeOnSignals } from './framework/close-on-signals.ts';
 export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework/framework.ts';
 export {
@@ -105,8 +101,48 @@ export {
   type FrameworkOptions,
 } from './framework/options.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
+// Released by accident. They stay for the programs that use them.
+export {
+  /** @deprecated Not meant for programs. @hidden */
+  checkFlag,
+  /** @deprecated Not meant for programs. @hidden */
+  checkMethods,
+  /** @deprecated Not meant for programs. @hidden */
+  checkOptions,
+  /** @deprecated Not meant for programs. @hidden */
+  checkSignalOption,
+  /** @deprecated Not meant for programs. @hidden */
+  type EventArguments,
+  /** @deprecated Not meant for programs. @hidden */
+  EventSource,
+  /** @deprecated Not meant for programs. @hidden */
+  isOtherData,
+  /** @deprecated Not meant for programs. @hidden */
+  isSameZnode,
+  /** @deprecated Not meant for programs. @hidden */
+  nameOfKind,
+  /** @deprecated Not meant for programs. @hidden */
+  onAbort,
+  /** @deprecated Not meant for programs. @hidden */
+  optionNames,
+  /** @deprecated Not meant for programs. @hidden */
+  PersistentWatchSupport,
+  /** @deprecated Not meant for programs. @hidden */
+  randomUuid,
+  /** @deprecated Not meant for programs. @hidden */
+  sequenceSuffix,
+  /** @deprecated Not meant for programs. @hidden */
+  shareClasses,
+  /** @deprecated Not meant for programs. @hidden */
+  startLimit,
+  /** @deprecated Not meant for programs. @hidden */
+  toWarning,
+  /** @deprecated Not meant for programs. @hidden */
+  warnOfMistake,
+  /** @deprecated Not meant for programs. @hidden */
+  withJson,
+} from './internal.ts';
 export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
-export { onAbort } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';
 export { type CompressionProvider, DataInconsistencyError } from './operations/compression.ts';
 export type { GetConfigBuilder, ReconfigBuilder, ReconfigOptions } from './operations/config.ts';
@@ -117,7 +153,7 @@ export type { ExistsBuilder, ExistsOptions } from './operations/exists.ts';
 export type { GetAclBuilder, GetAclOptions, ZnodeAcl } from './operations/get-acl.ts';
 export type { GetChildrenBuilder, GetChildrenOptions, ZnodeChildren } from './operations/get-children.ts';
 export type { GetDataBuilder, GetDataOptions, ZnodeData } from './operations/get-data.ts';
-export { protectedIdOf, randomUuid, withoutProtection } from './operations/protection.ts';
+export { protectedIdOf, withoutProtection } from './operations/protection.ts';
 export type { ReadOptions } from './operations/read-options.ts';
 export type { SetAclBuilder, SetAclOptions } from './operations/set-acl.ts';
 export type { SetDataBuilder, SetDataOptions } from './operations/set-data.ts';
@@ -158,7 +194,7 @@ export {
   SchemaViolationError,
   type SchemaWrite,
 } from './schema/schema-set.ts';
-export { PersistentWatchSupport, type ZookeeperCompatibility } from './session/persistent-watch-support.ts';
+export type { ZookeeperCompatibility } from './session/persistent-watch-support.ts';
 export type { RequestTrace } from './session/request-trace.ts';
 export type { SessionState } from './session/session.ts';
 export { systemPorts } from './session/tcp-transport.ts';
@@ -171,18 +207,8 @@ export type {
   Timer,
   Transport,
 } from './session/transport.ts';
-export { startLimit } from './session/transport.ts';
 export type { WatchedEvent, Watcher } from './session/watch-registry.ts';
 export type { ClientTls, TlsOptions } from './tls/tls-options.ts';
-export {
-  checkFlag,
-  checkOptions,
-  checkSignalOption,
-  nameOfKind,
-  optionNames,
-  toWarning,
-  warnOfMistake,
-} from './usage-warnings.ts';
 export type { WatchStreamOptions } from './watch/change-stream.ts';
 export type { TreeSelector } from './watch/tree-view.ts';
 export { Znode, type ZnodeJson } from './watch/znode.ts';
@@ -193,11 +219,6 @@ export type {
   TreeSynced,
   ZnodeChange,
 } from './watch/znode-change.ts';
-export {
-  isOtherData,
-  isSameZnode,
-} from './watch/znode-change.ts';
-export { checkMethods } from './zookeeper/arguments.ts';
 export type { CallOptions } from './zookeeper/call.ts';
 export type { MultiOperation, MultiReadOperation, MultiReadResult, MultiResult } from './zookeeper/multi.ts';
 export type { ListOptions, VersionOptions, WatchOptions } from './zookeeper/options.ts';

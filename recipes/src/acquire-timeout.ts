@@ -9,18 +9,14 @@ import {
   type Clock,
   ConnectionLossError,
   type CuratorFramework,
-  checkOptions,
   hasCode,
   InvalidArgumentError,
-  onAbort,
-  optionNames,
   type SessionId,
-  shareClasses,
-  startLimit,
   type Timer,
   toHex,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
+import { checkOptions, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
 export interface AcquireOptions {

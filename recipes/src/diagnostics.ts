@@ -9,7 +9,8 @@
  */
 // The whole module: in a Node that lacks one of the names, the entry point's check must come first.
 import diagnostics from 'node:diagnostics_channel';
-import { type SessionId, withJson, type Zxid } from 'zookeeper-client-ts';
+import type { SessionId, Zxid } from 'zookeeper-client-ts';
+import { withJson } from 'zookeeper-client-ts/internal';
 
 /** The recipe that a message is about. */
 interface RecipeMessage {

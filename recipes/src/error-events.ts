@@ -1,4 +1,5 @@
-import { type CuratorFramework, EventSource, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { EventSource } from 'zookeeper-client-ts/internal';
 
 /** Event name → the arguments of its listeners, for recipes that report background errors. */
 export interface ErrorEvents extends Record<string, readonly unknown[]> {

@@ -7,7 +7,6 @@ import {
   type ConnectionState,
   CreateMode,
   type CuratorFramework,
-  EventSource,
   EventType,
   isEphemeral,
   isSequential,
@@ -20,16 +19,15 @@ import {
   NodeExistsError,
   NoNodeError,
   nameOf,
-  onAbort,
   parentOf,
   type SessionId,
   type Stat,
-  sequenceSuffix,
   type TransactionOp,
   toSessionId,
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
+import { EventSource, onAbort, sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
 import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 

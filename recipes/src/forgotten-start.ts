@@ -2,7 +2,8 @@
  * Emits one process warning for each recipe that is used without `start()`. Such a recipe returns plausible but wrong
  * results, such as the seed or an empty list, and its waits never end.
  */
-import { type Clock, type Timer, warnOfMistake } from 'zookeeper-client-ts';
+import type { Clock, Timer } from 'zookeeper-client-ts';
+import { warnOfMistake } from 'zookeeper-client-ts/internal';
 import type { RecipeState } from './recipe-state.ts';
 
 const warned = new WeakSet<object>();

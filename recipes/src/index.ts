@@ -53,11 +53,23 @@ export {
 export { LeaderSelector, type LeaderSelectorListener, type LeaderSelectorOptions } from './election/leader-selector.ts';
 export { oncePerPeriod } from './election/once-per-period.ts';
 export type { Participant } from './election/participant.ts';
-export type { FairLock, LineLock, LockAcquireOptions, LockEvents, LockOptions } from './lock/fair-lock.ts';
+// Former names. They stay for the programs that use them.
+export type {
+  FairLock,
+  /** @deprecated Use `FairLock`. @hidden */
+  LineLock,
+  LockAcquireOptions,
+  LockEvents,
+  LockOptions,
+} from './lock/fair-lock.ts';
 export type { Held, InterProcessLock } from './lock/lock.ts';
 export { InterProcessMultiLock, type MultiLockOptions } from './lock/multi-lock.ts';
 export { InterProcessMutex, type MutexOptions } from './lock/mutex.ts';
-export { HeldTogether, OwnershipGroup } from './lock/ownership-group.ts';
+export {
+  /** @deprecated Use `OwnershipGroup`. @hidden */
+  HeldTogether,
+  OwnershipGroup,
+} from './lock/ownership-group.ts';
 export { InterProcessReadWriteLock, LockUpgradeError } from './lock/read-write-lock.ts';
 export { attemptRevoke } from './lock/revocation.ts';
 export { InterProcessSemaphoreV2, type SemaphoreOptions, type SharedCountReader } from './lock/semaphore.ts';

@@ -1,5 +1,6 @@
 /** Checks the arguments of recipes at once, so that an error points to the faulty call. */
-import { type CuratorFramework, InvalidArgumentError, nameOfKind, validatePath } from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError, validatePath } from 'zookeeper-client-ts';
+import { nameOfKind } from 'zookeeper-client-ts/internal';
 
 /** @throws InvalidArgumentError if the client or the path is invalid */
 export function checkRecipe(client: CuratorFramework, path: string): void {

@@ -1,5 +1,6 @@
 /** The lifecycle of a recipe. It never returns to an earlier state. */
-import { shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
+import { ZooKeeperError } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 
 /** Created, started, closed. A recipe may be started before its client: it waits. */
 export type RecipeState = 'LATENT' | 'STARTED' | 'CLOSED';

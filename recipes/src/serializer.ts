@@ -5,7 +5,8 @@
  * What must always hold: every recipe expects unreadable data from other clients. It causes a
  * {@link DeserializationError}, which names the znode, and never ends the recipe (CURATOR-574, 609).
  */
-import { InvalidArgumentError, nameOfKind, type Stat, shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
+import { InvalidArgumentError, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
+import { nameOfKind, shareClasses } from 'zookeeper-client-ts/internal';
 
 /** Both methods are synchronous, and must not keep or modify their argument. */
 export interface Serializer<T> {

@@ -1,4 +1,4 @@
-import { onAbort } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 
 interface Waiter<Goal> {
   readonly goal: Goal;

@@ -4,7 +4,8 @@
  * What must always hold: a wake-up between the check and the sleep is not lost (CURATOR-527). So a loop must subscribe,
  * clear, check, and sleep, in this order.
  */
-import { type Clock, onAbort } from 'zookeeper-client-ts';
+import type { Clock } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 
 /** Something to sleep on. A call that comes before the sleep, but after the last `clear`, is not lost. */
 export class WakeUp {

@@ -207,6 +207,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     return this.#clientPorts.secureAddress;
   }
 
+  /** @internal */
   get unexpectedTls(): string {
     return this.#clientPorts.unexpectedTls;
   }
@@ -349,6 +350,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
 
   // --- callbacks of the quorum driver ---
 
+  /** @internal */
   onRoleChanged(role: Role | undefined, reason: string): void {
     this.#serveAs(role, reason);
   }
@@ -417,43 +419,53 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     return throughHooks(this, Server.prototype) ?? consumer;
   }
 
+  /** @internal */
   onDeliver(proposal: Proposal): void {
     this.#consumer.onDeliver(Batch.of(proposal));
   }
 
+  /** @internal */
   onAppended(proposal: Proposal): void {
     this.#consumer.onAppended(Batch.of(proposal));
   }
 
+  /** @internal */
   onSyncCompleted(id: number): void {
     this.#consumer.onSyncCompleted(id);
   }
 
+  /** @internal */
   onAsked(link: LinkId, request: Parameters<WriteHooks['onAsked']>[1]): void {
     this.#consumer.onAsked(link, [{ ...request, body: new JuteReader(Buffer.from(request.body)) }]);
     this.askForTurn();
   }
 
+  /** @internal */
   onTouched(sessions: readonly TouchedSession[]): void {
     this.#serving?.onTouched(sessions, this.#clock.now());
   }
 
+  /** @internal */
   onSecret(link: LinkId, message: SecretMessage): void {
     this.#serving?.secrets.onMessage(link, message);
   }
 
+  /** @internal */
   onLearnersChanged(): void {
     this.#serving?.secrets.onLearnersChanged();
   }
 
+  /** @internal */
   isSessionValid(link: LinkId, sessionId: SessionId, timeoutMs?: Millis): boolean {
     return this.#serving?.isSessionValid(link, sessionId, timeoutMs, this.#clock.now()) ?? false;
   }
 
+  /** @internal */
   onRevalidated(sessionId: SessionId, isValid: boolean): void {
     this.#serving?.sessions.onRevalidated(sessionId, isValid);
   }
 
+  /** @internal */
   takeTouched(): TouchedSession[] {
     return this.#serving?.takeTouched() ?? [];
   }
@@ -501,7 +513,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     }
   }
 
-  /** Stops the server after a fatal error. */
+  /** @internal Stops the server after a fatal error. */
   onFailure(error: Error): void {
     const status = this.#status;
     if (status.kind === 'stopped') return;
@@ -539,14 +551,17 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     return connection;
   }
 
+  /** @internal */
   now(): Millis {
     return this.#clock.now();
   }
 
+  /** @internal */
   wallTime(): Millis {
     return this.#clock.wallTime();
   }
 
+  /** @internal */
   onConnectRequest(connection: ClientConnection, request: ConnectRequest): void {
     this.#countReceived(connection);
     const serving = this.#serving;
@@ -555,21 +570,25 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     else serving.sessions.onConnectRequest(connection, request);
   }
 
+  /** @internal */
   onRequest(request: ClientRequest<ClientConnection>): void {
     this.#countReceived(request.origin);
     this.#serving?.pipeline.add(request);
     this.askForTurn();
   }
 
+  /** @internal */
   onResumed(requests: readonly ClientRequest<ClientConnection>[]): void {
     this.#serving?.pipeline.resume(requests);
     this.askForTurn();
   }
 
+  /** @internal */
   get isOverloaded(): boolean {
     return this.#serving?.pipeline.isOverloaded ?? false;
   }
 
+  /** @internal */
   onFourLetterWord(connection: ClientConnection, word: FourLetterWord): void {
     this.#countReceived(connection);
     const text = answerFourLetterWord(word, this.view());
@@ -582,6 +601,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     connection.statistics.packetsReceived++;
   }
 
+  /** @internal */
   onWritten(connection: ClientConnection): void {
     this.statistics.packetsSent++;
     connection.statistics.packetsSent++;
@@ -590,11 +610,12 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     this.askForTurn();
   }
 
-  /** Sends commits to the peers before a reply leaves, because the client may ask another server next. */
+  /** @internal Sends commits to the peers before a reply leaves, because the client may ask another server next. */
   onSending(): void {
     if (this.#status.kind === 'running') this.#status.agreement.flushLinks();
   }
 
+  /** @internal */
   onClosed(connection: ClientConnection, sessionId: SessionId, reason: string): void {
     const session = sessionId === NO_SESSION ? undefined : toHex(sessionId);
     log(this.#runLog, 'info', `connection of ${connection.remote} ended: ${reason}`, {
@@ -607,6 +628,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
 
   // --- turns --------------------------------------------------------------------------------------------------------
 
+  /** @internal */
   askForTurn(): void {
     if (this.#turnAsked || this.#isWorking) return;
     this.#turnAsked = true;

@@ -126,7 +126,7 @@ const DECOMPRESS_OPTIONS = optionNames<'decompressed'>({ decompressed: 'flag' })
 
 export class CuratorFramework implements AsyncDisposable {
   readonly clock: Clock;
-  /** 0 ≤ x < 1. */
+  /** @internal For recipes: 0 ≤ x < 1. */
   readonly random: () => number;
   readonly connectionTimeoutMs: number;
   /** What create and setData write when they are given no data. */
@@ -201,8 +201,8 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * For recipes: waits for {@link close} to end the session, for a second at most. Await it before rejecting pending
-   * calls.
+   * @internal For recipes: waits for {@link close} to end the session, for a second at most. Await it before rejecting
+   * pending calls.
    */
   whenClosed(): Promise<void> {
     return this.#connection.whenClosed();
@@ -294,13 +294,13 @@ export class CuratorFramework implements AsyncDisposable {
     await this.#retry((zk) => this.#connection.addAuth(zk, identity), signal);
   }
 
-  /** For recipes: emits a background failure as an `error` event, or logs it if there is no listener. */
+  /** @internal For recipes: emits a background failure as an `error` event, or logs it if there is no listener. */
   reportError(error: unknown): void {
     if (this.lifecycle === 'STOPPED' && hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED')) return;
     this.#connection.reportError(error);
   }
 
-  /** For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the level is enabled. */
+  /** @internal For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the level is enabled. */
   log(level: LogLevel, toEntry: () => LogEntry): void {
     const { recipeLogger, namespace } = this.#parts;
     if (!isLogging(recipeLogger, level)) return;
@@ -315,13 +315,14 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * For recipes: what a lock stores in its znode. `defaultData` if that is set, even to empty; otherwise `host:pid`.
+   * @internal For recipes: what a lock stores in its znode. `defaultData` if that is set, even to empty; otherwise
+   * `host:pid`.
    */
   get lockData(): Uint8Array {
     return this.#parts.lockData;
   }
 
-  /** Whether recipes should give up what they hold. */
+  /** @internal Whether recipes should give up what they hold. */
   isErrorState(state: ConnectionState): boolean {
     return isErrorState(this.#parts.errorPolicy, state);
   }
@@ -579,7 +580,7 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /**
-   * For recipes: converts stored data into what {@link getData} returns with the same option.
+   * @internal For recipes: converts stored data into what {@link getData} returns with the same option.
    * @throws DataInconsistencyError if it was not compressed, or is damaged
    */
   async decompress(path: string, stored: Buffer, options: Pick<GetDataOptions, 'decompressed'> = {}): Promise<Buffer> {
@@ -588,7 +589,7 @@ export class CuratorFramework implements AsyncDisposable {
     return decompressed ? fromStored(this.#scope, path, stored) : stored;
   }
 
-  /** The dependencies of watch streams, for `zookeeper-client-ts/rx`. */
+  /** @internal The dependencies of watch streams, for `…/rx`. */
   get watchScope(): WatchScope {
     const { connection, namespace, schemaSet, persistentWatches, session } = this.#parts;
     const decompress = async (path: string, stored: Buffer): Promise<Buffer> => {

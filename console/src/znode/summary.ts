@@ -1,4 +1,5 @@
-import { hasCode, isOtherData, isRetryable, type Stat, toHex, type Watcher, type ZooKeeper } from 'zookeeper-client-ts';
+import { hasCode, isRetryable, type Stat, toHex, type Watcher, type ZooKeeper } from 'zookeeper-client-ts';
+import { isOtherData } from 'zookeeper-client-ts/internal';
 import { messageOf } from '../wording.ts';
 
 /** What the console keeps of a znode that is not selected. */

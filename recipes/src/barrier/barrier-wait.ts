@@ -13,10 +13,10 @@ import {
   EventType,
   hasCode,
   isRetryable,
-  onAbort,
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { isOutage } from '../outage.ts';
 import { WakeUp } from '../wake-up.ts';

@@ -2,7 +2,8 @@
  * A barrier that blocks all waiters until a client removes it (Curator's `DistributedBarrier`, compatible with it, and
  * with kazoo's `Barrier`, on the same path). It is closed while its znode exists.
  */
-import { type CuratorFramework, checkSignalOption, hasCode, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { checkSignalOption, shareClasses } from 'zookeeper-client-ts/internal';
 import type { AcquireOptions } from '../acquire-timeout.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { waitAtBarrier } from './barrier-wait.ts';

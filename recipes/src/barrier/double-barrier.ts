@@ -23,11 +23,10 @@ import {
   hasCode,
   InvalidArgumentError,
   joinPath,
-  randomUuid,
-  shareClasses,
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import {
   type AcquireOptions,
   type AcquireTimeoutError,

@@ -14,21 +14,23 @@
  */
 import {
   type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  type EventSource,
   hasCode,
-  isOtherData,
-  isSameZnode,
-  onAbort,
-  optionNames,
   parentOf,
   type Stat,
-  shareClasses,
   type TreeChange,
   type TreeSelector,
   type Znode,
 } from 'zookeeper-client-ts';
+import {
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  isOtherData,
+  isSameZnode,
+  onAbort,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';

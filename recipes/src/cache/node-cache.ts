@@ -2,7 +2,8 @@
  * A local copy of one znode (Curator's `NodeCache`): a single-node {@link CuratorCache} with one change event. It
  * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
-import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';

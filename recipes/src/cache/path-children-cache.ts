@@ -5,7 +5,8 @@
  * What must always hold: `initialized` follows the events of all existing children. A child that disappears meanwhile
  * does not block it (CURATOR-476).
  */
-import { type CuratorFramework, checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { OptionsFor } from '../serializer.ts';

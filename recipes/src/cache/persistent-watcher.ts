@@ -8,17 +8,8 @@
  * - No event comes after `close()`; no listener and no watch is left (CURATOR-729, 1292). Paths are the client's
  *   (CURATOR-1259).
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  type EventSource,
-  EventType,
-  hasCode,
-  isRetryable,
-  optionNames,
-  shareClasses,
-  type WatchedEvent,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, EventType, hasCode, isRetryable, type WatchedEvent } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';

@@ -2,17 +2,8 @@
  * A local copy of a subtree (Curator's `TreeCache`): a {@link CuratorCache} with a depth limit, a selector and
  * TreeCache's event names. It stays readable after it or the client is closed.
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  type EventSource,
-  InvalidArgumentError,
-  nameOf,
-  optionNames,
-  shareClasses,
-  type TreeSelector,
-  warnOfMistake,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError, nameOf, type TreeSelector } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { OptionsFor } from '../serializer.ts';

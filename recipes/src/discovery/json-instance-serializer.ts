@@ -14,7 +14,8 @@
  * What must always hold: unknown members are written back as they were read. Integers beyond 2^53 lose digits, as with
  * any `JSON.parse`.
  */
-import { checkOptions, InvalidArgumentError, optionNames, shareClasses } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { json, type Serializer } from '../serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';

@@ -2,7 +2,7 @@
  * Chooses the next instance among the available ones (Curator's `ProviderStrategy`). A strategy belongs to one
  * provider.
  */
-import { shareClasses } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { registrationKeyOf, type ServiceInstance } from './service-instance.ts';
 
 export interface ProviderStrategy<T = unknown> {

@@ -5,7 +5,8 @@
  * What must always hold: `cacheChanged` is emitted only after the start has finished (CURATOR-452). Empty or invalid
  * data is skipped and does not stop the cache (CURATOR-574).
  */
-import { type CuratorFramework, type EventSource, nameOf, parentOf, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, nameOf, parentOf } from 'zookeeper-client-ts';
+import { type EventSource, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';

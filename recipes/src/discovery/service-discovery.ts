@@ -7,17 +7,14 @@
  * What must always hold: an instance stays registered with its latest data, across sessions, until it is unregistered
  * ({@link Registration}). Unreadable znodes of other clients stop nothing.
  */
+import { type CuratorFramework, hasCode, joinPath, type SessionId } from 'zookeeper-client-ts';
 import {
-  type CuratorFramework,
   checkOptions,
   checkSignalOption,
   type EventSource,
-  hasCode,
-  joinPath,
   optionNames,
-  type SessionId,
   shareClasses,
-} from 'zookeeper-client-ts';
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';

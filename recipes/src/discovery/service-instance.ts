@@ -2,7 +2,8 @@
  * One instance of a service (Curator's `ServiceInstance`), as an immutable plain object. To change it, copy it:
  * `{ ...instance, enabled: false }`. The copy keeps unknown JSON members.
  */
-import { checkOptions, InvalidArgumentError, optionNames, warnOfMistake } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../recipe-arguments.ts';
 import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';

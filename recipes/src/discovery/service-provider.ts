@@ -3,14 +3,8 @@
  * instances that are enabled, not down, and accepted by all filters. Create one provider per service and keep it: it
  * holds a watch.
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  onAbort,
-  optionNames,
-  shareClasses,
-  warnOfMistake,
-} from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { checkOptions, onAbort, optionNames, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { CacheView } from '../cache/cache-view.ts';
 import { RecipeStateError } from '../recipe-state.ts';

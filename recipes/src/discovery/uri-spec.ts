@@ -8,7 +8,8 @@
  * What must always hold: the template is stored as its parts. Building a URI replaces variables, escapes nothing, and
  * leaves other text unchanged.
  */
-import { InvalidArgumentError, shareClasses } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 
 /** A piece of text, or the name of a variable. */
 export interface UriSpecPart {

@@ -7,7 +7,7 @@
  *   of a removed instance spread over the others. No other key moves.
  * - Weights and hashes are computed once per change of the instances, not per call.
  */
-import { shareClasses } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { ProviderStrategy } from './provider-strategy.ts';
 import type { ServiceInstance } from './service-instance.ts';
 

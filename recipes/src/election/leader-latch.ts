@@ -9,9 +9,8 @@
  *   replaced.
  * - Listeners and waiters are notified of each leadership once, and of its end once, in order.
  */
+import { ClientClosedError, type CuratorFramework } from 'zookeeper-client-ts';
 import {
-  ClientClosedError,
-  type CuratorFramework,
   checkFlag,
   checkOptions,
   checkSignalOption,
@@ -19,7 +18,7 @@ import {
   onAbort,
   optionNames,
   shareClasses,
-} from 'zookeeper-client-ts';
+} from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';

@@ -8,15 +8,8 @@
  * - Only what was acquired is released (CURATOR-337), and releasing can't be interrupted (CURATOR-205).
  * - Code that sees the end of a leadership can call `requeue()` at once (CURATOR-518, 671).
  */
-import {
-  type ConnectionState,
-  type CuratorFramework,
-  checkOptions,
-  type EventSource,
-  hasCode,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts';
+import { type ConnectionState, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { GrowingPause } from '../growing-pause.ts';

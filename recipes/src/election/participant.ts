@@ -1,5 +1,6 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
-import { type CuratorFramework, checkSignalOption, hasCode, joinPath } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { checkSignalOption } from 'zookeeper-client-ts/internal';
 import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
 
 export interface Participant {

@@ -9,14 +9,8 @@
  *   work has stopped.
  * - Only what was acquired can be released (CURATOR-337): only the handle has `release`.
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  type EventSource,
-  joinPath,
-  optionNames,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
+import { checkOptions, checkSignalOption, type EventSource, optionNames } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';

@@ -2,15 +2,8 @@
  * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. `semaphore.ts` has the layout
  * and the rules.
  */
-import {
-  CreateMode,
-  type CuratorFramework,
-  EventType,
-  joinPath,
-  nameOf,
-  onAbort,
-  type WatchedEvent,
-} from 'zookeeper-client-ts';
+import { CreateMode, type CuratorFramework, EventType, joinPath, nameOf, type WatchedEvent } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { isOutage } from '../outage.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
 import { Contender } from '../ownership/contenders.ts';

@@ -1,5 +1,6 @@
 /** One `acquire` or `tryAcquire` of a lock: its time limit, its span, and an error that names the holder. */
-import { type Clock, type CuratorFramework, hasCode, joinPath, onAbort, withJson } from 'zookeeper-client-ts';
+import { type Clock, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { onAbort, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, AcquireTimeoutError, type FirstInLine, withinTime } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { traceWait } from '../ownership/ownership-log.ts';

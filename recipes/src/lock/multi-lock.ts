@@ -9,15 +9,8 @@
  * - One deadline covers all locks. The first failure releases the acquired locks in reverse order. (Curator gives the
  *   whole time to each, and after an exception goes on acquiring the rest.)
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  InvalidArgumentError,
-  nameOfKind,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, checkSignalOption, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { baseOf } from '../ownership/owned-znode.ts';
 import { Ownership } from '../ownership/ownership.ts';

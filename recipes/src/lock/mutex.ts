@@ -2,7 +2,8 @@
  * A lock with one holder at a time, across all processes (Curator's `InterProcessMutex`, znodes `lock-`, compatible
  * with it on the same path). Fair: it is granted in the order in which the server got the requests.
  */
-import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
 import { FairLock, type LockOptions } from './fair-lock.ts';
 

@@ -4,7 +4,7 @@
  * What must always hold: all parts are released in reverse order, even if one release fails. The first failure is then
  * thrown.
  */
-import { shareClasses } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 

@@ -9,16 +9,8 @@
  * - A writer can downgrade without admitting another writer. Its read znode gets the write znode's number
  *   (CURATOR-621), in a transaction that checks the write znode. An upgrade would deadlock, so it is refused at once.
  */
-import {
-  CreateMode,
-  type CuratorFramework,
-  hasCode,
-  joinPath,
-  nameOf,
-  randomUuid,
-  shareClasses,
-  ZooKeeperError,
-} from 'zookeeper-client-ts';
+import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
+import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { ContenderList } from '../ownership/contender-list.ts';
 import { deleteNowOrLater, OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';

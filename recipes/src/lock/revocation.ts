@@ -4,7 +4,8 @@
  *
  * As in Curator, the request overwrites the data of the holder's znode with the ASCII bytes `__REVOKE__`.
  */
-import { type CuratorFramework, checkSignalOption, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { checkSignalOption } from 'zookeeper-client-ts/internal';
 
 const REQUEST = Buffer.from('__REVOKE__', 'ascii');
 

@@ -8,7 +8,8 @@
  * What must always hold: it takes its lease before it competes with the other recipes on the path. They take no leases,
  * so no deadlock can occur.
  */
-import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
 import { FairLock } from './fair-lock.ts';
 import { InterProcessSemaphoreV2, type SemaphoreOptions } from './semaphore.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ConnectionLossError, EventSource, InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
+import { ConnectionLossError, InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
+import { EventSource } from 'zookeeper-client-ts/internal';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { AcquireTimeoutError } from '../acquire-timeout.ts';
 import { afterMicrotasks, type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';

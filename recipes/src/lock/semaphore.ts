@@ -17,17 +17,15 @@
  * - A change of the limit wakes the waiters (CURATOR-75). It never revokes a lease.
  * - Unknown children among the leases are not counted. (Curator counts them.)
  */
+import { type CuratorFramework, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import {
-  type CuratorFramework,
   checkMethods,
   checkOptions,
   checkSignalOption,
   type EventSource,
-  InvalidArgumentError,
-  joinPath,
   optionNames,
   shareClasses,
-} from 'zookeeper-client-ts';
+} from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';

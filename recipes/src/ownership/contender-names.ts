@@ -6,7 +6,8 @@
  *
  * Any other child neither holds nor waits. (Curator sorts such children among its contenders and counts them.)
  */
-import { type CuratorFramework, hasCode, type ReadOptions, shareClasses, ZooKeeperError } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, type ReadOptions, ZooKeeperError } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 
 /**
  * The prefix of a contender's name, after `_c_<uuid>-`. Mutexes and LeaderSelector use `lock-`, LeaderLatch `latch-`,

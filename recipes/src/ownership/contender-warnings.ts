@@ -2,7 +2,8 @@
  * Warns when a contender shares its path with something else: another kind of recipe, an older program, or unknown
  * znodes.
  */
-import { type CuratorFramework, warnOfMistake } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { warnOfMistake } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import type { KnownList } from './contender-list.ts';
 import { kindOf, type LineName, lineNameOf, SEMAPHORE_MUTEX, UnknownContenderError } from './contender-names.ts';

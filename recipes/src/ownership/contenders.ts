@@ -31,10 +31,10 @@ import {
   isRetryable,
   joinPath,
   nameOf,
-  onAbort,
   type SessionId,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { WakeUp } from '../wake-up.ts';
 import { ContenderList, type Waiter } from './contender-list.ts';
 import type { LineName } from './contender-names.ts';

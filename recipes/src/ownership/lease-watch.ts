@@ -2,7 +2,8 @@
  * Notifies a client's ownerships when they may have ended: at each change of the client's state, and when its lease
  * ends. They share one timer and one pair of listeners, which exist only while something is held.
  */
-import { type CuratorFramework, EventSource, type Timer } from 'zookeeper-client-ts';
+import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
+import { EventSource } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 

@@ -14,12 +14,12 @@ import {
   type CuratorFramework,
   EventType,
   hasCode,
-  onAbort,
   type SessionId,
   type WatchedEvent,
   type ZnodeData,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { canWrite, isOutage } from '../outage.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 

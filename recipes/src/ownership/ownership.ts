@@ -18,15 +18,14 @@
  */
 import {
   type CuratorFramework,
-  checkSignalOption,
   hasCode,
   type MultiResult,
   type SessionId,
-  shareClasses,
   type TransactionOp,
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { checkSignalOption, shareClasses } from 'zookeeper-client-ts/internal';
 import { LeaseWatch } from './lease-watch.ts';
 
 /**
@@ -205,8 +204,8 @@ export class Ownership implements AsyncDisposable {
   }
 
   /**
-   * For recipes: fires the signal, and leaves the znode in place until {@link release}. Nothing happens the second
-   * time.
+   * @internal For recipes: fires the signal, and leaves the znode in place. Nothing happens the second time.
+   * @deprecated Programs call {@link release}. After `end`, the others keep waiting.
    */
   end(reason: OwnershipLostReason): void {
     if (this.#endReason !== undefined) return;
@@ -220,17 +219,24 @@ export class Ownership implements AsyncDisposable {
     }
   }
 
-  /** For recipes: calls `listener` just before the signal fires, or now if the ownership has ended. */
+  /**
+   * @internal For recipes: calls `listener` just before the signal fires, or now if the ownership has ended.
+   * @deprecated Programs listen to {@link signal}.
+   */
   onEnd(listener: (reason: OwnershipLostReason) => void): void {
     if (this.#endReason === undefined) this.#endListeners.push(listener);
     else listener(this.#endReason);
   }
 
-  /** For recipes: their record of this grant. In a `WeakMap`, it would survive until a full garbage collection. */
+  /**
+   * @internal For recipes: their record of this grant. In a `WeakMap`, it would survive until a full garbage collection.
+   * @deprecated Not meant for programs.
+   */
   get origin(): unknown {
     return this.#origin;
   }
 
+  /** @internal @deprecated Not meant for programs. */
   set origin(origin: unknown) {
     this.#origin = origin;
   }

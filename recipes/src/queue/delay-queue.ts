@@ -5,16 +5,8 @@
  *
  * A requeued item keeps its time. (Curator's requeue drops it: the item then comes before all others.)
  */
-import {
-  type CuratorFramework,
-  hasCode,
-  InvalidArgumentError,
-  joinPath,
-  nameOfKind,
-  shareClasses,
-  warnOfMistake,
-  type ZnodeData,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, type ZnodeData } from 'zookeeper-client-ts';
+import { nameOfKind, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
 import type { OptionsFor } from '../serializer.ts';
 import { storeItem } from './consumer/delivery.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';

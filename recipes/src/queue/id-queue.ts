@@ -2,7 +2,8 @@
  * A queue whose items have ids, by which they can be removed (Curator's `DistributedIdQueue`, compatible with it on the
  * same path). Several items may have the same id, unless `uniqueIds` is set; ids don't change the order.
  */
-import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { OptionsFor } from '../serializer.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence, compareItems, type ItemName, idLabel } from './item/item-names.ts';

@@ -8,18 +8,20 @@
  */
 import {
   type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  EventSource,
   hasCode,
   InvalidArgumentError,
   joinPath,
-  optionNames,
-  shareClasses,
-  startLimit,
   validatePath,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
+import {
+  checkOptions,
+  checkSignalOption,
+  EventSource,
+  optionNames,
+  shareClasses,
+  startLimit,
+} from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
 import { doneUnlessOffline } from '../closing.ts';
 import { startQueueItem } from '../diagnostics.ts';

@@ -5,7 +5,8 @@
  * A requeued item keeps its priority. (Curator's requeue loses it: the item then comes before all others that aren't
  * negative.)
  */
-import { type CuratorFramework, InvalidArgumentError, shareClasses } from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { OptionsFor } from '../serializer.ts';
 import { byName, priorityLabel } from './item/item-names.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';

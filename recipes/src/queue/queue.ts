@@ -5,7 +5,8 @@
  * ZooKeeper keeps all items in memory and writes them to its log. A queue suits thousands of small items, not millions
  * or large ones. The servers refuse requests of 1 MiB.
  */
-import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { OptionsFor } from '../serializer.ts';
 import { byName } from './item/item-names.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';

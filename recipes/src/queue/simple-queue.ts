@@ -9,16 +9,8 @@
  * the call rejects and the item may be lost. {@link DistributedQueue} has stronger guarantees. A waiting call survives
  * the server's deletion of the empty container (CURATOR-308).
  */
-import {
-  ConnectionLossError,
-  type CuratorFramework,
-  checkSignalOption,
-  hasCode,
-  joinPath,
-  onAbort,
-  shareClasses,
-  type Timer,
-} from 'zookeeper-client-ts';
+import { ConnectionLossError, type CuratorFramework, hasCode, joinPath, type Timer } from 'zookeeper-client-ts';
+import { checkSignalOption, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { doneUnlessOffline } from '../closing.ts';
 import { isOutage } from '../outage.ts';

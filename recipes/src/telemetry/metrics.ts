@@ -2,7 +2,8 @@
  * The metrics of the client and the recipes, computed from their diagnostics channels. Each adapter supplies the
  * instruments.
  */
-import { InvalidArgumentError, nameOfKind } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { nameOfKind } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe, QueueDepthMessage } from '../diagnostics.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
 

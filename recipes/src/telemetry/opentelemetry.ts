@@ -19,7 +19,8 @@ import {
   type TracerProvider,
   trace,
 } from '@opentelemetry/api';
-import { checkMethods, checkOptions, hasCode, optionNames } from 'zookeeper-client-ts';
+import { hasCode } from 'zookeeper-client-ts';
+import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { withTrace } from '../queue/item/trace.ts';
 import type { Serializer } from '../serializer.ts';
 import {

@@ -1,6 +1,6 @@
-/** The entry point `…/prom-client`. Only programs that import it need the package `prom-client`. */
+/** Reports the metrics to prom-client. */
 import { Counter, Gauge, Histogram, type OpenMetricsContentType, type Registry, register } from 'prom-client';
-import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts';
+import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { BUCKETS_SECONDS, type Instruments, type Metric, type MetricsOptions, measure } from './metrics.ts';
 
 export interface PromClientOptions extends MetricsOptions {

@@ -1,5 +1,6 @@
 /** A 32-bit counter for concurrent writers (Curator's `DistributedAtomicInteger`: 4 bytes, big-endian). */
-import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { type Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
 import type { AtomicOptions } from './atomic-znode.ts';
 import { int32 } from './big-endian.ts';

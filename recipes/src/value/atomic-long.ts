@@ -1,5 +1,6 @@
 /** A 64-bit counter for concurrent writers (Curator's `DistributedAtomicLong`: 8 bytes, big-endian). */
-import { type CuratorFramework, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { type Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
 import type { AtomicOptions } from './atomic-znode.ts';
 import { int64 } from './big-endian.ts';

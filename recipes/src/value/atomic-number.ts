@@ -2,7 +2,8 @@
  * The base class of the atomic numbers (Curator's `DistributedAtomicNumber`). A missing or empty znode counts as 0. A
  * change that overflows is rejected. (In Curator it wraps around.)
  */
-import { type CuratorFramework, InvalidArgumentError, nameOfKind } from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { nameOfKind } from 'zookeeper-client-ts/internal';
 import type { Serializer } from '../serializer.ts';
 import { type AtomicCallOptions, type AtomicOptions, type AtomicResult, AtomicZnode } from './atomic-znode.ts';
 

@@ -2,7 +2,8 @@
  * A value that clients change atomically, without a lock (Curator's `DistributedAtomicValue`, compatible with it on the
  * same path).
  */
-import { type CuratorFramework, checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
 import { type AtomicOptions, AtomicZnode } from './atomic-znode.ts';
 

@@ -10,18 +10,8 @@
  * - One client's changes to one znode take turns, even through different objects, so only different clients conflict. A
  *   change never waits for a lock during its turn: the lock's holder may be waiting for that turn.
  */
-import {
-  BadVersionError,
-  type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  hasCode,
-  onAbort,
-  optionNames,
-  RetryNTimes,
-  type RetryPolicy,
-  withJson,
-} from 'zookeeper-client-ts';
+import { BadVersionError, type CuratorFramework, hasCode, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
+import { checkOptions, checkSignalOption, onAbort, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../acquire-timeout.ts';
 import { Backoff } from '../conflict-backoff.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';

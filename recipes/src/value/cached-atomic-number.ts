@@ -5,7 +5,8 @@
  * What must always hold: no number is returned twice, in any process. A block whose reservation has an unknown outcome
  * is not used. It becomes a gap, like the rest of a block when the process ends.
  */
-import { InvalidArgumentError, shareClasses, withJson } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { shareClasses, withJson } from 'zookeeper-client-ts/internal';
 import type { DistributedAtomicInteger } from './atomic-integer.ts';
 import type { DistributedAtomicLong } from './atomic-long.ts';
 import type { Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';

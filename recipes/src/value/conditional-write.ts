@@ -23,10 +23,9 @@ import {
   isZooKeeperError,
   joinPath,
   parentOf,
-  randomUuid,
-  shareClasses,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
+import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/owned-znode.ts';
 
 export interface ConditionalWrite {

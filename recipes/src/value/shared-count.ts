@@ -2,7 +2,8 @@
  * A shared number, such as the limit of a semaphore (Curator's `SharedCount`, and kazoo's `Counter` with
  * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
-import { type CuratorFramework, type EventSource, shareClasses } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type EventSource, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';

@@ -13,20 +13,22 @@
  */
 import {
   type CuratorFramework,
+  hasCode,
+  isRetryable,
+  type SessionId,
+  type Stat,
+  toZxid,
+  type Zxid,
+} from 'zookeeper-client-ts';
+import {
   checkOptions,
   checkSignalOption,
   type EventSource,
-  hasCode,
   isOtherData,
-  isRetryable,
   optionNames,
-  type SessionId,
-  type Stat,
   shareClasses,
-  toZxid,
   withJson,
-  type Zxid,
-} from 'zookeeper-client-ts';
+} from 'zookeeper-client-ts/internal';
 import type { ChildData } from '../cache/curator-cache.ts';
 import { NodeCache } from '../cache/node-cache.ts';
 import { doneUnlessSlow } from '../closing.ts';

@@ -4,16 +4,8 @@
  *
  * What must always hold: a member always lists itself, even while its znode is missing.
  */
-import {
-  type CuratorFramework,
-  checkOptions,
-  type EventSource,
-  InvalidArgumentError,
-  joinPath,
-  nameOf,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, InvalidArgumentError, joinPath, nameOf } from 'zookeeper-client-ts';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { doneUnlessSlow } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';

@@ -19,9 +19,6 @@ import {
   CreateMode,
   type CreateModeName,
   type CuratorFramework,
-  checkOptions,
-  checkSignalOption,
-  type EventSource,
   EventType,
   hasCode,
   InvalidArgumentError,
@@ -30,13 +27,18 @@ import {
   isSequential,
   NO_SESSION,
   NotEmptyError,
-  optionNames,
   type SessionId,
   type Stat,
-  shareClasses,
   type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
+import {
+  checkOptions,
+  checkSignalOption,
+  type EventSource,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';

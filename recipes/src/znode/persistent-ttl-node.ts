@@ -9,16 +9,8 @@
  * What must always hold: the znode has a time to live from the beginning, and gets its child at once, so that nothing
  * stays behind if the process ends between the two (CURATOR-545, 1258).
  */
-import {
-  CreateMode,
-  type CuratorFramework,
-  checkOptions,
-  hasCode,
-  InvalidArgumentError,
-  joinPath,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts';
+import { CreateMode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
+import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { isOutage } from '../outage.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';

@@ -21,11 +21,11 @@ import {
   hasCode,
   isRetryable,
   joinPath,
-  randomUuid,
   type TransactionOp,
   type WatchedEvent,
   type ZnodeData,
 } from 'zookeeper-client-ts';
+import { randomUuid } from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../../closing.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';

@@ -18,10 +18,10 @@ import {
   hasCode,
   isRetryable,
   joinPath,
-  onAbort,
   type SessionScope,
   type Timer,
 } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../../closing.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { WakeUp } from '../../wake-up.ts';

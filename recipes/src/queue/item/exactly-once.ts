@@ -18,11 +18,11 @@ import {
   isRetryable,
   joinPath,
   type MultiResult,
-  randomUuid,
   type SessionId,
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { randomUuid } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../../ownership/owned-znode.ts';
 
 /** The prefix of a mark that is stored among the items. It is not an item. */

@@ -10,7 +10,8 @@
  * What must always hold: a requeued item keeps its label and gets a new sequence number in place of the old one
  * (CURATOR-56, 224). So it keeps its id and priority. (In Curator it loses its priority.)
  */
-import { sequenceOf, sequenceSuffix } from 'zookeeper-client-ts';
+import { sequenceOf } from 'zookeeper-client-ts';
+import { sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { MARK_PREFIX } from './exactly-once.ts';
 
 /** What all names of items begin with. */

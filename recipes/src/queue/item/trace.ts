@@ -5,7 +5,8 @@
  *
  * No UTF-8 text starts with FF, and `JSON.stringify` writes no line break.
  */
-import { InvalidArgumentError, nameOfKind, onAbort } from 'zookeeper-client-ts';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { nameOfKind, onAbort } from 'zookeeper-client-ts/internal';
 import type { QueueItemMessage, Span } from '../../diagnostics.ts';
 import type { Serializer } from '../../serializer.ts';
 import type { QueueMessage, TraceHeaders } from './message.ts';

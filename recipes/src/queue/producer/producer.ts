@@ -16,9 +16,9 @@ import {
   isRetryable,
   joinPath,
   type MultiResult,
-  onAbort,
   type TransactionOp,
 } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../../closing.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
 import { ExactlyOnce, refusedAt } from '../item/exactly-once.ts';

@@ -6,7 +6,8 @@
  *
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
-import { type CuratorFramework, hasCode, shareClasses, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../conflict-backoff.ts';
 import { pause } from '../../wake-up.ts';
 import { refusedAt } from '../item/exactly-once.ts';

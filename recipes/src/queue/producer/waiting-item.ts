@@ -7,10 +7,10 @@ import {
   hasCode,
   type MultiResult,
   parentOf,
-  shareClasses,
   type TransactionOp,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
 import { type ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
 
 /**

@@ -1,0 +1,19 @@
+/** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
+
+export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export { type EventArguments, EventSource } from './event-source.ts';
+export { onAbort } from './on-abort.ts';
+export { randomUuid } from './operations/protection.ts';
+export { PersistentWatchSupport } from './session/persistent-watch-support.ts';
+export { startLimit } from './session/transport.ts';
+export {
+  checkFlag,
+  checkOptions,
+  checkSignalOption,
+  nameOfKind,
+  optionNames,
+  toWarning,
+  warnOfMistake,
+} from './usage-warnings.ts';
+export { isOtherData, isSameZnode } from './watch/znode-change.ts';
+export { checkMethods } from './zookeeper/arguments.ts';

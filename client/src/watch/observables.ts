@@ -1,0 +1,143 @@
+/**
+ * Watch streams as cold Observables. Each subscription starts with the current state and removes its watch when it
+ * ends.
+ */
+import { Observable } from 'rxjs';
+import type { ConnectionState } from '../connection-state.ts';
+import { hasCode, InvalidArgumentError } from '../errors.ts';
+import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
+import type { WatchStreamOptions } from './change-stream.ts';
+import { EntriesView } from './entries-view.ts';
+import { checkSelector, TreeView } from './tree-view.ts';
+import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
+import type { WatchView } from './watch-view.ts';
+import type { Znode } from './znode.ts';
+import type { ChildrenChange, ExistenceChange, TreeChange, ZnodeChange } from './znode-change.ts';
+import { childrenAspect, dataAspect, existenceAspect, ZnodeView } from './znode-view.ts';
+
+/**
+ * The streams of one path. Each starts with the current state, even if the znode is missing. It then emits every change
+ * with its old and new value, across lost connections and sessions. Streams complete when the client closes. They fail
+ * with permanent errors such as `NoAuthError`.
+ */
+export interface WatchedZnode {
+  /** The znode with its data. */
+  readonly data$: Observable<ZnodeChange>;
+  /**
+   * The result of `read` for the znode, initially and after each write. Undefined if the znode is missing. If `read`
+   * throws, the client emits an `error` event and the stream emits nothing, so the last good value stays in effect.
+   *
+   *     watch(client, '/settings').values$((node) => Settings.parse(node.json())).subscribe(apply)
+   */
+  values$<T>(read: (node: Znode) => T): Observable<T | undefined>;
+  /** Whether the znode exists. Reads no data. */
+  readonly exists$: Observable<ExistenceChange>;
+  /** The names of its children. */
+  readonly children$: Observable<ChildrenChange>;
+  /**
+   * The children with their data, sorted by name. Emits the whole map initially and after each change, but reads only
+   * what changed. Empty if the znode is missing.
+   */
+  readonly entries$: Observable<ReadonlyMap<string, Znode>>;
+  /** The znode and all below it, one change for each znode; `synced` when the first round is complete. */
+  readonly tree$: Observable<TreeChange>;
+}
+
+/** As for `client.watch`: `selector` and `keepData` are for `tree$`, `decompressed` for all streams with data. */
+export type WatchedZnodeOptions = Pick<WatchStreamOptions, 'selector' | 'keepData' | 'decompressed'>;
+
+const OPTIONS = optionNames<keyof WatchedZnodeOptions>({ selector: true, keepData: 'flag', decompressed: 'flag' });
+
+/** A `CuratorFramework`, as far as it is needed here. */
+export interface WatchingClient {
+  readonly watchScope: WatchScope;
+}
+
+/**
+ * Watches a path, from when one of the streams is subscribed to. The client must have been started by then.
+ * @throws InvalidArgumentError if the path or the selector is invalid
+ */
+export function watch(client: WatchingClient, path: string, options: WatchedZnodeOptions = {}): WatchedZnode {
+  checkOptions('watch(client, path, options)', options, OPTIONS);
+  const { selector, keepData, decompressed } = options;
+  checkSelector(selector);
+  const scope = withDecompressed(scopeOf(client), decompressed);
+  const at = toWatchedPath(scope, path);
+  const data$ = toObservable(scope, () => new ZnodeView(at, dataAspect));
+  return {
+    data$,
+    values$: (read) => toValues(data$, read, (error) => scope.connection.reportError(error)),
+    exists$: toObservable(scope, () => new ZnodeView(at, existenceAspect)),
+    children$: toObservable(scope, () => new ZnodeView(at, childrenAspect)),
+    entries$: toObservable(scope, () => new EntriesView(scope, at)),
+    tree$: toObservable(scope, () => new TreeView(scope, at, { selector, keepData })),
+  };
+}
+
+/**
+ * The connection states of a client: the present one first, if there is any, then each as it comes. Completes when the
+ * client is closed.
+ */
+export function states(client: WatchingClient): Observable<ConnectionState> {
+  const scope = scopeOf(client);
+  return new Observable((subscriber) => {
+    const { connection } = scope;
+    // Start with the last delivered state. The current state may be ahead of it, which would skip or repeat a state.
+    if (connection.lifecycle === 'STOPPED') return subscriber.complete();
+    if (connection.lastDelivered !== undefined) subscriber.next(connection.lastDelivered);
+    const unsubscribes = [
+      connection.on('state', (state) => subscriber.next(state)),
+      connection.on('lifecycle', (lifecycle) => {
+        if (lifecycle === 'STOPPED') subscriber.complete();
+      }),
+    ];
+    return () => {
+      for (const unsubscribe of unsubscribes) unsubscribe();
+    };
+  });
+}
+
+function scopeOf(client: WatchingClient): WatchScope {
+  const scope: unknown = client?.watchScope;
+  if (typeof scope === 'object' && scope !== null) return client.watchScope;
+  throw new InvalidArgumentError('client', `a CuratorFramework is needed, not ${nameOfKind(client)}`);
+}
+
+function toValues<T>(
+  data$: Observable<ZnodeChange>,
+  read: (node: Znode) => T,
+  report: (error: unknown) => void,
+): Observable<T | undefined> {
+  return new Observable((subscriber) =>
+    data$.subscribe({
+      next: ({ node }) => {
+        let value: T | undefined;
+        try {
+          value = node && read(node);
+        } catch (error) {
+          return report(error);
+        }
+        subscriber.next(value);
+      },
+      error: (error) => subscriber.error(error),
+      complete: () => subscriber.complete(),
+    }),
+  );
+}
+
+function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Change>): Observable<Change> {
+  return new Observable((subscriber) => {
+    const subscription = new WatchSubscription(scope, makeView(), {
+      onUpdate: () => {
+        for (let change = subscription.take(); change !== undefined; change = subscription.take()) {
+          subscriber.next(change);
+        }
+      },
+      onFailure: (error) => (hasCode(error, 'CLIENT_CLOSED') ? subscriber.complete() : subscriber.error(error)),
+    });
+    return () => {
+      // Never rejects; nobody can wait for it.
+      void subscription.close();
+    };
+  });
+}

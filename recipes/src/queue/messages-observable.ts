@@ -1,0 +1,31 @@
+/** A queue as a cold Observable: each subscription is a consumer of its own, and unsubscribing ends it. */
+import { Observable } from 'rxjs';
+import type { QueueMessage } from './item/message.ts';
+import type { ConsumeOptions } from './item-queue.ts';
+
+/** The part of a queue that {@link messages$} uses. */
+export interface ConsumableQueue<T> {
+  consume(options?: ConsumeOptions): AsyncIterable<QueueMessage<T>, undefined>;
+}
+
+/**
+ * The messages of a queue: `messages$(jobs, { prefetch: 8 }).pipe(mergeMap(handle, 8))`. Completes when the queue is
+ * closed; errors are those of {@link ConsumableQueue.consume}. Unsubscribing returns unsettled messages to the queue.
+ *
+ * With `at-least-once` it pauses while `prefetch` messages are unsettled. With `at-most-once` there is no backpressure:
+ * unprocessed messages accumulate in the subscriber's memory.
+ */
+export function messages$<T>(queue: ConsumableQueue<T>, options: ConsumeOptions = {}): Observable<QueueMessage<T>> {
+  return new Observable((subscriber) => {
+    const messages = queue.consume(options)[Symbol.asyncIterator]();
+    const run = async (): Promise<void> => {
+      for (let next = await messages.next(); !next.done; next = await messages.next()) subscriber.next(next.value);
+      subscriber.complete();
+    };
+    run().catch((error: unknown) => subscriber.error(error));
+    return () => {
+      // Never rejects; nobody can wait for it.
+      void messages.return?.();
+    };
+  });
+}

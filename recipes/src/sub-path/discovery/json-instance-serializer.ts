@@ -1,0 +1,4 @@
+export {
+  JsonInstanceSerializer,
+  type JsonInstanceSerializerOptions,
+} from '../../discovery/json-instance-serializer.ts';

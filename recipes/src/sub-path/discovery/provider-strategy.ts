@@ -1,0 +1,6 @@
+export {
+  type ProviderStrategy,
+  RandomStrategy,
+  RoundRobinStrategy,
+  StickyStrategy,
+} from '../../discovery/provider-strategy.ts';

@@ -1,0 +1,5 @@
+export {
+  type DiscoveryPathConstructor,
+  ServiceDiscovery,
+  type ServiceDiscoveryOptions,
+} from '../../discovery/service-discovery.ts';

@@ -1,0 +1,5 @@
+export {
+  type GetInstanceOptions,
+  ServiceProvider,
+  type ServiceProviderOptions,
+} from '../../discovery/service-provider.ts';

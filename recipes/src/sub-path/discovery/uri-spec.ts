@@ -1,0 +1,1 @@
+export { UriSpec, type UriSpecPart, type UriVariables } from '../../discovery/uri-spec.ts';

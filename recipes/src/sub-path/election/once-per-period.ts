@@ -1,0 +1,1 @@
+export { oncePerPeriod } from '../../election/once-per-period.ts';

@@ -1,0 +1,12 @@
+export {
+  type CloseQueueOptions,
+  type ConsumeOptions,
+  type ErrorMode,
+  /** @deprecated Not meant for programs. @hidden */
+  ItemQueue,
+  type OnMessageOptions,
+  type QueueErrorContext,
+  type QueueEvents,
+  type QueueOptions,
+  UnknownItemError,
+} from '../../queue/item-queue.ts';

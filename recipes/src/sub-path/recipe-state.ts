@@ -1,0 +1,1 @@
+export { type RecipeState, RecipeStateError } from '../recipe-state.ts';

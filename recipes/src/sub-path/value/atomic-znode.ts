@@ -1,0 +1,10 @@
+export {
+  type AtomicCallOptions,
+  type AtomicOptions,
+  type AtomicResult,
+  type AtomicStats,
+  AtomicZnode,
+  type PromotedToLock,
+  /** @deprecated Not meant for programs. @hidden */
+  takeTurn,
+} from '../../value/atomic-znode.ts';

@@ -1,0 +1,2 @@
+/** The entry point `zookeeper-server-ts/zkserver`. */
+export { main } from './node/zkserver/main.ts';
