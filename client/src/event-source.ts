@@ -13,7 +13,18 @@ const defaultLogger = debugLogger('zookeeper:listener');
 /** Event name → the arguments of its listeners. */
 export type EventArguments = Record<string, readonly unknown[]>;
 
-export class EventSource<Events extends EventArguments> {
+/** The same for an interface. With an index signature, it would accept every misspelt name. */
+export type EventArgumentsOf<Events> = Record<keyof Events, readonly unknown[]>;
+
+/**
+ * One of the names in `Events`; `Name` learns which. A constraint `Name extends keyof Events` would differ between the
+ * recipes, and then a loop over several of them could not call `on`.
+ */
+export type EventName<Events, Name> = (Name & keyof Events) | keyof Events;
+
+export type ListenerOf<Events extends EventArgumentsOf<Events>, Name> = (...args: Events[Name & keyof Events]) => void;
+
+export class EventSource<Events extends EventArgumentsOf<Events>> {
   readonly #listeners = new Map<keyof Events, ListenerList<Listener>>();
   readonly #logger: Logger | undefined;
   readonly #report: ((error: unknown) => void) | undefined;
@@ -34,7 +45,7 @@ export class EventSource<Events extends EventArguments> {
    * Calls `listener` for each such event from now on. Returns a function that removes it; calling that twice is
    * harmless.
    */
-  on<Name extends keyof Events>(name: Name, listener: (...args: Events[Name]) => void): () => void {
+  on<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     if (this.#names !== undefined) checkEventName(name, this.#names, this.on);
     const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();

@@ -143,6 +143,7 @@ export {
   withJson,
 } from './internal.ts';
 export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
+export type { AbortSignalWith } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';
 export { type CompressionProvider, DataInconsistencyError } from './operations/compression.ts';
 export type { GetConfigBuilder, ReconfigBuilder, ReconfigOptions } from './operations/config.ts';

@@ -1,7 +1,13 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
 export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
-export { type EventArguments, EventSource } from './event-source.ts';
+export {
+  type EventArguments,
+  type EventArgumentsOf,
+  type EventName,
+  EventSource,
+  type ListenerOf,
+} from './event-source.ts';
 export { onAbort } from './on-abort.ts';
 export { randomUuid } from './operations/protection.ts';
 export { PersistentWatchSupport } from './session/persistent-watch-support.ts';

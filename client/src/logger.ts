@@ -86,9 +86,10 @@ const createDebug = setUpDebug({
 
 /**
  * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace
- * (`DEBUG=zookeeper:*`). Otherwise it writes only the first line of an error, because nothing else reports that.
+ * (`DEBUG=zookeeper:*`). Otherwise it writes only errors, without their stacks, because nothing else reports them.
+ * @param alwaysShown the level that needs no `DEBUG`
  */
-export function debugLogger(namespace: string): Logger {
+export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'): Logger {
   const write = createDebug(namespace);
   const isSelected = (): boolean => {
     const { DEBUG = '' } = process.env;
@@ -99,16 +100,19 @@ export function debugLogger(namespace: string): Logger {
   return toLogger(
     (level, line) => {
       if (isSelected()) return write('%s', line);
-      if (level !== 'error' || line === latestError) return;
-      latestError = line;
-      process.stderr.write(`${namespace} ${line.split('\n', 1)[0]}\n`);
+      if (level !== alwaysShown || line === latestShown) return;
+      latestShown = line;
+      process.stderr.write(`${namespace} ${line.replace(STACK_FRAME, '')}\n`);
     },
-    (level) => level === 'error' || isSelected(),
+    (level) => level === alwaysShown || isSelected(),
   );
 }
 
-/** An error that repeats is written once. */
-let latestError: string | undefined;
+/** A line that repeats is written once. */
+let latestShown: string | undefined;
+
+/** As V8 writes it. A message may have indented lines that begin with "at" too, but they end in no position. */
+const STACK_FRAME = /\n {4}at .*(?::\d+:\d+\)?|\((?:<anonymous>|native|index \d+)\)|<anonymous>)$/gm;
 
 /** For a part whose owner logs the main events itself: all lines but errors move to `debug`. */
 export function toDetails(logger: Logger): Logger {
@@ -136,5 +140,8 @@ function checkHasMethods<Name extends string>(logger: Record<NoInfer<Name>, unkn
 /** An error as text for a log line. Ask for the stack if nothing else reports the error. */
 export const describeError = (error: unknown, { stack = false } = {}): string => {
   if (!isError(error)) return String(error);
-  return (stack ? error.stack : undefined) ?? `${error.name}: ${error.message}`;
+  const text = `${error.name}: ${error.message}`;
+  if (!stack || typeof error.stack !== 'string') return text;
+  // A stack has the message that the error was constructed with. Some libraries set theirs later.
+  return error.stack.includes(error.message) ? error.stack : text + (error.stack.match(STACK_FRAME) ?? []).join('');
 };

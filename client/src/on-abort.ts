@@ -34,3 +34,8 @@ function listenTo(signal: AbortSignal): Waiters {
   signal.addEventListener('abort', listener, { once: true });
   return waiters;
 }
+
+/** A signal whose `reason` has a type. As with every signal, `reason` is undefined until it fires. */
+export interface AbortSignalWith<Reason> extends AbortSignal {
+  readonly reason: Reason;
+}

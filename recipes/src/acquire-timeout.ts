@@ -12,6 +12,7 @@ import {
   hasCode,
   InvalidArgumentError,
   type SessionId,
+  type Stat,
   type Timer,
   toHex,
   ZooKeeperError,
@@ -66,7 +67,7 @@ export class AcquireTimeoutError extends ZooKeeperError {
 
   /** @param cause the connection problem, if there was one */
   constructor(path: string, timeoutMs: number, cause?: Error, firstInLine?: FirstInLine) {
-    const why = firstInLine === undefined ? cause?.message : describeFirst(firstInLine);
+    const why = firstInLine === undefined ? cause?.message : `first in line is ${describeContender(firstInLine)}`;
     super(`${path} was not granted within ${timeoutMs} ms${why === undefined ? '' : `: ${why}`}`, { path, cause });
     this.timeoutMs = timeoutMs;
     this.firstInLine = firstInLine;
@@ -75,10 +76,17 @@ export class AcquireTimeoutError extends ZooKeeperError {
 
 const DATA_CHARACTERS_MAX = 200;
 
-function describeFirst({ znode, sessionId, data, joinedAt }: FirstInLine): string {
+export function describeContender({ znode, sessionId, data, joinedAt }: FirstInLine): string {
   const shown = JSON.stringify(data.length > DATA_CHARACTERS_MAX ? `${data.slice(0, DATA_CHARACTERS_MAX)}…` : data);
-  return `first in line is ${znode} (session ${toHex(sessionId)}, data ${shown}, joined ${joinedAt.toISOString()})`;
+  return `${znode} (session ${toHex(sessionId)}, data ${shown}, joined ${joinedAt.toISOString()})`;
 }
+
+export const toContender = (znode: string, data: Buffer, stat: Stat): FirstInLine => ({
+  znode,
+  sessionId: stat.ephemeralOwner,
+  data: data.toString(),
+  joinedAt: new Date(Number(stat.ctime)),
+});
 
 shareClasses({ AcquireTimeoutError });
 

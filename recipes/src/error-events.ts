@@ -1,8 +1,8 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { EventSource } from 'zookeeper-client-ts/internal';
+import { type EventArgumentsOf, EventSource } from 'zookeeper-client-ts/internal';
 
 /** Event name → the arguments of its listeners, for recipes that report background errors. */
-export interface ErrorEvents extends Record<string, readonly unknown[]> {
+export interface ErrorEvents {
   readonly error: readonly [error: unknown];
 }
 
@@ -20,7 +20,7 @@ export function emitError(events: EventSource<ErrorEvents>, client: CuratorFrame
  * The events of a recipe. {@link emitError} reports what their listeners throw.
  * @param names the recipe's events besides `error`: a listener for any other name causes a warning
  */
-export function eventsOf<Events extends ErrorEvents>(
+export function eventsOf<Events extends ErrorEvents & EventArgumentsOf<Events>>(
   client: CuratorFramework,
   names?: readonly string[],
 ): EventSource<Events> {

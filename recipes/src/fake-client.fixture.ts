@@ -164,7 +164,7 @@ export class FakeClient {
   /** Lines logged, as `level line`. */
   readonly logged: string[] = [];
 
-  log(level: LogLevel, toEntry: () => LogEntry): void {
+  log(level: LogLevel | 'notice', toEntry: () => LogEntry): void {
     this.logged.push(`${level} ${toEntry().line}`);
   }
 

@@ -29,6 +29,23 @@ export const bytes: Serializer<Uint8Array> = {
   deserialize: (data) => data,
 };
 
+/**
+ * The serializer that a recipe was given, or {@link bytes}. A recipe that only reads or only writes needs one method.
+ * @throws InvalidArgumentError
+ */
+export function toSerializer<T>(given: Serializer<T> | undefined, argument = 'serializer'): Serializer<T> {
+  // Without a serializer, T is its default, Uint8Array.
+  const serializer = given ?? (bytes as Serializer<unknown> as Serializer<T>);
+  if (typeof serializer.serialize === 'function' || typeof serializer.deserialize === 'function') return serializer;
+  throw new InvalidArgumentError(argument, `a serializer is needed, not ${nameOfKind(given)}: ${adviceFor(given)}`);
+}
+
+function adviceFor(given: unknown): string {
+  if (typeof given === 'function' && given.prototype?.serialize !== undefined) return `write new ${given.name}()`;
+  if (typeof given === 'function' && given.name === json.name) return 'call it: json()';
+  return 'pass `json()`, `string`, or an object with serialize and deserialize';
+}
+
 /** The last argument of a recipe whose values are `T`: bytes need no options, others need a serializer. */
 export type OptionsFor<T, Options> = Uint8Array extends T ? [options?: Options] : [options: Options];
 

@@ -7,7 +7,7 @@
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { callListener } from '../event-source.ts';
-import { onAbort } from '../on-abort.ts';
+import { type AbortSignalWith, onAbort } from '../on-abort.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
@@ -35,7 +35,7 @@ export interface SessionScope<Client> {
    * Aborted when the session is over, with a {@link SessionFailedError}, or with `ClientClosedError` when the client is
    * closed.
    */
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignalWith<SessionFailedError | ClientClosedError>;
   /** The number of this run, starting at 1. */
   readonly attemptNumber: number;
 }

@@ -61,7 +61,7 @@ export const checkOptionNames = (options: FrameworkOptions): void =>
 
 /** @throws InvalidArgumentError naming the option and the rule */
 export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOptions): void {
-  if (typeof ensemble === 'object' && ensemble !== null) {
+  if (isProvider(ensemble)) {
     checkMethods(ensemble, 'ensembleProvider', ENSEMBLE_PROVIDER);
   } else {
     parseConnectString(ensemble);
@@ -95,6 +95,10 @@ export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOpti
 }
 
 const ENSEMBLE_PROVIDER = ['getConnectionString', 'setConnectionString', 'updateServerListEnabled'] as const;
+
+/** An object with none of the methods, such as a list of hosts or `{ host, port }`, was meant as a connect string. */
+const isProvider = (ensemble: Ensemble): ensemble is Exclude<Ensemble, string> =>
+  typeof ensemble === 'object' && ensemble !== null && ENSEMBLE_PROVIDER.some((method) => method in ensemble);
 
 /** Validates the identities and returns them with their secrets copied as bytes. */
 export function checkAuthorization(authorization: readonly Authorization[]): readonly Authorization[] {

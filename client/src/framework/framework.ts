@@ -300,12 +300,17 @@ export class CuratorFramework implements AsyncDisposable {
     this.#connection.reportError(error);
   }
 
-  /** @internal For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the level is enabled. */
-  log(level: LogLevel, toEntry: () => LogEntry): void {
-    const { recipeLogger, namespace } = this.#parts;
-    if (!isLogging(recipeLogger, level)) return;
+  /**
+   * @internal For recipes: logs a line, and adds the client's fields. Calls `toEntry` only if the level is enabled. A
+   * `notice` has the level `info`, and a client without a logger prints it.
+   */
+  log(kind: LogLevel | 'notice', toEntry: () => LogEntry): void {
+    const { recipeLogger, noticeLogger, namespace } = this.#parts;
+    const logger = kind === 'notice' ? noticeLogger : recipeLogger;
+    const level = kind === 'notice' ? 'info' : kind;
+    if (!isLogging(logger, level)) return;
     const { line, ...fields } = toEntry();
-    log(recipeLogger, level, line, {
+    log(logger, level, line, {
       session: toHex(this.sessionId),
       server: this.connected ? this.zookeeper.server : undefined,
       state: this.state,

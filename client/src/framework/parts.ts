@@ -28,6 +28,8 @@ export interface FrameworkParts {
   readonly defaultData: Uint8Array;
   readonly lockData: Uint8Array;
   readonly recipeLogger: Logger;
+  /** For the few lines that a program without a logger must show too. */
+  readonly noticeLogger: Logger;
   readonly errorPolicy: ConnectionStateErrorPolicy;
   readonly aclProvider: ACLProvider;
   readonly compression: Compression;
@@ -94,6 +96,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
     defaultData: Buffer.from(defaultData),
     lockData: Buffer.from(options.defaultData ?? ports.processName ?? ''),
     recipeLogger: logger ?? debugLogger('zookeeper:recipe'),
+    noticeLogger: logger ?? debugLogger('zookeeper:recipe', 'info'),
     errorPolicy: connectionStateErrorPolicy,
     aclProvider,
     compression: { provider: compressionProvider, isDefault: enableCompression },

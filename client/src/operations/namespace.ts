@@ -25,6 +25,13 @@ export class Namespace {
    */
   constructor(name: string | null) {
     if (name !== null && typeof name !== 'string') throw new InvalidArgumentError('namespace', 'not a string');
+    if (name?.startsWith('/') || name?.endsWith('/')) {
+      const remedy = JSON.stringify(name.split('/').filter(Boolean).join('/'));
+      throw new InvalidArgumentError(
+        'namespace',
+        `${JSON.stringify(name)} begins or ends with a slash: write ${remedy}`,
+      );
+    }
     this.root = name === null || name === '' ? '' : checkPath(`/${name}`, 'namespace');
   }
 

@@ -20,7 +20,12 @@ export interface ConnectString {
 /** @throws InvalidConnectStringError naming the part that can't be read */
 export function parseConnectString(connectString: string): ConnectString {
   if (typeof connectString !== 'string') {
-    throw new InvalidConnectStringError(`the connect string must be a string, not ${nameOfKind(connectString)}`);
+    const advice = Array.isArray(connectString)
+      ? "join the hosts with commas: hosts.join(',')"
+      : "write 'zk1:2181,zk2:2181'";
+    throw new InvalidConnectStringError(
+      `the connect string must be a string, not ${nameOfKind(connectString)}: ${advice}`,
+    );
   }
   const slash = connectString.indexOf('/');
   const list = slash === -1 ? connectString : connectString.slice(0, slash);

@@ -3,13 +3,24 @@
  * which the user's paths do not show.
  */
 import { ErrorCode, parentOf } from 'zookeeper-protocol-ts';
-import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors.ts';
+import { errorFromCode, NoNodeError, UnimplementedError, type ZooKeeperError } from '../errors.ts';
 import type { Chroot } from '../session/chroot.ts';
 
-export function createRefusal(
-  code: number,
-  { path, chroot, operationCodes }: { path: string; chroot: Chroot; operationCodes?: readonly string[] },
-): ZooKeeperError {
+interface RefusedCreate {
+  readonly path: string;
+  readonly hasTtl: boolean;
+  readonly chroot: Chroot;
+  readonly operationCodes?: readonly string[];
+}
+
+export function createRefusal(code: number, { path, hasTtl, chroot, operationCodes }: RefusedCreate): ZooKeeperError {
+  if (code === ErrorCode.UNIMPLEMENTED && hasTtl) {
+    const advice = 'znodes with a TTL need extendedTypesEnabled=true on every server';
+    return new UnimplementedError(`the server does not offer this operation: ${path}: ${advice}`, {
+      path,
+      operationCodes,
+    });
+  }
   if (code !== ErrorCode.NO_NODE) return errorFromCode(code, path, operationCodes);
   const parent = parentOf(path);
   if (parent !== '/' || chroot.path === '/') {

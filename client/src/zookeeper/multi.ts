@@ -87,7 +87,12 @@ export function toMultiResults(
     const operation = operations[failed];
     const operationCodes = results.map(codeOf);
     throw operation?.kind === 'create'
-      ? createRefusal(failure.err, { path: operation.path, chroot, operationCodes })
+      ? createRefusal(failure.err, {
+          path: operation.path,
+          hasTtl: operation.ttlMs !== undefined,
+          chroot,
+          operationCodes,
+        })
       : errorFromCode(failure.err, operation?.path, operationCodes);
   }
   checkCount(operations, results);

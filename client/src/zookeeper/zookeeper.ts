@@ -411,7 +411,7 @@ export class ZooKeeper implements AsyncDisposable {
       stat: created.stat,
     });
     const onRefused = (code: number) => {
-      throw createRefusal(code, { path, chroot: this.#chroot });
+      throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
     };
     if (create.type === OpCode.createTTL) {
       return this.#call({ operation: operations.createTTL, request: create.request, path, options, onOk, onRefused });

@@ -24,9 +24,11 @@ import {
 import {
   checkOptions,
   checkSignalOption,
+  type EventName,
   type EventSource,
   isOtherData,
   isSameZnode,
+  type ListenerOf,
   onAbort,
   optionNames,
   shareClasses,
@@ -35,7 +37,7 @@ import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-ev
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { bytes, deserialize, type OptionsFor, type Serializer } from '../serializer.ts';
+import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { Waiters } from '../waiters.ts';
 import { WakeUp } from '../wake-up.ts';
 import type { CacheCallOptions } from './cache-view.ts';
@@ -148,8 +150,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     this.#client = client;
     this.path = path;
     this.#options = options;
-    // Without a serializer, T is its default, Uint8Array.
-    this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
+    this.#serializer = toSerializer(options.serializer);
     this.#wakeUp = new WakeUp(client.clock);
   }
 
@@ -196,9 +197,9 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
    *
    * Returns a function that removes the listener.
    */
-  on<Name extends keyof CuratorCacheEvents<T>>(
-    name: Name,
-    listener: (...args: CuratorCacheEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<CuratorCacheEvents<T>, Name>,
+    listener: ListenerOf<CuratorCacheEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

@@ -3,7 +3,14 @@
  * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
@@ -53,9 +60,9 @@ export class NodeCache<T = Uint8Array> extends CacheView {
    * `nodeChanged`: the znode was created, written or deleted (the argument is then undefined). A recreated znode causes
    * two events. `error`: see `CuratorCache.on`. Returns a function that removes the listener.
    */
-  on<Name extends keyof NodeCacheEvents<T>>(
-    name: Name,
-    listener: (...args: NodeCacheEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<NodeCacheEvents<T>, Name>,
+    listener: ListenerOf<NodeCacheEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

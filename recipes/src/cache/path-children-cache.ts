@@ -6,7 +6,14 @@
  * does not block it (CURATOR-476).
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { OptionsFor } from '../serializer.ts';
@@ -93,9 +100,9 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
    * (Curator's `POST_INITIALIZED_EVENT`). One added after `start` resolves receives only later changes
    * (`BUILD_INITIAL_CACHE`).
    */
-  on<Name extends keyof PathChildrenCacheEvents<T>>(
-    name: Name,
-    listener: (...args: PathChildrenCacheEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<PathChildrenCacheEvents<T>, Name>,
+    listener: ListenerOf<PathChildrenCacheEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

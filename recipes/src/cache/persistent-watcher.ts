@@ -9,7 +9,14 @@
  *   (CURATOR-1259).
  */
 import { type CuratorFramework, EventType, hasCode, isRetryable, type WatchedEvent } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
@@ -87,9 +94,9 @@ export class PersistentWatcher implements AsyncDisposable {
    * have been missed. `error`: the server refused the watch; the watcher retries when the connection changes. A server
    * without persistent watches (before ZooKeeper 3.6) closes the watcher. Returns a function that removes the listener.
    */
-  on<Name extends keyof PersistentWatcherEvents>(
-    name: Name,
-    listener: (...args: PersistentWatcherEvents[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<PersistentWatcherEvents, Name>,
+    listener: ListenerOf<PersistentWatcherEvents, Name>,
   ): () => void {
     this.#start.expect();
     return this.#events.on(name, listener);

@@ -3,7 +3,15 @@
  * TreeCache's event names. It stays readable after it or the client is closed.
  */
 import { type CuratorFramework, InvalidArgumentError, nameOf, type TreeSelector } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+  warnOfMistake,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { OptionsFor } from '../serializer.ts';
@@ -108,9 +116,9 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
    *
    * Returns a function that removes the listener.
    */
-  on<Name extends keyof TreeCacheEvents<T>>(
-    name: Name,
-    listener: (...args: TreeCacheEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<TreeCacheEvents<T>, Name>,
+    listener: ListenerOf<TreeCacheEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

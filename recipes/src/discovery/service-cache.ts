@@ -6,7 +6,7 @@
  * data is skipped and does not stop the cache (CURATOR-574).
  */
 import { type CuratorFramework, nameOf, parentOf } from 'zookeeper-client-ts';
-import { type EventSource, shareClasses } from 'zookeeper-client-ts/internal';
+import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
@@ -92,9 +92,9 @@ export class ServiceCache<T = unknown> extends CacheView {
    * `cacheChanged`: an instance was added, removed or updated, or its maintenance began or ended, since `start` has
    * resolved. `error`: see `CuratorCache.on`. Returns a function that removes the listener.
    */
-  on<Name extends keyof ServiceCacheEvents<T>>(
-    name: Name,
-    listener: (...args: ServiceCacheEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<ServiceCacheEvents<T>, Name>,
+    listener: ListenerOf<ServiceCacheEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

@@ -19,7 +19,7 @@ import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { type DeserializationError, deserialize, type Serializer } from '../serializer.ts';
+import { type DeserializationError, deserialize, type Serializer, toSerializer } from '../serializer.ts';
 import { JsonInstanceSerializer } from './json-instance-serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import { Registration } from './registration.ts';
@@ -90,7 +90,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     this.#events = eventsOf(client, []);
     this.#client = client;
     this.#paths = typeof basePath === 'string' ? inFolder(basePath) : basePath;
-    this.#serializer = options.serializer ?? new JsonInstanceSerializer();
+    this.#serializer = toSerializer(options.serializer ?? new JsonInstanceSerializer());
     this.#options = options;
     // A constant state is enough: starting or closing cancels the warning.
     const latent = { path: this.#paths.basePath, state: 'LATENT' } as const;

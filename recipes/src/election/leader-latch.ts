@@ -14,7 +14,9 @@ import {
   checkFlag,
   checkOptions,
   checkSignalOption,
+  type EventName,
   type EventSource,
+  type ListenerOf,
   onAbort,
   optionNames,
   shareClasses,
@@ -156,9 +158,9 @@ export class LeaderLatch implements AsyncDisposable {
    *
    * Returns a function that removes the listener.
    */
-  on<Name extends keyof LeaderLatchEvents>(
-    name: Name,
-    listener: (...args: LeaderLatchEvents[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<LeaderLatchEvents, Name>,
+    listener: ListenerOf<LeaderLatchEvents, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

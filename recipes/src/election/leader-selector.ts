@@ -9,7 +9,14 @@
  * - Code that sees the end of a leadership can call `requeue()` at once (CURATOR-518, 671).
  */
 import { type ConnectionState, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { GrowingPause } from '../growing-pause.ts';
@@ -30,7 +37,7 @@ export interface LeaderSelectorListener {
    * on a connection problem, an interruption, or `close()`: stop the leader's work then, and return. Thrown errors
    * become `error` events, except the signal's own reason.
    */
-  takeLeadership(client: CuratorFramework, leadership: Ownership): void | Promise<void>;
+  takeLeadership(client: CuratorFramework, leadership: Ownership): unknown;
   /**
    * Called for every state of the client between start and close. If the state ends the leadership, the signal fires
    * first.
@@ -118,7 +125,10 @@ export class LeaderSelector implements AsyncDisposable {
    * `error`: `takeLeadership` threw, a round failed before it led, or the path has unknown children. Returns a function
    * that removes the listener.
    */
-  on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
+  on<Name extends PropertyKey>(
+    name: EventName<ErrorEvents, Name>,
+    listener: ListenerOf<ErrorEvents, Name>,
+  ): () => void {
     return this.#events.on(name, listener);
   }
 

@@ -32,7 +32,7 @@ export function oncePerPeriod(
   client: CuratorFramework,
   path: string,
   periodMs: number,
-  work: (leadership: Ownership, period: Date) => void | PromiseLike<void>,
+  work: (leadership: Ownership, period: Date) => unknown,
 ): () => Promise<void> {
   checkWhole('periodMs', periodMs, { min: 1, max: Number.MAX_SAFE_INTEGER });
   const record = `${path}-last-run`;

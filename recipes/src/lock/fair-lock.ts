@@ -10,7 +10,14 @@
  * - Only what was acquired can be released (CURATOR-337): only the handle has `release`.
  */
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { checkOptions, checkSignalOption, type EventSource, optionNames } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  checkSignalOption,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+} from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
@@ -116,7 +123,7 @@ export class FairLock implements InterProcessLock<Ownership> {
    *
    * Returns a function that removes the listener.
    */
-  on<Name extends keyof LockEvents>(name: Name, listener: (...args: LockEvents[Name]) => void): () => void {
+  on<Name extends PropertyKey>(name: EventName<LockEvents, Name>, listener: ListenerOf<LockEvents, Name>): () => void {
     return this.#openEvents().on(name, listener);
   }
 

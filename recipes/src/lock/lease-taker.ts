@@ -9,6 +9,7 @@ import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contende
 import { Contender } from '../ownership/contenders.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
+import { WaitNotice } from '../ownership/wait-notice.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import { WakeUp } from '../wake-up.ts';
 import type { FairLock } from './fair-lock.ts';
@@ -42,9 +43,12 @@ export class LeaseTaker {
   readonly #leasesPath: string;
   readonly #line: Contender;
   readonly #wakeUp: WakeUp;
+  readonly #notice: WaitNotice;
   #turn: Ownership | undefined;
   /** Leases that are created but not granted yet. */
   #leases: OwnedZnode[] = [];
+  /** The leases in the latest list, oldest first. */
+  #listed: readonly string[] = [];
   /** The number of free leases in the latest list. */
   #room = 0;
   /** Whether the call is waiting for its turn. */
@@ -68,6 +72,7 @@ export class LeaseTaker {
       },
     });
     this.#wakeUp = new WakeUp(parts.client.clock);
+    this.#notice = new WaitNotice(parts.client, parts.path);
   }
 
   /** Resolves to undefined if the call would have to wait and may not. */
@@ -88,6 +93,7 @@ export class LeaseTaker {
         if (!this.#request.mayWait) return undefined;
       }
     } finally {
+      this.#notice.stop();
       for (const each of stop) each();
     }
   }
@@ -132,6 +138,7 @@ export class LeaseTaker {
         } else if (!mayWait) {
           return undefined;
         } else if (!(await this.#hasRoom({ watcher: this.#onReturned }))) {
+          this.#notice.waitFor(this.#describeHolders);
           await this.#wakeUp.sleep();
         }
       } catch (error) {
@@ -255,9 +262,17 @@ export class LeaseTaker {
   }
 
   #isRoomFor(names: readonly string[]): boolean {
+    this.#listed = names;
     this.#room = this.#parts.limit.getCount() - names.length;
     return this.#room >= 0;
   }
+
+  readonly #describeHolders = (): string => {
+    const own = new Set(this.#leases.map(({ path }) => nameOf(path)));
+    const others = this.#listed.filter((name) => !own.has(name));
+    const taken = `${others.length} of ${this.#parts.limit.getCount()} are taken`;
+    return `a lease: ${taken}${others[0] === undefined ? '' : `, the oldest is ${joinPath(this.#leasesPath, others[0])}`}`;
+  };
 
   /** Returns undefined if a lease is lost or uncertain. */
   #grant(): readonly Ownership[] | undefined {

@@ -1,7 +1,13 @@
 /** One `acquire` or `tryAcquire` of a lock: its time limit, its span, and an error that names the holder. */
 import { type Clock, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { onAbort, withJson } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, AcquireTimeoutError, type FirstInLine, withinTime } from '../acquire-timeout.ts';
+import {
+  type AcquireOptions,
+  AcquireTimeoutError,
+  type FirstInLine,
+  toContender,
+  withinTime,
+} from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
 
@@ -77,12 +83,7 @@ export async function readContender(
     const { data: stored, stat } = await client.getData(znode, { decompressed: false });
     // Its owner may not compress although we do.
     const data = await client.decompress(znode, stored).catch(() => stored);
-    return withJson({
-      znode,
-      sessionId: stat.ephemeralOwner,
-      data: data.toString(),
-      joinedAt: new Date(Number(stat.ctime)),
-    });
+    return withJson(toContender(znode, data, stat));
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return undefined;
     throw error;

@@ -1,10 +1,12 @@
 /** The interface of all locks and their handles (Curator's `InterProcessLock`). */
+import type { AbortSignalWith } from 'zookeeper-client-ts';
 import { type AcquireOptions, AcquireTimeoutError } from '../acquire-timeout.ts';
+import type { OwnershipLostError } from '../ownership/ownership.ts';
 
 /** The handle of a lock, valid until it is released or lost. */
 export interface Held extends AsyncDisposable {
   /** Fires when ownership ends or becomes uncertain, always before another client can acquire the lock. */
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignalWith<OwnershipLostError>;
   /** Whether the lock is held at this moment. That can change right after the call. */
   isHeld(): boolean;
   /** Releases the lock. May be called again. Call it even after a loss, because the znode may still exist. */

@@ -12,7 +12,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
   /** In the order in which they were granted. */
   readonly parts: readonly Part[];
   /** Fires with the reason of the first part that ends. */
-  readonly signal: AbortSignal;
+  readonly signal: Held['signal'];
   readonly #path: string;
   readonly #controller = new AbortController();
   #released: Promise<void> | undefined;

@@ -22,7 +22,9 @@ import {
   checkMethods,
   checkOptions,
   checkSignalOption,
+  type EventName,
   type EventSource,
+  type ListenerOf,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
@@ -104,7 +106,10 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
    * `error`: a problem that stops nothing, such as unknown children among the leases. Returns a function that removes
    * the listener.
    */
-  on<Name extends keyof ErrorEvents>(name: Name, listener: (...args: ErrorEvents[Name]) => void): () => void {
+  on<Name extends PropertyKey>(
+    name: EventName<ErrorEvents, Name>,
+    listener: ListenerOf<ErrorEvents, Name>,
+  ): () => void {
     return this.#events.on(name, listener);
   }
 

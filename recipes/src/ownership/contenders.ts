@@ -35,6 +35,7 @@ import {
   type WatchedEvent,
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
+import { describeContender, toContender } from '../acquire-timeout.ts';
 import { WakeUp } from '../wake-up.ts';
 import { ContenderList, type Waiter } from './contender-list.ts';
 import type { LineName } from './contender-names.ts';
@@ -42,6 +43,7 @@ import { ContenderWarnings } from './contender-warnings.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
+import { WaitNotice } from './wait-notice.ts';
 
 export interface ContenderOptions extends PlainNameOption {
   readonly lineName: LineName;
@@ -79,6 +81,14 @@ interface PresentWaiter extends Waiter {
   readonly znode: OwnedZnode;
 }
 
+interface Watched {
+  readonly path: string;
+  /** The session that the watch belongs to. */
+  readonly sessionId: SessionId;
+  /** Names its owner, once the znode has been read. */
+  describe: () => string;
+}
+
 interface LookOptions {
   readonly view: ContenderList;
   readonly signal: AbortSignal;
@@ -93,13 +103,14 @@ export class Contender {
   readonly #options: ContenderOptions;
   readonly #wakeUp: WakeUp;
   readonly #warnings: ContenderWarnings;
+  readonly #notice: WaitNotice;
   /** Our znode. It is kept during outages and while we own. */
   #znode: OwnedZnode | undefined;
   /** The client's shared list, set during an acquire. */
   #view: ContenderList | undefined;
   #waiter: PresentWaiter | undefined;
-  /** The path that we watch, while the watch has not fired, and the session that the watch belongs to. */
-  #watched: { readonly path: string; readonly sessionId: SessionId } | undefined;
+  /** The predecessor that we watch, while the watch has not fired. */
+  #watched: Watched | undefined;
 
   constructor(client: CuratorFramework, path: string, options: ContenderOptions) {
     this.#client = client;
@@ -107,6 +118,7 @@ export class Contender {
     this.#options = options;
     this.#wakeUp = new WakeUp(client.clock);
     this.#warnings = new ContenderWarnings(client, path, options);
+    this.#notice = new WaitNotice(client, path);
   }
 
   /** Our place in line. */
@@ -192,6 +204,7 @@ export class Contender {
       await this.leave().catch(this.#options.report);
       throw error;
     } finally {
+      this.#notice.stop();
       this.#stopWaiting();
       this.#view = undefined;
       view.exit();
@@ -309,8 +322,11 @@ export class Contender {
         this.#watch(joinPath(this.#path, name), signal),
       ]);
       if (!isThere) await this.#abandon();
-      else if (isAheadThere) await this.#wakeUp.sleep();
-      else this.#onGone(name);
+      else if (!isAheadThere) this.#onGone(name);
+      else {
+        if (this.#watched !== undefined) this.#notice.waitFor(this.#watched.describe);
+        await this.#wakeUp.sleep();
+      }
     } catch (error) {
       if (!isRetryable(error)) throw error;
       await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
@@ -323,10 +339,12 @@ export class Contender {
     // A watch that has not fired outlives outages; setting it anew at each wake-up would pile watches up.
     if (this.#watched?.path === path && this.#watched.sessionId === sessionId) return true;
     // Record the watch before the request: its event may arrive before the reply.
-    this.#watched = { path, sessionId };
+    const watched = { path, sessionId, describe: () => path };
+    this.#watched = watched;
     try {
       // The predecessor's client may use another compression setting.
-      const { data } = await this.#client.getData(path, { watcher: this.#onAhead, signal, decompressed: false });
+      const { data, stat } = await this.#client.getData(path, { watcher: this.#onAhead, signal, decompressed: false });
+      watched.describe = () => describeContender(toContender(path, data, stat));
       this.#warnings.checkAhead(nameOf(path), data);
       return true;
     } catch (error) {

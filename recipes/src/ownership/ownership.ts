@@ -17,6 +17,7 @@
  * of the znode that won), 206, 465 (holders must be notified), 678 (a pending clean-up stays visible).
  */
 import {
+  type AbortSignalWith,
   type CuratorFramework,
   hasCode,
   type MultiResult,
@@ -105,7 +106,7 @@ export class Ownership implements AsyncDisposable {
    * {@link OwnershipLostError}. `aborted`, `reason` and `throwIfAborted()` check the clock on each use. Listeners and
    * derived signals (`AbortSignal.any`) are notified when the event loop next runs.
    */
-  declare readonly signal: AbortSignal;
+  declare readonly signal: AbortSignalWith<OwnershipLostError>;
 
   readonly #client: CuratorFramework;
   /** Created when `signal` is first read. A signal and its reason cost more than the rest of a grant. */

@@ -17,7 +17,9 @@ import {
 import {
   checkOptions,
   checkSignalOption,
+  type EventName,
   EventSource,
+  type ListenerOf,
   optionNames,
   shareClasses,
   startLimit,
@@ -29,7 +31,7 @@ import { canWrite } from '../outage.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
-import { bytes, deserialize, type Serializer } from '../serializer.ts';
+import { deserialize, type Serializer, toSerializer } from '../serializer.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import { BacklogGauge, type QueueBacklog } from './backlog.ts';
 import { type ConsumedQueue, QueueConsumer } from './consumer/consumer.ts';
@@ -142,7 +144,7 @@ export interface QueueErrorContext {
 }
 
 /** Event name → the arguments of its listeners. */
-export interface QueueEvents extends Record<string, readonly unknown[]> {
+export interface QueueEvents {
   readonly error: readonly [error: unknown, context: QueueErrorContext];
 }
 
@@ -209,8 +211,7 @@ export class ItemQueue<T> implements AsyncDisposable {
     this.lockPath = lockPath;
     this.errorPath = errorPath;
     this.#client = client;
-    // Without a serializer, T is its default, Uint8Array.
-    this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
+    this.#serializer = toSerializer(options.serializer);
     const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
     this.#recipe = recipe;
     const hasConsumers = () => this.#consumers.size > 0;
@@ -233,7 +234,10 @@ export class ItemQueue<T> implements AsyncDisposable {
    * can't be read, or a child is not an item. Without a listener it goes to the client's `error` listeners. Returns a
    * function that removes the listener.
    */
-  on<Name extends keyof QueueEvents>(name: Name, listener: (...args: QueueEvents[Name]) => void): () => void {
+  on<Name extends PropertyKey>(
+    name: EventName<QueueEvents, Name>,
+    listener: ListenerOf<QueueEvents, Name>,
+  ): () => void {
     return this.#events.on(name, listener);
   }
 

@@ -1,5 +1,5 @@
 /**
- * The entry point `…/opentelemetry`. Only programs that import it need the package `@opentelemetry/api`.
+ * Reports spans and metrics to OpenTelemetry.
  *
  * Requests follow the semantic conventions for databases, and queue items those for messaging. Other attributes start
  * with `zookeeper.`.

@@ -4,7 +4,7 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
+import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { type AtomicOptions, AtomicZnode } from './atomic-znode.ts';
 
 export interface AtomicValueOptions<T = Uint8Array> extends AtomicOptions {
@@ -27,9 +27,7 @@ export class DistributedAtomicValue<T = Uint8Array> extends AtomicZnode<T, undef
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, AtomicValueOptions<T>>) {
     checkOptions('new DistributedAtomicValue(client, path, options)', options, OPTIONS);
     const { serializer, ...atomicOptions } = options;
-    // Without a serializer, T is its default, Uint8Array.
-    const given = serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
-    super(client, path, { serializer: given, missing: undefined, options: atomicOptions });
+    super(client, path, { serializer: toSerializer(serializer), missing: undefined, options: atomicOptions });
   }
 }
 

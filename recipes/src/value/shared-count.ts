@@ -3,7 +3,7 @@
  * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type EventSource, shareClasses } from 'zookeeper-client-ts/internal';
+import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';
@@ -58,9 +58,9 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
   }
 
   /** As {@link SharedValue.on}. */
-  on<Name extends keyof SharedCountEvents>(
-    name: Name,
-    listener: (...args: SharedCountEvents[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<SharedCountEvents, Name>,
+    listener: ListenerOf<SharedCountEvents, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

@@ -23,8 +23,10 @@ import {
 import {
   checkOptions,
   checkSignalOption,
+  type EventName,
   type EventSource,
   isOtherData,
+  type ListenerOf,
   optionNames,
   shareClasses,
   withJson,
@@ -36,7 +38,7 @@ import { Backoff } from '../conflict-backoff.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { bytes, deserialize, type OptionsFor, type Serializer } from '../serializer.ts';
+import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { pause } from '../wake-up.ts';
 import { takeTurn } from './atomic-znode.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
@@ -99,8 +101,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     this.#events = eventsOf(client, ['change']);
     this.#client = client;
     this.path = path;
-    // Without a serializer, T is its default, Uint8Array.
-    this.#serializer = storedBy(serializer ?? (bytes as Serializer<unknown> as Serializer<T>));
+    this.#serializer = storedBy(toSerializer(serializer));
     this.#current = withJson({ value: seed, version: -1, zxid: toZxid(0n) });
     this.#cache = new NodeCache(client, path);
     this.#cache.on('nodeChanged', this.#onNode);
@@ -128,9 +129,9 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * value stays; or the server refuses the read, which is retried every 5 seconds. Returns a function that removes the
    * listener.
    */
-  on<Name extends keyof SharedValueEvents<T>>(
-    name: Name,
-    listener: (...args: SharedValueEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<SharedValueEvents<T>, Name>,
+    listener: ListenerOf<SharedValueEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

@@ -5,7 +5,14 @@
  * What must always hold: a member always lists itself, even while its znode is missing.
  */
 import { type CuratorFramework, InvalidArgumentError, joinPath, nameOf } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type EventSource,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { doneUnlessSlow } from '../closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
@@ -94,9 +101,9 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
    * `membersChanged`: a member joined, left or changed its data. `error`: a member's data is unreadable, or the server
    * refused a request. Returns a function that removes the listener.
    */
-  on<Name extends keyof GroupMemberEvents<T>>(
-    name: Name,
-    listener: (...args: GroupMemberEvents<T>[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<GroupMemberEvents<T>, Name>,
+    listener: ListenerOf<GroupMemberEvents<T>, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

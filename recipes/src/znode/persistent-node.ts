@@ -35,7 +35,9 @@ import {
 import {
   checkOptions,
   checkSignalOption,
+  type EventName,
   type EventSource,
+  type ListenerOf,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
@@ -45,7 +47,7 @@ import { ExpectedStart } from '../forgotten-start.ts';
 import { isOutage } from '../outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { bytes, type OptionsFor, type Serializer } from '../serializer.ts';
+import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { Waiters } from '../waiters.ts';
 import { WakeUp } from '../wake-up.ts';
 import { OwnWrites } from './own-writes.ts';
@@ -141,8 +143,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     this.path = path;
     this.#options = options;
     this.#mode = toMode(options.mode);
-    // Without a serializer, T is its default, Uint8Array.
-    this.#serializer = options.serializer ?? (bytes as Serializer<unknown> as Serializer<T>);
+    this.#serializer = toSerializer(options.serializer);
     this.#wanted = { value: options.data, data: this.#toBytes(options.data), revision: 0 };
     this.#wakeUp = new WakeUp(client.clock);
     this.#start = new ExpectedStart(client.clock, this, 'PersistentNode');
@@ -166,9 +167,9 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
    * `nodeCreated`: the znode was created or taken over, after `start` and after each loss. `error`: the server refused
    * a request (no permission; with `parents` false, no parent). Returns a function that removes the listener.
    */
-  on<Name extends keyof PersistentNodeEvents>(
-    name: Name,
-    listener: (...args: PersistentNodeEvents[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<PersistentNodeEvents, Name>,
+    listener: ListenerOf<PersistentNodeEvents, Name>,
   ): () => void {
     return this.#events.on(name, listener);
   }

@@ -10,7 +10,7 @@
  * stays behind if the process ends between the two (CURATOR-545, 1258).
  */
 import { CreateMode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { isOutage } from '../outage.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
@@ -87,9 +87,9 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   /** Like {@link PersistentNode.on}. Server errors about the child are `error` events too. */
-  on<Name extends keyof PersistentNodeEvents>(
-    name: Name,
-    listener: (...args: PersistentNodeEvents[Name]) => void,
+  on<Name extends PropertyKey>(
+    name: EventName<PersistentNodeEvents, Name>,
+    listener: ListenerOf<PersistentNodeEvents, Name>,
   ): () => void {
     return this.#node.on(name, listener);
   }

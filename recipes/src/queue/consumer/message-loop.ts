@@ -16,10 +16,7 @@ import type { StartSpan } from '../item/trace.ts';
 import type { QueueConsumer } from './consumer.ts';
 
 /** Processes one message. Returning acknowledges it; throwing settles it by `errorMode`. */
-export type CallbackConsumer<T> = (
-  value: T,
-  message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>,
-) => void | PromiseLike<void>;
+export type CallbackConsumer<T> = (value: T, message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>) => unknown;
 
 export interface MessageLoopOptions<T> {
   readonly errorMode: 'requeue' | 'delete' | 'reject';

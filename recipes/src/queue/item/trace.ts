@@ -8,7 +8,7 @@
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind, onAbort } from 'zookeeper-client-ts/internal';
 import type { QueueItemMessage, Span } from '../../diagnostics.ts';
-import type { Serializer } from '../../serializer.ts';
+import { type Serializer, toSerializer } from '../../serializer.ts';
 import type { QueueMessage, TraceHeaders } from './message.ts';
 
 const MAGIC = Buffer.from('\xfftrace\x01', 'latin1');
@@ -24,6 +24,7 @@ export interface TracingSerializer<T> extends Serializer<T> {
  * @param headers called synchronously by `put`. If it returns none, the data is exactly that of `inner`.
  */
 export function withTrace<T>(inner: Serializer<T>, headers: () => TraceHeaders): TracingSerializer<T> {
+  toSerializer(inner, 'inner');
   if (typeof inner?.serialize !== 'function' || typeof inner.deserialize !== 'function')
     throw new InvalidArgumentError('inner', `a serializer is needed, not ${nameOfKind(inner)}`);
   if (typeof headers !== 'function')

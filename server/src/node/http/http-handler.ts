@@ -5,9 +5,9 @@ export interface HttpHandler {
   /** Such as `/console`. The handler gets all requests for this path and the paths below it, with any method. */
   readonly path: string;
   /** If this throws or rejects, the server logs the error and answers 500. */
-  handle(request: IncomingMessage, response: ServerResponse, visitor: HttpVisitor): void | Promise<void>;
+  handle(request: IncomingMessage, response: ServerResponse, visitor: HttpVisitor): unknown;
   /** Called when the server closes, while it still serves clients. */
-  close?(): void | Promise<void>;
+  close?(): unknown;
 }
 
 /** The sender of an HTTP request, as a client of this server. */

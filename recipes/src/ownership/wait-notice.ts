@@ -1,0 +1,51 @@
+/**
+ * Logs whom a long wait is for. A holder that was killed keeps its znode until its session times out, and its successor
+ * would seem to hang. The line costs no request, and a client logs it once for each path.
+ */
+import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
+
+const NOTICE_AFTER_MS = 3_000;
+/** Paths are unbounded in number. Beyond this count, a line may be repeated. */
+const PATHS_MAX = 1_000;
+
+const noticedPaths = new WeakMap<CuratorFramework, Set<string>>();
+
+export class WaitNotice {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  #timer: Timer | undefined;
+  #describe: () => string = () => '';
+
+  constructor(client: CuratorFramework, path: string) {
+    this.#client = client;
+    this.#path = path;
+  }
+
+  /** Notes who blocks the waiter now. The time counts from the first call. */
+  waitFor(describe: () => string): void {
+    this.#describe = describe;
+    if (this.#timer !== undefined || noticedPaths.get(this.#client)?.has(this.#path)) return;
+    this.#timer = this.#client.clock.after(NOTICE_AFTER_MS, () => this.#log());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #log(): void {
+    const [client, path] = [this.#client, this.#path];
+    this.#timer = undefined;
+    const paths = noticedPaths.get(client) ?? new Set();
+    // Without a connection, the blocker may be long gone. The waiter checks again when the connection is back.
+    if (paths.has(path) || !client.connected) return;
+    if (paths.size === PATHS_MAX) paths.clear();
+    noticedPaths.set(client, paths.add(path));
+    const hint = 'A process that ended without closing keeps its place until its session times out';
+    client.log('notice', () => ({
+      line: `waiting at ${path} for ${this.#describe()}. ${hint}`,
+      path,
+      event: 'waiting',
+    }));
+  }
+}
