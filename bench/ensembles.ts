@@ -3,7 +3,7 @@
  * measures operations per CPU second, write latency, failover time, a follower's catch-up time, and memory. Five rounds
  * take about a quarter of an hour.
  *
- * The load comes from the program that ZKLOAD names (`load-program.ts`). A single connection goes to a follower;
+ * The load comes from `zkload.c` (`load-program.ts`). A single connection goes to a follower;
  * several are spread over all three servers.
  */
 import { atMost, GoalTable, partOfTheirs, timesTheirs } from './goal-table.ts';

@@ -44,7 +44,8 @@ async function ownLoad(target: LoadTarget, operation: Workload, shape: Shape, se
 }
 
 async function load(target: LoadTarget, op: Workload, shape: Shape, seconds = 1) {
-  if (!process.env.ZKLOAD) return ownLoad(target, op, shape, seconds);
+  // The generator in C needs epoll.
+  if (process.platform !== 'linux') return ownLoad(target, op, shape, seconds);
   await untilIdle();
   // Without the clean-up, the faster server would run the later loads with a larger tree.
   const tree = op === 'create' && ({ root: '/created', cleanup: true } as const);

@@ -1,8 +1,19 @@
-/**
- * Runs the load generator that ZKLOAD names. It must use very little CPU, unlike one written in Node. The callers show
- * the options that it must accept; it prints one line of JSON.
- */
-import { spawn } from 'node:child_process';
+/** Runs the load generator `zkload.c`. It uses very little CPU, unlike one written in Node. It needs Linux. */
+import { spawn, spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+let program: string | undefined;
+
+/** Compiles it on first use, unless ZKLOAD names another build. */
+function findProgram(): string {
+  if (process.env.ZKLOAD) return process.env.ZKLOAD;
+  const toFile = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+  const { status } = spawnSync('cc', ['-O2', '-o', toFile('zkload'), toFile('../zkload.c'), '-lm'], {
+    stdio: 'inherit',
+  });
+  if (status !== 0) throw new Error('bench/zkload.c could not be compiled: it needs Linux and a C compiler (gcc)');
+  return toFile('zkload');
+}
 
 /** The fields of the load program's report that the benchmarks read. */
 export interface LoadReport {
@@ -25,8 +36,7 @@ export interface LoadTarget {
 }
 
 export async function runLoad({ hosts, pids }: LoadTarget, options: LoadOptions): Promise<LoadReport> {
-  const program = process.env.ZKLOAD;
-  if (program === undefined) throw new Error('ZKLOAD names the program that makes the load');
+  program ??= findProgram();
   const all: LoadOptions = { hosts, pid: pids.join(','), json: true, ...options };
   const words = Object.entries(all).flatMap(([name, value]) =>
     value === true ? [`--${name}`] : [`--${name}`, `${value}`],
