@@ -1,5 +1,5 @@
 /**
- * The last step of `npm run build`, after `tsc -b`. It prepares each package's `dist` for publishing: it removes output
+ * A step of `build.js`, after `tsc -b`. It prepares each package's `dist` for publishing: it removes output
  * whose source is gone, and marks `dist/commonjs` as CommonJS. It also bundles the console's page and `zkserver`.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';

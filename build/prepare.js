@@ -4,9 +4,10 @@
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { unlessCurrent } from './stamp.js';
 
 if (existsSync(fileURLToPath(new URL('../node_modules/rolldown', import.meta.url)))) {
-  await import('./package.js');
+  await unlessCurrent('package', ['dist'], () => import('./package.js'));
 } else {
   console.error('curator-ts is not built: its development packages are missing. `npm ci` installs them.');
   if (!['ci', 'install'].includes(process.env.npm_command)) process.exitCode = 1;

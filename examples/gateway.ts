@@ -18,11 +18,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, hasCode } from 'zookeeper-client-ts';
 import {
   buildUri,
   CachedAtomicLong,
+  connect,
   DistributedAtomicLong,
+  hasCode,
   InterProcessSemaphoreV2,
   json,
   type Ownership,
@@ -31,7 +32,7 @@ import {
   ServiceDiscovery,
   SharedCount,
   SharedValue,
-} from 'zookeeper-recipes-ts';
+} from 'curator-ts';
 
 const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);

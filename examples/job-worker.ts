@@ -9,8 +9,7 @@
  * `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'zookeeper-client-ts';
-import { DistributedQueue, json } from 'zookeeper-recipes-ts';
+import { connect, DistributedQueue, json } from 'curator-ts';
 
 interface Job {
   readonly id: string;

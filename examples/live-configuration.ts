@@ -12,9 +12,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { connect, type Znode } from 'curator-ts';
+import { watch } from 'curator-ts/rx';
 import { filter } from 'rxjs';
-import { connect, type Znode } from 'zookeeper-client-ts';
-import { watch } from 'zookeeper-client-ts/rx';
 
 interface Configuration {
   readonly greeting: string;

@@ -5,14 +5,14 @@
  *     node examples/dist/locks.js                               with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/locks.js        with yours
  */
-import { connect } from 'zookeeper-client-ts';
 import {
   AcquireTimeoutError,
+  connect,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessSemaphoreV2,
-} from 'zookeeper-recipes-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+} from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
 /** What the lock protects. It remembers the highest token that it has seen, and refuses lower ones. */
 class Report {

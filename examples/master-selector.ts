@@ -7,8 +7,13 @@
  * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOLD_MS is for how long it leads
  * before it gives up by itself (5000).
  */
-import { CreateMode, CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
-import { LeaderSelector, UnknownContenderError } from 'zookeeper-recipes-ts';
+import {
+  CreateMode,
+  CuratorFramework,
+  ExponentialBackoffRetry,
+  LeaderSelector,
+  UnknownContenderError,
+} from 'curator-ts';
 
 const connectString = process.env.CONNECT ?? 'localhost:2181';
 const name = process.env.NAME ?? `process ${process.pid}`;

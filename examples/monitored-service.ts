@@ -10,12 +10,11 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { hostname } from 'node:os';
 import { NodeTracerProvider, SimpleSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-node';
+import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, string } from 'curator-ts';
+import { collectSpans, tracedSerializer } from 'curator-ts/opentelemetry';
+import { collectMetrics } from 'curator-ts/prom-client';
 import { pino } from 'pino';
 import { register } from 'prom-client';
-import { connect, pinoLogger } from 'zookeeper-client-ts';
-import { DistributedQueue, InterProcessMutex, LeaderLatch, string } from 'zookeeper-recipes-ts';
-import { collectSpans, tracedSerializer } from 'zookeeper-recipes-ts/opentelemetry';
-import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
 
 const log = pino();
 

@@ -11,8 +11,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect } from 'zookeeper-client-ts';
-import { makeServiceInstance, ServiceDiscovery, UriSpec } from 'zookeeper-recipes-ts';
+import { connect, makeServiceInstance, ServiceDiscovery, UriSpec } from 'curator-ts';
 
 const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);

@@ -10,9 +10,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { connect } from 'zookeeper-client-ts';
-import { DistributedQueue, json } from 'zookeeper-recipes-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { connect, DistributedQueue, json } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
 const JOBS_EACH = 100;
 

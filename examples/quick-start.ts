@@ -1,11 +1,14 @@
-import { connect } from 'zookeeper-client-ts';
-import { LeaderLatch } from 'zookeeper-recipes-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { closeOnSignals, connect, LeaderLatch } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
-await using server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
-await using client = await connect(server.connectString); // or 'zk1:2181,zk2:2181'
-await using latch = new LeaderLatch(client, '/master').start();
+// With a ZooKeeper of your own, leave the server out and connect to 'zk1:2181,zk2:2181'.
+const server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
+// If this process is killed, its successor takes over when the session times out.
+const client = await connect(server.connectString, { sessionTimeoutMs: 10_000 });
 
-const leadership = await latch.leadership();
-console.log(`leading, with fencing token ${leadership.token}`);
-leadership.signal.addEventListener('abort', () => console.log('leading no more'));
+const latch = new LeaderLatch(client, '/master', { id: `process ${process.pid}` });
+latch.on('leader', ({ token }) => console.log(`leading, with fencing token ${token}; Ctrl-C ends it`));
+latch.on('notLeader', () => console.log('leading no more'));
+latch.start();
+
+closeOnSignals(server, client, latch);

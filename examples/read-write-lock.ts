@@ -6,9 +6,8 @@
  *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with yours
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'zookeeper-client-ts';
-import { InterProcessReadWriteLock, LockUpgradeError } from 'zookeeper-recipes-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { connect, InterProcessReadWriteLock, LockUpgradeError } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
 const given = process.env.CONNECT;
 await using server =

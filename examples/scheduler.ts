@@ -8,8 +8,7 @@
  * runs (60000).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'zookeeper-client-ts';
-import { LeaderLatch, type Ownership } from 'zookeeper-recipes-ts';
+import { connect, LeaderLatch, type Ownership } from 'curator-ts';
 
 const connectString = process.env.CONNECT ?? 'localhost:2181';
 const name = process.env.NAME ?? `process ${process.pid}`;

@@ -8,9 +8,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect } from 'zookeeper-client-ts';
-import { buildUri, makeServiceInstance, ServiceDiscovery, UriSpec } from 'zookeeper-recipes-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { buildUri, connect, makeServiceInstance, ServiceDiscovery, UriSpec } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
 /** What its callers should know of an instance besides its address. */
 interface Meta {

@@ -2,8 +2,8 @@
  * Several writes that happen together or not at all: money moves from one znode to another. Two tellers work on the
  * same accounts at the same time; the versions ensure that neither overwrites what the other has done.
  */
-import { BadVersionError, type CuratorFramework, connect } from 'zookeeper-client-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { BadVersionError, type CuratorFramework, connect } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
 
 /** Reads both accounts, and writes both only if neither has changed since: else it starts over. */
 async function transfer(client: CuratorFramework, { from, to, amount }: { from: string; to: string; amount: number }) {

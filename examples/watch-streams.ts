@@ -5,10 +5,11 @@
  *
  * node examples/dist/watch-streams.js
  */
+
+import { connect } from 'curator-ts';
+import { states, watch } from 'curator-ts/rx';
+import { TestingServer } from 'curator-ts/testing';
 import { distinctUntilChanged, filter, firstValueFrom, map } from 'rxjs';
-import { connect } from 'zookeeper-client-ts';
-import { states, watch } from 'zookeeper-client-ts/rx';
-import { TestingServer } from 'zookeeper-server-ts/testing';
 
 await using server = await TestingServer.start();
 await using client = await connect(server.connectString, { sessionTimeoutMs: 10_000 });

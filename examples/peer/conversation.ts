@@ -4,8 +4,7 @@
  * What must always hold: the peer answers the command `held` at once with the current state, even while it waits.
  */
 import { createInterface } from 'node:readline';
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import type { Held, Ownership } from 'zookeeper-recipes-ts';
+import type { CuratorFramework, Held, Ownership } from 'curator-ts';
 
 /** Prints a line with the current time. */
 export function say(word: string, ...details: readonly unknown[]): void {

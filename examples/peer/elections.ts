@@ -7,7 +7,7 @@ import {
   LeaderLatch,
   LeaderSelector,
   string,
-} from 'zookeeper-recipes-ts';
+} from 'curator-ts';
 import { type Command, ExitCode, numberAt, pause, required, say, UsageError } from './conversation.ts';
 
 /** The pause after a leader's last turn, so that the driver can see it leave. */

@@ -1,5 +1,5 @@
 /** The peer's commands for locks and semaphores: acquire, hold, release, repeat. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'curator-ts';
 import {
   AcquireTimeoutError,
   type FairLock,
@@ -10,7 +10,7 @@ import {
   InterProcessSemaphoreMutex,
   InterProcessSemaphoreV2,
   type Ownership,
-} from 'zookeeper-recipes-ts';
+} from 'curator-ts';
 import { type Command, ExitCode, numberAt, required, type Setting, say, UsageError } from './conversation.ts';
 
 /** A lock of whatever kind. */

@@ -6,7 +6,7 @@
  * SESSION_MS is the session timeout. The first lines are STATE and SESSION, the last is BYE. Exits with 0 when it is
  * done, with 1 after ERROR, with 2 for arguments that it can't use, with 3 without a connection, with 4 after TIMEOUT.
  */
-import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
+import { CuratorFramework, RetryNTimes } from 'curator-ts';
 import { type Command, ExitCode, Input, say, UsageError } from './conversation.ts';
 import { elections } from './elections.ts';
 import { locks } from './locks.ts';

@@ -7,7 +7,7 @@ import {
   type QueueMessage,
   SimpleDistributedQueue,
   string,
-} from 'zookeeper-recipes-ts';
+} from 'curator-ts';
 import { type Command, ExitCode, numberAt, required, say, UsageError } from './conversation.ts';
 
 interface Consumed {

@@ -1,18 +1,19 @@
 /** The peer's commands for counters, persistent nodes, caches, watchers and service discovery. */
-import { EventType, RetryNTimes } from 'zookeeper-client-ts';
 import {
   buildUri,
   CuratorCache,
   DistributedAtomicLong,
+  EventType,
   makeServiceInstance,
   PersistentNode,
   PersistentWatcher,
+  RetryNTimes,
   ServiceDiscovery,
   type ServiceInstance,
   SharedCount,
   string,
   UriSpec,
-} from 'zookeeper-recipes-ts';
+} from 'curator-ts';
 import { type Command, ExitCode, type Input, numberAt, required, say, UsageError } from './conversation.ts';
 
 /** Waits for the command `close` or the end of the input. */

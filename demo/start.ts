@@ -203,7 +203,7 @@ class Ensemble {
 function startContender(name: string, connectString: string): Player {
   const contender = new Player(
     name,
-    pathOf('./master-selector.js'),
+    pathOf('../../examples/dist/master-selector.js'),
     [],
     { CONNECT: connectString, NAME: name, HOLD_MS: String(HOLD_MS) },
     (line) => line,
