@@ -1,7 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
-import { LostWorkersReporter } from './test/lost-workers-reporter.ts';
-import { MixedSequencer } from './test/mixed-sequencer.ts';
+import { COMPILED, compiledModules } from './test/tools/compiled-modules.ts';
+import { LostWorkersReporter } from './test/tools/lost-workers-reporter.ts';
+import { MixedSequencer } from './test/tools/mixed-sequencer.ts';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -23,8 +24,16 @@ const alias = {
 };
 
 const project = (name: string, include: string[], test: object = {}) => ({
-  resolve: { alias },
-  test: { name, include, testTimeout: 20_000, hookTimeout: 60_000, expect: { poll: { timeout: 15_000 } }, ...test },
+  plugins: [compiledModules(alias)],
+  test: {
+    name,
+    include,
+    server: { deps: { external: [COMPILED] } },
+    testTimeout: 20_000,
+    hookTimeout: 60_000,
+    expect: { poll: { timeout: 15_000 } },
+    ...test,
+  },
 });
 
 /**
@@ -33,7 +42,7 @@ const project = (name: string, include: string[], test: object = {}) => ({
  */
 const PATIENT = { testTimeout: 600_000, hookTimeout: 600_000, expect: { poll: { timeout: 120_000 } } };
 
-const SEEDED = { setupFiles: ['test/property/seed.setup.ts'] };
+const SEEDED = { setupFiles: ['test/support/setup/seed.setup.ts'] };
 
 export default defineConfig({
   test: {
@@ -44,23 +53,17 @@ export default defineConfig({
     // What `--changed` can't see: tests read these files, and don't import them.
     forceRerunTriggers: [...configDefaults.forceRerunTriggers, '**/protocol/fixtures/**'],
     projects: [
-      // Nothing is shared between these files but modules without state, which need not be loaded four hundred times.
-      project(
-        'unit',
-        [
-          '{protocol,client,recipes,server,console}/src/**/*.test.ts',
-          'test/{conformance,recipes,server,simulator}/**/*.test.ts',
-        ],
-        { isolate: false, ...SEEDED },
-      ),
+      // Nothing is shared between these files but modules without state, which need not be loaded three hundred times.
+      project('unit', ['{protocol,client,recipes,server,console}/src/**/*.test.ts', 'test/unit/**/*.test.ts'], {
+        isolate: false,
+        ...SEEDED,
+      }),
       project('property', ['test/property/**/*.test.ts'], { ...PATIENT, ...SEEDED }),
-      // `test/*.test.ts` compare the text of sources and documents: any edit can fail them, so they are no quick feedback.
-      project('simulation', ['test/scenarios/**/*.test.ts', 'test/*.test.ts'], {
+      project('simulation', ['test/simulation/**/*.test.ts'], {
         ...PATIENT,
-        setupFiles: ['test/low-priority.setup.ts'],
+        setupFiles: ['test/support/setup/low-priority.setup.ts'],
       }),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),
-      project('console', ['test/console/**/*.test.ts'], PATIENT),
       project('interop', ['test/interop/**/*.test.ts'], PATIENT),
     ],
   },

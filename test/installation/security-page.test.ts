@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
-import { freePorts } from '../integration/free-ports.fixture.ts';
+import { freePorts } from '../support/process/free-ports.fixture.ts';
 import { root, run, write } from './user.fixture.ts';
 
 const folder = inject('folder');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
-import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../apache-zookeeper.ts';
+import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { type Scenario, Stage } from './scenario.ts';
 import { randomScenarios } from './scenarios/random.ts';
 import { requestScenarios, SUPER, SUPER_DIGEST } from './scenarios/requests.ts';

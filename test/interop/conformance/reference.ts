@@ -7,7 +7,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { whyNoApacheZooKeeper } from '../apache-zookeeper.ts';
+import { whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import type { Line } from './client.ts';
 
 /** Of Debian's package. */

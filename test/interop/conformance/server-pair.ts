@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseZooCfg, type ServerConfig, ZooKeeperServer } from 'zookeeper-server-ts';
-import { type ApacheZooKeeper, startApacheZooKeeper } from '../apache-zookeeper.ts';
+import { type ApacheZooKeeper, startApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 
 export interface ServerPairOptions {
   /** Lines of zoo.cfg. */

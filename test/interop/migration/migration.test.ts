@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { GuardedProcess } from '../../integration/guarded-process.fixture.ts';
-import { whyNotWithout } from '../apache-zookeeper.ts';
+import { whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
+import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 
 const JARS = [
   ...['client', 'framework', 'recipes', 'x-discovery'].map((name) => `curator-${name}`),

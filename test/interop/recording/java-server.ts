@@ -1,15 +1,11 @@
 import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePort } from '../../integration/free-ports.fixture.ts';
+import { interopDir } from '../../support/apache/scripts.ts';
+import { freePort } from '../../support/process/free-ports.fixture.ts';
 
 const run = promisify(execFile);
-
-/** The folder with the scripts that run real Apache software: `INTEROP_DIR`, or `../shared/interop` beside the repository. */
-const interopDir = (): string =>
-  process.env.INTEROP_DIR ?? fileURLToPath(new URL('../../../../shared/interop', import.meta.url));
 
 /** A real Apache ZooKeeper server of the version that the fixtures are recorded from, with files in a folder of its own. */
 export class JavaServer {
@@ -69,7 +65,7 @@ export class JavaServer {
   }
 
   async #control(action: 'start' | 'stop', args: string[]): Promise<void> {
-    const script = join(interopDir(), 'zk-server.sh');
+    const script = join(interopDir, 'zk-server.sh');
     await run(script, [action, join(this.#dir, 'zoo.cfg'), ...args], { env: { ...process.env, MYID: '1' } });
   }
 }

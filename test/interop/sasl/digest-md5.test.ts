@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CREATOR_ALL_ACL, connect, ZooKeeper } from 'zookeeper-client-ts';
-import { expectOneTree, Writers } from '../../integration/ensemble-checks.fixture.ts';
-import { EnsembleOfProcesses, ours, settingsWith } from '../../integration/ensemble-processes.fixture.ts';
-import { whyNoApacheZooKeeper, whyNotWithout } from '../apache-zookeeper.ts';
+import { whyNoApacheZooKeeper, whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
+import { expectOneTree, Writers } from '../../support/ensemble/ensemble-checks.fixture.ts';
+import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { leadInTurn, mixedRunners, PROVIDER, QUORUM_STEPS, run, zkCli } from './peers.fixture.ts';
 
 const missing = whyNoApacheZooKeeper() ?? whyNotWithout('SASL', ['/usr/lib/python3/dist-packages/puresasl']);

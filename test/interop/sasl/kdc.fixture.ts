@@ -3,8 +3,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { freePort } from '../../integration/free-ports.fixture.ts';
-import { GuardedProcess } from '../../integration/guarded-process.fixture.ts';
+import { freePort } from '../../support/process/free-ports.fixture.ts';
+import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 import { run } from './peers.fixture.ts';
 
 export const REALM = 'TEST.LOCAL';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, kerberosProvider } from 'zookeeper-client-ts';
-import { EnsembleOfProcesses, settingsWith } from '../../integration/ensemble-processes.fixture.ts';
-import { whyNoApacheZooKeeper, whyNotWithout } from '../apache-zookeeper.ts';
+import { whyNoApacheZooKeeper, whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
+import { EnsembleOfProcesses, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { KDC_FILES, REALM, startKdc } from './kdc.fixture.ts';
 import { leadInTurn, mixedRunners, PROVIDER, QUORUM_STEPS, zkCli } from './peers.fixture.ts';
 

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { type EnsembleOfProcesses, ours, type Runner } from '../../integration/ensemble-processes.fixture.ts';
-import { java } from '../ensemble-runners.fixture.ts';
+import { java } from '../../support/apache/ensemble-runners.fixture.ts';
+import { type EnsembleOfProcesses, ours, type Runner } from '../../support/ensemble/ensemble-processes.fixture.ts';
 
 export const run = promisify(execFile);
 export const PROVIDER = 'authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider';

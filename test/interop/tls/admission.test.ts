@@ -7,10 +7,15 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ZooKeeper, type ZooKeeperOptions } from 'zookeeper-client-ts';
 import { CertificateAuthority, type CertificateOptions } from 'zookeeper-protocol-ts/tls';
-import { EnsembleOfProcesses, ours, type Runner, settingsWith } from '../../integration/ensemble-processes.fixture.ts';
-import { freePort } from '../../integration/free-ports.fixture.ts';
-import { alice, authority, HOST, inDays, ofServer, writeStores } from '../../integration/tls.fixture.ts';
-import { java } from '../ensemble-runners.fixture.ts';
+import { java } from '../../support/apache/ensemble-runners.fixture.ts';
+import {
+  EnsembleOfProcesses,
+  ours,
+  type Runner,
+  settingsWith,
+} from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { freePort } from '../../support/process/free-ports.fixture.ts';
+import { alice, authority, HOST, inDays, ofServer, writeStores } from '../../support/server/tls.fixture.ts';
 import { lacksJavaTls, WITH_NETTY } from './netty.fixture.ts';
 
 const run = promisify(execFile);

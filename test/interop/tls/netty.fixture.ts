@@ -1,4 +1,4 @@
-import { whyNoApacheZooKeeper, whyNotWithout } from '../apache-zookeeper.ts';
+import { whyNoApacheZooKeeper, whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
 
 const JARS = 'all buffer codec common handler resolver transport transport-native-epoll transport-native-unix-common'
   .split(' ')

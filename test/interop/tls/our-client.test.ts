@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, Permission, ZooKeeper } from 'zookeeper-client-ts';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
-import { type ApacheZooKeeper, freePort, startApacheZooKeeper } from '../apache-zookeeper.ts';
+import { type ApacheZooKeeper, freePort, startApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { lacksJavaTls, WITH_NETTY } from './netty.fixture.ts';
 
 const SUBJECT = 'CN=alice,O=Acme\\, Inc.';

@@ -3,10 +3,10 @@ import { appendFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { expectOneTree, Writers } from '../../integration/ensemble-checks.fixture.ts';
-import { EnsembleOfProcesses, ours, settingsWith } from '../../integration/ensemble-processes.fixture.ts';
-import { authority, exchange, HOST, writeStores } from '../../integration/tls.fixture.ts';
-import { java } from '../ensemble-runners.fixture.ts';
+import { java } from '../../support/apache/ensemble-runners.fixture.ts';
+import { expectOneTree, Writers } from '../../support/ensemble/ensemble-checks.fixture.ts';
+import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { authority, exchange, HOST, writeStores } from '../../support/server/tls.fixture.ts';
 import { lacksJavaTls, WITH_NETTY } from './netty.fixture.ts';
 
 it.skipIf(lacksJavaTls)(

@@ -13,8 +13,8 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { operations, toSessionId } from 'zookeeper-protocol-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
-import { EnsembleOfProcesses, ours, settingsWith } from '../../integration/ensemble-processes.fixture.ts';
-import { RawConnection } from '../../integration/raw-connection.ts';
+import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { RawConnection } from '../../support/server/raw-connection.ts';
 import { readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));

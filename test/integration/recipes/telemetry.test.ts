@@ -1,0 +1,271 @@
+/** The adapters for prom-client and OpenTelemetry, with the real libraries. */
+import { channel } from 'node:diagnostics_channel';
+import { readFileSync } from 'node:fs';
+import { SpanStatusCode } from '@opentelemetry/api';
+import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+import * as conventions from '@opentelemetry/semantic-conventions';
+import { Registry } from 'prom-client';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { connect, ErrorCode } from 'zookeeper-client-ts';
+import {
+  DistributedQueue,
+  InterProcessMutex,
+  InterProcessSemaphoreV2,
+  json,
+  LeaderLatch,
+  string,
+  withTrace,
+} from 'zookeeper-recipes-ts';
+import { collectMetrics as collectIntoMeter, collectSpans, tracedSerializer } from 'zookeeper-recipes-ts/opentelemetry';
+import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
+import { TestingServer } from 'zookeeper-server-ts/testing';
+import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
+
+async function started(options = {}) {
+  const server = new FakeServer();
+  const client = await connect(server.connectString, { ...options, ports: server.ports });
+  onTestFinished(() => void vi.restoreAllMocks());
+  return { server, client, mutex: new InterProcessMutex(client, '/lock') };
+}
+
+function withMetrics(options = {}) {
+  const registry = new Registry();
+  const stop = collectMetrics({ ...options, registry });
+  onTestFinished(stop);
+  const series = async (name: string) =>
+    (await registry.metrics())
+      .split('\n')
+      .flatMap((line) => (line.startsWith(name) ? line.slice(name.length).trim() : []));
+  return { registry, series, stop };
+}
+
+function withSpans(options = {}) {
+  const exporter = new InMemorySpanExporter();
+  const tracerProvider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  onTestFinished(collectSpans({ ...options, tracerProvider }));
+  return (name: string) => exporter.getFinishedSpans().filter((span) => span.name === name);
+}
+
+it('a lock builds log lines, messages and spans only while they are on', async () => {
+  const { client, mutex } = await started();
+  const { log } = client;
+  const channels = ['zookeeper:ownership', 'zookeeper:acquire:start', 'tracing:zookeeper:request:asyncEnd'];
+  const count = async () => {
+    let lines = 0;
+    client.log = (level, toEntry) => log.call(client, level, () => ({ ...toEntry(), number: ++lines }));
+    const published = channels.map((name) => vi.spyOn(channel(name), 'publish'));
+    await mutex.using(() => undefined);
+    const counts = [lines, ...published.map(({ mock }) => mock.calls.length)];
+    for (const spy of published) spy.mockRestore();
+    return counts;
+  };
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('DEBUG', '');
+  withMetrics().stop();
+  expect(await count()).toEqual([0, 0, 0, 0]);
+  withMetrics();
+  vi.stubEnv('DEBUG', 'zookeeper:recipe');
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  expect(await count()).toEqual([2, 2, 1, 4]);
+});
+
+it('gauges show for how long a lock has been held and waited for, until that ends', async () => {
+  const { series } = withMetrics();
+  const { mutex } = await started();
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  const held = await mutex.acquire();
+  now.mockReturnValue(100_000);
+  const next = mutex.using(() => undefined);
+  now.mockReturnValue(400_000);
+  expect(await series('zookeeper_lock_')).toEqual([
+    'held_seconds{path="/lock"} 400',
+    'waiting_seconds{path="/lock"} 300',
+  ]);
+  await Promise.all([held.release(), next]);
+  expect(await series('zookeeper_lock_')).toEqual([]);
+  expect(await series('zookeeper_acquire_duration_seconds_sum')).toEqual([
+    '{kind="lock",path="/lock",outcome="granted"} 300',
+  ]);
+});
+
+it('an outage shows as a disconnected client and an election without a leader; a shutdown ends both', async () => {
+  const { series } = withMetrics();
+  const { server, client } = await started();
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  const both = async () => [
+    ...(await series('zookeeper_client_disconnected')),
+    ...(await series('zookeeper_election_leading')),
+  ];
+  await new LeaderLatch(client, '/master').start().leadership();
+  expect(await both()).toEqual(['0', '{path="/master"} 1']);
+  server.stop();
+  await server.clock.settle();
+  expect(await both()).toEqual(['1', '{path="/master"} 0']);
+  await Promise.all([client.close(), server.clock.advance(20_000)]);
+  now.mockReturnValue(60_000);
+  expect(await both()).toEqual(['0', '{path="/master"} 0']);
+  now.mockReturnValue(60_001);
+  expect(await both()).toEqual(['0']);
+});
+
+it.each([
+  [undefined, 101, '{kind="lock",path="other"} 3'],
+  [(path: string) => path.replace(/\/\d+$/, ''), 1, '{kind="lock",path="/user"} 103'],
+])('many lock paths make few series (%#)', async (pathLabel, count, last) => {
+  const { series } = withMetrics({ pathLabel });
+  const { client } = await started();
+  await Promise.all(
+    Array.from({ length: 103 }, (_, id) => new InterProcessMutex(client, `/user/${id}`).using(() => id)),
+  );
+  const found = await series('zookeeper_ownership_duration_seconds_count');
+  expect([found.length, found.at(-1)]).toEqual([count, last]);
+});
+
+it('locks, elections and queues have 100 labels each', async () => {
+  const { series } = withMetrics();
+  const { client } = await started();
+  const useAll = async (id: number) => {
+    await new InterProcessMutex(client, `/lock${id}`).using(() => id);
+    await using latch = new LeaderLatch(client, `/election${id}`).start();
+    await latch.leadership();
+    const item = { recipe: 'DistributedQueue', path: `/queue${id}`, item: 'queue-0' };
+    for (const end of ['start', 'end']) channel(`zookeeper:queue-item:${end}`).publish(item);
+  };
+  await Promise.all(Array.from({ length: 102 }, (_, id) => useAll(id)));
+  const owned = 'zookeeper_ownership_duration_seconds_count';
+  for (const name of [
+    `${owned}{kind="lock"`,
+    `${owned}{kind="leadership"`,
+    'zookeeper_queue_item_duration_seconds_count',
+  ]) {
+    const found = await series(name);
+    expect([found.length, found.at(-1)]).toEqual([101, expect.stringMatching(/path="other".* 2$/)]);
+  }
+});
+
+it('all clients count, without their namespaces; a lease is a lock, and is logged at debug', async () => {
+  const { series } = withMetrics();
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  for (const namespace of ['a', 'b']) {
+    const { client } = await started({ namespace, logger });
+    await (await new InterProcessSemaphoreV2(client, '/pool', 2).acquire()).release();
+  }
+  expect(await series('zookeeper_ownership_duration_seconds_count')).toContain('{kind="lock",path="/pool"} 2');
+  expect(logger.debug.mock.calls.join()).toMatch(/won lock .*released lock /);
+  expect([...logger.info.mock.calls, ...logger.warn.mock.calls].join()).not.toContain('/pool');
+});
+
+it('tracedSerializer reads plain items, but the plain serializer does not read traced ones', () => {
+  const [plain, traced] = [json(), tracedSerializer(json())];
+  const item = withTrace(plain, () => ({ traceparent: '00' })).serialize(17);
+  expect([traced.deserialize(plain.serialize(17)), traced.deserialize(item)]).toEqual([17, 17]);
+  expect(() => plain.deserialize(item)).toThrow();
+});
+
+it('a queue shows its depth, and an item that fails', async () => {
+  const { series } = withMetrics();
+  const spans = withSpans();
+  await using server = await TestingServer.start();
+  await using client = await connect(server.connectString);
+  const queue = new DistributedQueue(client, '/jobs', { serializer: string });
+  await Promise.all([queue.put('a'), queue.put('b')]);
+  await queue.backlog();
+  await expect.poll(() => series('zookeeper_queue_depth')).toEqual(['{path="/jobs"} 2']);
+  queue.on('error', () => undefined);
+  queue.onMessage(vi.fn().mockRejectedValueOnce(new TypeError('odd')));
+  await expect.poll(() => spans('process /jobs')).toHaveLength(3);
+  await queue.close();
+  expect(await series('zookeeper_queue_depth')).toEqual([]);
+  expect(await series('zookeeper_queue_item_duration_seconds_count')).toEqual([
+    '{path="/jobs",outcome="failed"} 1',
+    '{path="/jobs",outcome="done"} 2',
+  ]);
+  expect(spans('process /jobs').map(({ attributes }) => attributes['error.type'])).toEqual([
+    'TypeError',
+    undefined,
+    undefined,
+  ]);
+});
+
+it('the manual lists every metric, and alerts and on-call page name only metrics that exist', () => {
+  const read = (file: string) => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
+  const namesIn = (text: string) => text.match(/\bzookeeper_\w+/g)?.map((name) => name.replace(/_count$/, '')) ?? [];
+  const names = withMetrics()
+    .registry.getMetricsAsArray()
+    .map(({ name }) => name);
+  const alerts = read('monitoring/client-alerts.yml');
+  const [page = ''] = read('docs/on-call.md').split('## Symptoms on a server');
+  expect(new Set(namesIn(read('docs/monitoring.md')))).toEqual(new Set(names));
+  expect(names).toEqual(expect.arrayContaining(namesIn(alerts + page)));
+  expect(new Set(page.match(/ZooKeeper[A-Z]\w+/g))).toEqual(new Set(alerts.match(/ZooKeeper[A-Z]\w+/g)));
+});
+
+it.each(['NO_NODE', 'NODE_EXISTS', 'BAD_VERSION', 'NOT_EMPTY', 'NO_WATCHER', 'NO_AUTH'] as const)(
+  'a request span has conventional names, and is an error only for an unexpected answer: %s',
+  async (code) => {
+    const spans = withSpans();
+    const { server, client } = await started();
+    server.fate = () => ErrorCode[code];
+    await client.delete('/a').catch(String);
+    const [span] = spans('delete');
+    expect(span?.status.code).toBe(code === 'NO_AUTH' ? SpanStatusCode.ERROR : SpanStatusCode.UNSET);
+    expect(span?.attributes).toEqual({
+      [conventions.ATTR_DB_SYSTEM_NAME]: 'zookeeper',
+      [conventions.ATTR_DB_OPERATION_NAME]: 'delete',
+      [conventions.ATTR_DB_RESPONSE_STATUS_CODE]: code,
+      [conventions.ATTR_SERVER_ADDRESS]: 'zk1',
+      [conventions.ATTR_SERVER_PORT]: 2181,
+      [conventions.ATTR_ERROR_TYPE]: code === 'NO_AUTH' ? code : undefined,
+      'zookeeper.path': '/a',
+    });
+  },
+);
+
+it('a wait that times out is an error, and a cancelled one is not', async () => {
+  const spans = withSpans();
+  const { server, mutex } = await started();
+  await mutex.acquire();
+  await Promise.allSettled([mutex.acquire({ timeoutMs: 10 }), server.clock.advance(10)]);
+  await mutex.acquire({ signal: AbortSignal.abort() }).catch(String);
+  expect(spans('acquire lock').map(({ attributes }) => attributes['error.type'])).toEqual([
+    undefined,
+    'ACQUIRE_TIMEOUT',
+    undefined,
+  ]);
+});
+
+it('requireParentSpan leaves out a request outside any span', async () => {
+  const spans = withSpans({ requireParentSpan: true });
+  await (await started()).client.getData('/');
+  expect(spans('getData')).toEqual([]);
+});
+
+it("OpenTelemetry's meter gets the metrics, and a released lock does not look held", async () => {
+  const reader = new (class extends MetricReader {
+    protected async onForceFlush() {}
+    protected async onShutdown() {}
+  })();
+  onTestFinished(collectIntoMeter({ meterProvider: new MeterProvider({ readers: [reader] }) }));
+  const points = async (name: string) =>
+    (await reader.collect()).resourceMetrics.scopeMetrics[0]?.metrics.find(({ descriptor }) => descriptor.name === name)
+      ?.dataPoints;
+  const held = await (await started()).mutex.acquire();
+  expect(await points(conventions.METRIC_DB_CLIENT_OPERATION_DURATION)).toContainEqual(
+    expect.objectContaining({ attributes: expect.objectContaining({ 'db.operation.name': 'create2' }) }),
+  );
+  expect(await points('zookeeper.lock.held')).toMatchObject([
+    { attributes: { 'zookeeper.path': '/lock' }, value: expect.toSatisfy((age) => age > 0) },
+  ]);
+  await held.release();
+  expect(await points('zookeeper.lock.held')).toMatchObject([{ value: 0 }]);
+});
+
+it.each([
+  ['registry', collectMetrics],
+  ['pathLabel', collectMetrics],
+  ['tracerProvider', collectSpans],
+  ['meterProvider', collectIntoMeter],
+])('a wrong %s is refused by name', (name, collect) => {
+  expect(() => collect({ [name]: 'text' })).toThrow(`${name}: `);
+});

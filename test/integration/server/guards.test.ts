@@ -1,0 +1,111 @@
+/** The guards of a server on real sockets and files: watch limits as a client sees them, secrets, file modes. */
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { connect, EventType, type WatchedEvent, ZooKeeper } from 'zookeeper-client-ts';
+import { parseZooCfg, ZooKeeperServer, type ZooKeeperServerOptions } from 'zookeeper-server-ts';
+import { TestingServer } from 'zookeeper-server-ts/testing';
+import { WATCHED_PATH_BYTES } from '../../../server/src/watch/watch-table.ts';
+import { RawConnection } from '../../support/server/raw-connection.ts';
+
+let folder: string;
+let lines: string[];
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'guards-'));
+  lines = [];
+});
+afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+function start(options: Partial<ZooKeeperServerOptions> = {}): Promise<ZooKeeperServer> {
+  const log = (line: string): void => void lines.push(line);
+  const runLog = { info: log, warn: log, error: log };
+  return ZooKeeperServer.start({
+    ...options,
+    dataDir: join(folder, 'data'),
+    clientPort: 0,
+    clientPortAddress: '127.0.0.1',
+    runLog,
+  });
+}
+
+describe('a watch above the limit', () => {
+  const ONE_WATCH = WATCHED_PATH_BYTES + 2;
+
+  it('rejects the call with the name of the limit', async () => {
+    await using server = await TestingServer.start({ connectionWatchBytesMax: ONE_WATCH });
+    await using client = await connect(server.connectString);
+    const watcher = (): void => undefined;
+    await client.checkExists('/a', { watcher });
+    const refusal = { code: 'QUOTA_EXCEEDED', path: '/b', message: expect.stringContaining('connectionWatchBytesMax') };
+    await expect(client.checkExists('/b', { watcher })).rejects.toMatchObject(refusal);
+  });
+
+  it('is reported to its watcher after a move to a server with less room, and the others go on', async () => {
+    await using first = await start();
+    await using zk = new ZooKeeper({ connectString: first.connectString, sessionTimeoutMs: 40_000 });
+    const events: string[] = [];
+    const watcher = ({ type, path }: WatchedEvent): void =>
+      void (type !== EventType.None && events.push(`${type} ${path}`));
+    for (const path of ['/a', '/b', '/c']) await zk.addWatch(path, watcher, { recursive: path === '/c' });
+    await first.close();
+    await using second = await start({ connectionWatchBytesMax: ONE_WATCH });
+    zk.updateServerList(second.connectString);
+    const removed = ['/b', '/c'].map((path) => `${EventType.PersistentWatchRemoved} ${path}`);
+    await expect.poll(() => events).toEqual(removed);
+    await zk.create('/a');
+    expect(events).toEqual([...removed, `${EventType.NodeCreated} /a`]);
+    await zk.close();
+  });
+});
+
+describe('the AdminServer', () => {
+  const configOf = (...settings: string[]) =>
+    parseZooCfg(
+      ['dataDir=x', 'clientPort=0', 'admin.serverPort=0', '4lw.commands.whitelist=*', ...settings].join('\n'),
+      {
+        file: 'zoo.cfg',
+        properties: new Map([['zookeeper.ssl.trustStore.password', 'hush']]),
+      },
+    );
+
+  it('shows no secret in any command, and neither do the words and the log', async () => {
+    const secrets = ['ssl.keyStore.password=hush', 'DigestAuthenticationProvider.superDigest=super:hush'];
+    const { config, warnings } = configOf('admin.serverAddress=127.0.0.1', ...secrets);
+    await using server = await start(config);
+    const get = async (path = '/commands') =>
+      (await fetch(`http://127.0.0.1:${server.adminAddress?.port}${path}`)).text();
+    let shown = [...warnings, ...lines].join('\n');
+    for (const [, path] of (await get()).matchAll(/href="(.*?)"/g)) shown += await get(path);
+    for (const word of ['envi', 'conf']) {
+      const connection = await RawConnection.open(server.address.port, { framed: false });
+      connection.write(Buffer.from(word));
+      await connection.closed;
+      shown += connection.text;
+    }
+    expect(shown).toContain('ssl.keyStore.password=********');
+    expect(shown).not.toMatch(/hush|open to other machines/);
+  });
+
+  it('warns at the start if other machines can reach it', async () => {
+    await using _ = await start(configOf().config);
+    expect(lines).toContainEqual(expect.stringMatching(/open to other machines.*admin\.serverAddress/));
+  });
+});
+
+it('new data files and folders give nothing to other users, and existing ones stay as they are', async ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
+  const write = async (): Promise<void> => {
+    await using server = await start({ dataLogDir: join(folder, 'log') });
+    await using _ = await connect(server.connectString);
+  };
+  const modeOf = (name: string): number => statSync(join(folder, name)).mode & 0o777;
+  await write();
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const old = ['data', 'log/version-2', 'log/version-2/log.1', 'data/version-2/snapshot.0'];
+  expect(names).toEqual(expect.arrayContaining(old));
+  expect(names.filter((name) => (modeOf(name) & 0o027) !== 0)).toEqual([]);
+  for (const name of old) chmodSync(join(folder, name), 0o755);
+  await write();
+  expect(old.map(modeOf)).toEqual(old.map(() => 0o755));
+});

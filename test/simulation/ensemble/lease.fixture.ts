@@ -1,0 +1,208 @@
+/**
+ * Clients compete for one mutex while their servers are cut off. Every clock is off by up to 5 %. Two checkers watch from outside:
+ *
+ * - L1 when a client is granted the mutex, no other client believes that it holds it;
+ * - L2 a read after `sync` shows every write that was acknowledged before the `sync` was sent.
+ */
+import { CuratorFramework, ExponentialBackoffRetry, ZooKeeperError } from 'zookeeper-client-ts';
+import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
+import type { Process } from '../../support/simulator/process.ts';
+import { SeededRandom } from '../../support/simulator/random.ts';
+import type { ServerProgram } from '../../support/simulator/start-server.ts';
+import { World } from '../../support/simulator/world.ts';
+import { MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
+
+export const CUTS = [
+  "the holder's server",
+  "the holder's server, outbound",
+  "the holder's server, inbound",
+  "the holder's server, frozen for a while",
+  'a minority with the leader',
+  "the holder's server, while the others restart",
+] as const;
+
+export interface LeaseRunOptions {
+  readonly programOf?: (name: string) => ServerProgram | undefined;
+  /** One of these happens. Default: {@link CUTS}. */
+  readonly cuts?: readonly (typeof CUTS)[number][];
+  /** The holder's server: a name, or `leader`. Default: any. */
+  readonly home?: string;
+  /** Three voters, and the observer s4 behind a follower. A cut often hits both of them. */
+  readonly hasObserverMaster?: boolean;
+}
+
+export const TWO_HOLDERS = 'L1: two holders';
+export const STALE_READ = 'L2: a stale read after sync';
+
+export class LeaseRun {
+  /** What happened, violations included. */
+  readonly marks = new Map<string, number>();
+  readonly #world: World;
+  readonly #random: SeededRandom;
+  readonly #options: LeaseRunOptions;
+  readonly #ensemble: MixedEnsemble;
+  readonly #tickMs: number;
+  readonly #timeoutMs: number;
+  readonly #policy: 'standard' | 'session';
+  readonly #grants: Ownership[] = [];
+  #acknowledgedVersion = 0;
+
+  constructor(seed: number, options: LeaseRunOptions = {}) {
+    this.#options = options;
+    this.#random = new SeededRandom(seed, 'lease');
+    this.#tickMs = this.#pick([500, 2000]);
+    const shortestMs = 2 * this.#tickMs;
+    this.#timeoutMs = this.#pick([shortestMs, 10_000, Math.round(this.#between(shortestMs, 10_000))]);
+    this.#policy = this.#pick(['standard', 'session'] as const);
+    this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#pick([2, 20])] } });
+    const size = options.hasObserverMaster
+      ? { voters: 3, observers: 1 }
+      : { voters: this.#pick([3, 3, 5]), observers: this.#pick([0, 0, 1]) };
+    this.#ensemble = new MixedEnsemble(this.#world, { ...size, tickMs: this.#tickMs });
+  }
+
+  async run(): Promise<ReadonlyMap<string, number>> {
+    const [world, ensemble] = [this.#world, this.#ensemble];
+    this.#start(ensemble.names);
+    await ensemble.settle();
+    const { home: wanted, cuts = CUTS } = this.#options;
+    const home = (wanted === 'leader' ? ensemble.leader : wanted) ?? this.#pick(ensemble.names);
+    const cut = cuts.length === 0 ? undefined : this.#pick(cuts);
+    const minority = this.#minority(home, cut === 'a minority with the leader');
+    const majority = ensemble.names.filter((name) => !minority.includes(name));
+    this.#mark(`policy ${this.#policy}`);
+    this.#mark(`held through the ${ensemble.server(home).view().mode}`);
+    this.#contend('holder', minority.length > 1 && this.#random.next() < 0.5 ? minority : [home]);
+    await world.runUntil(() => this.#grants.length === 1);
+    this.#contend('rival', majority);
+    this.#writeAndRead(majority, home);
+    await world.runFor(this.#between(1, 4) * this.#tickMs);
+    if (cut === undefined) {
+      await world.runFor(3 * this.#timeoutMs);
+      return this.marks;
+    }
+    this.#cut(cut, minority, majority);
+    const limitMs = 2 * this.#timeoutMs + 6 * SYNC_LIMIT * this.#tickMs;
+    if (this.#random.next() < 0.25) {
+      // Old pings, answers and grants arrive now.
+      await world.runFor(this.#between(0, this.#timeoutMs + 3 * this.#tickMs));
+      world.network.heal();
+      this.#mark('healed');
+      await world.runFor(2 * this.#timeoutMs);
+    } else {
+      await world.runUntil(() => this.#grants.length === 2, { withinMs: limitMs });
+      this.#mark('handed over');
+    }
+    return this.marks;
+  }
+
+  #start(names: readonly string[]): void {
+    const zooCfg = this.#options.hasObserverMaster ? ['observerMasterPort=2191'] : [];
+    for (const name of names)
+      this.#ensemble.start(name, { program: this.#options.programOf?.(name), clock: this.#clock(), zooCfg });
+  }
+
+  #minority(home: string, withLeader: boolean): string[] {
+    const { leader = home, voters, names } = this.#ensemble;
+    if (this.#options.hasObserverMaster && this.#random.next() < 0.5) {
+      const master = `s${this.#ensemble.server(home).view().ensemble?.master}`;
+      this.#mark(master === leader ? 'behind the leader' : 'cut off with its follower');
+      return [home, master];
+    }
+    const hasRoom = voters > 3 || names.indexOf(home) >= voters;
+    return withLeader && hasRoom && leader !== home ? [home, leader] : [home];
+  }
+
+  #cut(cut: (typeof CUTS)[number], minority: readonly string[], majority: readonly string[]): void {
+    const world = this.#world;
+    this.#mark(cut);
+    // They elect a leader without waiting for `syncLimit`.
+    if (cut.endsWith('restart')) world.at(world.nowMs, () => this.#start(majority));
+    for (const inside of minority) {
+      for (const outside of majority) {
+        if (!cut.endsWith('inbound')) world.network.block(inside, outside);
+        if (!cut.endsWith('outbound')) world.network.block(outside, inside);
+      }
+      const process = world.running(inside);
+      if (!cut.includes('frozen') || process === undefined) continue;
+      world.freeze(process);
+      world.at(world.nowMs + this.#between(1, 4) * this.#tickMs, () => world.thaw(process));
+    }
+  }
+
+  /** Acquires the mutex and keeps it. Some holders are busy, and so renew their sessions up to the last moment. */
+  #contend(name: string, servers: readonly string[]): void {
+    const isBusy = this.#random.next() < 0.5;
+    let held: Ownership | undefined;
+    this.#repeat(name, servers, this.#timeoutMs, this.#tickMs / 5, async (client) => {
+      if (held === undefined) {
+        held = await new InterProcessMutex(client, '/lock').acquire();
+        if (this.#grants.some((other) => other.isHeld())) this.#mark(TWO_HOLDERS);
+        this.#grants.push(held);
+      } else if (isBusy) await client.checkExists('/lock');
+    });
+  }
+
+  #writeAndRead(majority: readonly string[], home: string): void {
+    // Syncs cause pings, which renew leases: half of the runs go without.
+    if (this.#random.next() < 0.5) return;
+    this.#repeat('writer', majority, 20 * this.#tickMs, this.#tickMs / 2, async (client) => {
+      this.#acknowledgedVersion = (await client.setData('/lock', 'written')).version;
+    });
+    this.#repeat('reader', [home], 20 * this.#tickMs, this.#tickMs / 2, async (client) => {
+      const floor = this.#acknowledgedVersion;
+      await client.sync('/lock');
+      const stat = await client.checkExists('/lock');
+      this.#mark((stat?.version ?? 0) < floor ? STALE_READ : 'read after sync');
+    });
+  }
+
+  /** Runs a client that repeats a step, through outages. */
+  #repeat(
+    name: string,
+    servers: readonly string[],
+    timeoutMs: number,
+    pauseMs: number,
+    step: (client: CuratorFramework) => Promise<void>,
+  ): void {
+    const process: Process = this.#world.spawn(name, { usesPromises: true, clock: this.#clock() });
+    const client = CuratorFramework.builder()
+      .connectString(servers.map((server) => `${server}:2181`).join())
+      .sessionTimeoutMs(timeoutMs)
+      .connectionTimeoutMs(timeoutMs)
+      .connectionStateErrorPolicy(this.#policy)
+      .retryPolicy(new ExponentialBackoffRetry(100, 4))
+      .ensembleTracker(false)
+      .ports(process.clientPorts)
+      .build();
+    client.on('state', () => this.#mark(client.connected ? 'connected' : 'disconnected'));
+    void process.act(async () => {
+      client.start();
+      for (;;) {
+        await step(client).catch((error: unknown) => {
+          if (!(error instanceof ZooKeeperError)) throw error;
+        });
+        await new Promise<void>((resolve) => process.clock.after(pauseMs, resolve));
+      }
+    });
+  }
+
+  #clock(): { originMs: number; ratePpm: number } {
+    return {
+      originMs: this.#between(0, 1e6),
+      ratePpm: this.#pick([-50_000, 50_000, Math.round(this.#between(-50_000, 50_000))]),
+    };
+  }
+
+  #mark(what: string): void {
+    this.marks.set(what, (this.marks.get(what) ?? 0) + 1);
+  }
+
+  #between(min: number, max: number): number {
+    return min + this.#random.next() * (max - min);
+  }
+
+  #pick<T>(list: readonly T[]): T {
+    return list[Math.floor(this.#between(0, list.length))] as T; // the index is below the length
+  }
+}

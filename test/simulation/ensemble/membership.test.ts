@@ -1,0 +1,24 @@
+/** The lives of `ensemble.test.ts`, with random membership changes and with leaders that die in them. */
+import { it } from 'vitest';
+import { runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { CHANGE_MARKS } from './ensemble-changes.fixture.ts';
+import { liveEnsemble, QUICK_CHANGES, STANDARD_CHANGES } from './ensemble-life.fixture.ts';
+
+/** Enough to meet every situation. */
+const SEEDS = 60;
+
+const profile = process.env.SIM_PROFILE === STANDARD_CHANGES.name ? STANDARD_CHANGES : QUICK_CHANGES;
+
+it('an ensemble whose members change loses nothing, and stays one', { timeout: seedsTimeoutMs(SEEDS) }, async () => {
+  await runSeeds({
+    name: 'an ensemble whose members change',
+    file: 'test/simulation/ensemble/membership.test.ts',
+    seeds: SEEDS,
+    covers: CHANGE_MARKS,
+    run: (seed) => liveEnsemble(seed, profile),
+  });
+});
+
+it('a leader accepts a proposed voter that has a later epoch, but lacks the change', async () => {
+  await liveEnsemble(109579, QUICK_CHANGES);
+});

@@ -1,0 +1,354 @@
+/** Single cases of dynamic reconfiguration, in simulated time. `membership.test.ts` has the random ones. */
+import { describe, expect, it } from 'vitest';
+import { CreateMode, type ReconfigOptions, SessionExpiredError, ZooKeeper } from 'zookeeper-client-ts';
+import { Server, type ServerConfig } from 'zookeeper-server-ts';
+import { constantPasswordOf } from '../../../server/src/session/session-password.ts';
+import { CONFIG_FOLDER, startServer } from '../../support/simulator/start-server.ts';
+import { World } from '../../support/simulator/world.ts';
+
+const line = (id: number, role = 'participant'): string => `server.${id}=s${id}:2888:3888:${role};0.0.0.0:2181`;
+const lines = (...ids: number[]): string[] => ids.map((id) => line(id));
+const SETTINGS = [
+  'dataDir=/data',
+  'tickTime=200',
+  'maxSessionTimeout=600000',
+  'reconfigEnabled=true',
+  'standaloneEnabled=false',
+  'skipACL=yes',
+];
+/** Enough for an election and its retries. */
+const SETTLE_MS = 3000;
+
+class Stage {
+  log = '';
+  readonly world = new World({
+    seed: 1,
+    observe: (seen) => {
+      if (seen.kind === 'log') this.log += `${seen.process}: ${seen.line}\n`;
+    },
+  });
+  readonly #servers = new Map<number, Server>();
+  readonly #settings: readonly string[];
+  readonly #config: Partial<ServerConfig>;
+
+  constructor(settings: readonly string[] = [], config: Partial<ServerConfig> = {}) {
+    this.#settings = [...SETTINGS, ...settings];
+    this.#config = config;
+  }
+
+  /** Starts the voters, of which the last one leads, and spare servers that follow without a vote. */
+  async begin(voters = [1, 2, 3], spares: number[] = []): Promise<this> {
+    for (const id of voters) this.place(id, lines(...voters));
+    for (const id of spares) this.place(id, [...lines(...voters), line(id, 'observer')]);
+    await this.start(...voters, ...spares);
+    return this;
+  }
+
+  place(id: number, list: readonly string[]): void {
+    this.folder(id).place('zoo.cfg', Buffer.from([...this.#settings, ...list].join('\n')));
+  }
+
+  async start(...ids: number[]): Promise<void> {
+    this.stop(...ids);
+    for (const myid of ids) {
+      const server = startServer(this.world.spawn(`s${myid}`), {
+        ...{ myid, hasConfigFolder: true, onFailure: () => undefined },
+        create: (options) => new Server({ ...options, config: { ...options.config, ...this.#config } }),
+      });
+      this.#servers.set(myid, server);
+    }
+    await this.world.runFor(SETTLE_MS);
+  }
+
+  stop(...ids: number[]): void {
+    for (const process of ids.flatMap((id) => this.world.running(`s${id}`) ?? [])) this.world.powerLoss(process);
+  }
+
+  async at<T>(server: number | string, use: (client: ZooKeeper) => Promise<T>, options = {}): Promise<T> {
+    const process = this.world.spawn('client', { usesPromises: true });
+    const connectString = typeof server === 'number' ? `s${server}:2181` : server;
+    try {
+      return await this.world.perform(process, () =>
+        use(new ZooKeeper({ connectString, sessionTimeoutMs: 600_000, ports: process.clientPorts, ...options })),
+      );
+    } finally {
+      this.world.kill(process);
+    }
+  }
+
+  async change(server: number, change: ReconfigOptions): Promise<void> {
+    await this.at(server, (client) => client.reconfig(change));
+    await this.world.runFor(SETTLE_MS);
+  }
+
+  /** For code that runs in {@link at}. */
+  readonly pause = (ms: number) =>
+    new Promise<void>((resolve) => this.world.running('client')?.clock.after(ms, resolve));
+  readonly write = (server: number | string) => this.at(server, (client) => client.setData('/', 'written'));
+  readonly mode = (id: number) => this.#servers.get(id)?.view().mode;
+  readonly list = (id: number) => this.#servers.get(id)?.view().ensemble?.ensemble;
+  readonly folder = (id: number) => this.world.disk(`s${id}`, CONFIG_FOLDER);
+  readonly text = (id: number, name: string) =>
+    Buffer.from(this.folder(id).durableFile(name)?.read(0, 10_000) ?? []).toString();
+}
+
+describe('a bad request changes nothing, and the log has advice', () => {
+  it.each<[ReconfigOptions, string, string]>([
+    [{ newMembers: lines(3, 4, 5) }, 'NEW_CONFIG_NO_QUORUM', 'server 4 is not connected (start it); server 5'],
+    [{ leaving: ['1'], fromConfig: 7n }, 'BAD_VERSION', 'version 7, but the list has 100000000: read the list again'],
+    [{ joining: [line(4), '04=s5:1:2;3'] }, 'BAD_ARGUMENTS', 'server.4 is listed twice'],
+    [{ newMembers: lines(1, 2, 2) }, 'BAD_ARGUMENTS', 'server.2 is listed twice'],
+    [{ joining: ['4=S1:2889:3888;2182'] }, 'BAD_ARGUMENTS', 'server 4 uses s1:3888, as server 1 does'],
+    [{ joining: ['4=s1:2889:3889;2181'] }, 'BAD_ARGUMENTS', 'server 4 uses s1:2181, as server 1 does'],
+    [{ joining: ['4=s4:2888:3888'] }, 'BAD_ARGUMENTS', 'server 4 has no client port'],
+    [{ joining: ['4=s4:2888;2181'] }, 'BAD_ARGUMENTS', 'is not host:port:port'],
+    [{ joining: ['4=s\\u4:2888:3888;2181'] }, 'BAD_ARGUMENTS', 'is no host name or address'],
+    [{ joining: ['4=0.0.0.0:2888:3888;2181'] }, 'BAD_ARGUMENTS', "can't dial the wildcard address of server 4"],
+    [{ joining: ['4=a:1:2|b:1:2;2181'] }, 'BAD_ARGUMENTS', 'set multiAddress.enabled=true'],
+    [{ leaving: ['x'] }, 'BAD_ARGUMENTS', '"x" is not the number of a server'],
+    [{ leaving: ['1', '2'] }, 'BAD_ARGUMENTS', 'needs standaloneEnabled=false'],
+    [{ leaving: ['1', '2', '3'] }, 'BAD_ARGUMENTS', 'keep at least one voter'],
+    [{ newMembers: [...lines(1, 2), 'tickTime=1'] }, 'BAD_ARGUMENTS', '"tickTime" is none of'],
+    [{ newMembers: [...lines(1, 2), 'group.1=1:2', 'weight.1=0', 'weight.2=0'] }, 'BAD_ARGUMENTS', 'all weights are 0'],
+  ])('%o', async (change, code, advice) => {
+    const stage = await new Stage(['standaloneEnabled=true']).begin();
+    await expect(stage.change(1, change)).rejects.toMatchObject({ code });
+    expect(/^s3: reconfig is refused: .*/m.exec(stage.log)?.[0]).toContain(advice);
+    await stage.write(1);
+    expect(stage.list(3)?.version).toBe(1n << 32n);
+    expect([...stage.folder(3).durableNames()].sort()).toEqual(['zoo.cfg', 'zoo.cfg.bak', 'zoo.cfg.dynamic.100000000']);
+  });
+
+  it('the second of two changes at once', async () => {
+    const stage = await new Stage().begin();
+    const outcomes = await stage.at(3, (client) =>
+      Promise.allSettled(['1', '2'].map((id) => client.reconfig({ leaving: [id] }))),
+    );
+    expect(outcomes).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'RECONFIG_IN_PROGRESS' } }]);
+    expect(stage.list(3)?.voters).toEqual([2, 3]);
+    expect(stage.log).toContain('is under way: wait for it');
+  });
+
+  it('a stranger, who learns nothing else', async () => {
+    const stage = await new Stage(['skipACL=no']).begin();
+    await expect(stage.change(1, { newMembers: lines(7, 8) })).rejects.toMatchObject({ code: 'NO_AUTH' });
+    expect(stage.log).toContain('needs WRITE on /zookeeper/config');
+  });
+
+  it('an incremental change of groups, and other writes to the znode', async () => {
+    const stage = await new Stage().begin();
+    await stage.change(1, { newMembers: [...lines(1, 2, 3), 'group.1=1:2:3'] });
+    const refusal = { code: 'BAD_ARGUMENTS' };
+    await expect(stage.change(1, { leaving: ['1'] })).rejects.toMatchObject(refusal);
+    await expect(stage.at(1, (client) => client.setData('/zookeeper/config', ''))).rejects.toMatchObject(refusal);
+    await expect(stage.at(1, (client) => client.create('/zookeeper/config/a'))).rejects.toMatchObject(refusal);
+  });
+});
+
+describe('a server outside the list', () => {
+  it('returns with its old files, follows without a vote, and starts again on its old ports', async () => {
+    const stage = await new Stage().begin();
+    stage.stop(1);
+    await stage.change(3, { leaving: ['1'] });
+    for (let start = 0; start < 2; start++) {
+      stage.log = '';
+      await stage.start(1);
+      await stage.write(1);
+      expect(stage.log).toMatch(/^s1: server 1 is not in the member list .* follower without a vote/m);
+    }
+    stage.stop(2);
+    await stage.world.runFor(SETTLE_MS);
+    expect([1, 3].map(stage.mode)).toEqual([undefined, undefined]);
+  });
+
+  it('gets its ports when it is added, if no list has named it before', async () => {
+    const stage = await new Stage().begin([2, 3]);
+    stage.place(1, lines(2, 3));
+    await stage.start(1);
+    await stage.change(3, { newMembers: lines(1, 2) });
+    await stage.write(1);
+  });
+
+  it('does not run alone after the ensemble has shrunk to one other server', async () => {
+    const stage = await new Stage().begin();
+    stage.place(1, ['standaloneEnabled=true', ...lines(1, 2, 3)]);
+    await stage.change(3, { newMembers: lines(3) });
+    await stage.start(1);
+    expect(stage.mode(1)).toBe('follower');
+  });
+});
+
+it('the files have the formats of Apache ZooKeeper, and the znode shows the change', async () => {
+  const stage = await new Stage().begin();
+  const { data, stat } = await stage.at(1, (client) => client.reconfig({ joining: [line(10)] }));
+  await stage.start(2);
+  const version = stat.mzxid.toString(16);
+  expect([data.toString(), stat.version]).toEqual([[...lines(1, 2, 3, 10), `version=${version}`].join('\n'), -1]);
+  expect(await stage.at(2, (client) => client.getConfig())).toEqual({ data, stat });
+  expect(stage.text(1, `zoo.cfg.dynamic.${version}`)).toBe(lines(10, 1, 2, 3).join('\n'));
+  expect(stage.text(1, 'zoo.cfg.bak')).toBe([...SETTINGS, ...lines(1, 2, 3)].join('\n'));
+  expect(stage.log).toContain("some new voters don't follow yet: server 10 is not connected");
+});
+
+it('without reconfigEnabled, no file is written and each server keeps its own list', async () => {
+  const stage = await new Stage(['reconfigEnabled=false', 'commitLogCount=1', 'snapshotSizeFactor=-1']).begin();
+  for (let i = 0; i < 4; i++)
+    await expect(stage.change(1, { leaving: ['1'] })).rejects.toMatchObject({ code: 'RECONFIG_DISABLED' });
+  stage.place(4, lines(1, 2, 3, 4));
+  await stage.start(4);
+  expect(stage.log).toContain('s4: the leader sends a snapshot');
+  expect((await stage.at(4, (client) => client.getConfig())).data.toString()).toBe(
+    [...lines(1, 2, 3, 4), 'version=0'].join('\n'),
+  );
+  expect([...stage.folder(3).durableNames()]).toEqual(['zoo.cfg']);
+});
+
+it('a static list with a wildcard host stays with its server', async () => {
+  const stage = new Stage();
+  for (const id of [1, 2])
+    stage.place(
+      id,
+      lines(1, 2).map((each) => each.replace(`=s${id}`, '=0.0.0.0')),
+    );
+  await stage.start(1, 2);
+  await stage.start(1);
+  await stage.write(1);
+});
+
+it('a client port moves with its connections open, and stays if the new one is taken', async () => {
+  const stage = await new Stage(['clientPort=2181']).begin();
+  await stage.at(1, async (client) => {
+    await client.reconfig({ joining: ['1=s1:2888:3888;2182'] });
+    await client.setData('/', 'on the same connection');
+  });
+  await expect(stage.write('s1:2181')).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+  await stage.write('s1:2182');
+  await stage.world.runFor(SETTLE_MS);
+  await stage.start(1);
+  const ignore = () => undefined;
+  stage.world
+    .running('s1')
+    ?.network.listen({ host: '::', port: 2183 }, { onListening: ignore, onFailure: ignore, onStream: ignore });
+  await stage.change(2, { joining: ['1=s1:2888:3888;2183'] });
+  expect(stage.log).toMatch(/s1: the client port \S+:2183 can't be opened/);
+  await stage.write('s1:2182');
+  expect(stage.log).not.toContain('s2: the client port');
+});
+
+it('after one more write, the old members may go although the new ones lose power', async () => {
+  const stage = await new Stage().begin([1, 2, 3], [4, 5]);
+  for (const id of [3, 4, 5]) stage.folder(id).shape({ syncMs: [60, 60] });
+  await stage.at(3, async (client) => {
+    await client.reconfig({ newMembers: lines(3, 4, 5) });
+    await client.setData('/', 'one more');
+  });
+  stage.stop(1, 2);
+  await stage.start(3, 4, 5);
+  await stage.write(4);
+});
+
+it('a member that has missed the replacement of all others finds them', async () => {
+  const stage = await new Stage().begin([1, 2, 3], [4, 5]);
+  stage.stop(1);
+  await stage.change(3, { newMembers: lines(1, 4, 5) });
+  stage.stop(2, 3);
+  await stage.world.runFor(60_000);
+  await stage.start(1);
+  await stage.world.runFor(10_000);
+  await stage.write(1);
+});
+
+it('a leader that died alone with its proposal rejoins, although the proposed voters are gone', async () => {
+  const stage = await new Stage().begin([1, 2, 3], [4, 5]);
+  const change = stage.at(3, async (client) => {
+    await client.exists('/');
+    stage.world.network.partition(['s3'], ['s1', 's2', 's4', 's5']);
+    await client.reconfig({ newMembers: lines(3, 4, 5) });
+  });
+  await expect(change).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+  expect(stage.text(3, 'zoo.cfg.dynamic.next')).toBe([...lines(3, 4, 5), 'version=100000002'].join('\n'));
+  stage.stop(3, 4, 5);
+  await stage.world.runFor(SETTLE_MS);
+  stage.world.network.heal();
+  await stage.start(3);
+  await stage.write(3);
+  expect(stage.list(3)?.voters).toEqual([1, 2, 3]);
+});
+
+it('a new voter with the longest history is elected, and completes the change', async () => {
+  const stage = await new Stage().begin([1, 2, 3], [4, 5]);
+  const { network } = stage.world;
+  await stage.at(3, async (client) => {
+    await client.exists('/');
+    for (const name of ['s1', 's2', 's4', 's5']) network.block(name, 's3');
+    const change = client.reconfig({ newMembers: lines(3, 4, 5) });
+    await stage.pause(50);
+    network.partition(['s3'], ['s1', 's2']);
+    void Promise.allSettled([change, client.create('/only-on-4-and-5')]);
+    await stage.pause(50);
+  });
+  stage.stop(3);
+  await stage.world.runFor(SETTLE_MS);
+  expect([stage.mode(5), stage.list(1)?.voters]).toEqual(['leader', [3, 4, 5]]);
+});
+
+it('a server that cannot store a list stops, and the others go on', async () => {
+  const stage = await new Stage().begin();
+  stage.folder(1).inject({ operation: 'rename', code: 'EIO' });
+  await stage.change(3, { joining: [line(4, 'observer')] });
+  expect(stage.log).toContain("s1: this server stops: the member list can't be stored");
+  await stage.start(1);
+  expect(stage.list(1)?.text).toBe(stage.list(3)?.text);
+});
+
+it('a leader that was the only voter needs a lease once it has grown', async () => {
+  const stage = await new Stage(['syncLimit=50']).begin([1], [2, 3]);
+  await stage.change(1, { joining: lines(2, 3) });
+  const read = stage.at(1, async (client) => {
+    await client.exists('/');
+    stage.world.network.partition(['s1'], ['s2', 's3']);
+    await stage.pause(500);
+    await client.exists('/');
+  });
+  await expect(read).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+});
+
+it('with quorum TLS and SASL, all members are replaced, and a session keeps its secret password', async () => {
+  const tls = ['sslQuorum=true', 'ssl.quorum.keyStore.location=/k.pem', 'ssl.quorum.trustStore.location=/t.pem'];
+  const stage = new Stage(tls, {
+    quorumSasl: {
+      accounts: { mechanism: 'DIGEST-MD5', users: { zk: 'secret' } },
+      credentials: { mechanism: 'DIGEST-MD5', username: 'zk', password: 'secret' },
+      required: true,
+    },
+  });
+  for (const name of ['s1', 's2']) {
+    const certificate = {
+      subject: `CN=${name}`,
+      issuer: 'CN=ca',
+      hosts: [name],
+      validFrom: '',
+      validTo: '',
+      problem: undefined,
+    };
+    stage.world.network.setTls(name, { certificate });
+  }
+  await stage.begin([1], [2]);
+  expect(stage.mode(2)).toBeUndefined();
+  const session = await stage.at(1, async (client) => {
+    await client.create('/mine', { mode: CreateMode.EPHEMERAL });
+    return { id: client.sessionId, password: client.sessionPassword };
+  });
+  await stage.change(1, { joining: [line(2, 'observer')] });
+  await expect(stage.change(1, { joining: lines(2) })).rejects.toMatchObject({ code: 'NEW_CONFIG_NO_QUORUM' });
+  expect(stage.log).toContain('server 2 observes');
+  await stage.change(1, { leaving: ['2'] });
+  await stage.change(1, { newMembers: lines(2) });
+  stage.stop(1);
+  await stage.start(2);
+  const guessed = { ...session, password: constantPasswordOf(session.id) };
+  await expect(stage.at(2, (client) => client.exists('/'), { session: guessed })).rejects.toThrow(SessionExpiredError);
+  expect(await stage.at(2, (client) => client.exists('/mine'), { session })).toMatchObject({
+    ephemeralOwner: session.id,
+  });
+});

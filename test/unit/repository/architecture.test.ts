@@ -1,0 +1,353 @@
+/**
+ * The house rules, checked by reading the sources: who may import whom, what the core must never see, no import cycles, no
+ * dead files (the idea is that of tigerbeetle's `tidy.zig`). If it stops you, the design question is real: move the decision,
+ * or change the list here in a reviewed commit.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { entryPoints } from './entry-points.fixture.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** Packages, what else they may import, and where their commands start. */
+const packages = {
+  protocol: {
+    imports: ['node-forge/lib/asn1.js', 'node-forge/lib/rc2.js', 'node-forge/lib/util.js'],
+    commands: [],
+  },
+  client: {
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
+    commands: ['cli/main.ts'],
+  },
+  recipes: {
+    imports: [
+      'zookeeper-client-ts',
+      'zookeeper-client-ts/internal',
+      'zookeeper-client-ts/rx',
+      'rxjs',
+      'prom-client',
+      '@opentelemetry/api',
+    ],
+    commands: [],
+  },
+  server: {
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls'],
+    commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
+  },
+  console: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/tools'], commands: ['index.ts'] },
+} as const;
+type PackageName = keyof typeof packages;
+
+/** The only places that may see the real machine. */
+const machine = [
+  /^console\/src\/(?!recipe\/)/,
+  /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
+  /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
+  /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
+  // AsyncLocalStorage: which flow of control asks for a lock.
+  /^recipes\/src\/ownership\/reentrancy\.ts$/,
+  // Kerberos libraries are asynchronous, and nonces must be unpredictable.
+  /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/sasl-option)\.ts$/,
+  // networkInterfaces: where others can reach this machine.
+  /^recipes\/src\/discovery\/local-address\.ts$/,
+];
+
+/**
+ * The areas of each package, lowest first. An area is a folder with its subfolders, or a file in the package's root. It may import only from
+ * the rows above its own.
+ */
+const layers: Record<PackageName, readonly string[]> = {
+  protocol: [
+    'copies create-mode error-code ids json misread-flag op-code process-hold similar-names thrown watch-event',
+    'marshalling-error path properties sasl',
+    'jute',
+    'codec framing',
+    'records',
+    'operations',
+    'index tls',
+  ],
+  client: [
+    'connection-state errors listener-list name-suggestions',
+    'call-site logger on-abort retry usage-warnings',
+    'event-source schema',
+    'session',
+    'diagnostics tls',
+    'zookeeper',
+    'ensemble operations',
+    'cli connection gzip-compression-provider',
+    'watch',
+    'framework internal rx',
+    'index',
+  ],
+  recipes: [
+    'outage',
+    'acquire-timeout closing conflict-backoff diagnostics error-events growing-pause recipe-arguments recipe-state serializer unknown-children waiters wake-up',
+    'forgotten-start ownership',
+    'barrier cache election lock queue',
+    'rx telemetry value znode',
+    'discovery',
+    'index opentelemetry prom-client sub-path',
+  ],
+  server: [
+    'byte-range ensemble fifo invariant ports',
+    'membership',
+    'election session tree zab',
+    'txn-record',
+    'apply-report',
+    'database quorum-peer watch',
+    'observer request storage',
+    'config',
+    'admin',
+    'connection',
+    'quorum tls',
+    'pipeline',
+    'server',
+    'node',
+    'index testing zkserver',
+  ],
+  console: ['api refusal wording', 'fields', 'ensemble znode', 'recipe', 'edit view', 'http', 'command', 'index'],
+};
+
+/** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */
+const core = /^protocol\/|^server\/src\/(?!node\/|testing\/)|^client\/src\/session\//;
+/** Agreement and the replicated state are functions of their inputs. Each of the two imports only from its own list. */
+const pure = {
+  agreement: [
+    'election',
+    'zab',
+    'observer',
+    'quorum-peer',
+    'ensemble',
+    'membership',
+    'byte-range',
+    'fifo',
+    'invariant',
+    'ports',
+  ],
+  'the replicated state': [
+    'tree',
+    'session',
+    'watch',
+    'request',
+    'txn-record',
+    'apply-report',
+    'database',
+    'byte-range',
+    'fifo',
+    'invariant',
+    'ports',
+  ],
+};
+
+const FOLDER_FILES_MAX = 25;
+const TABLE_CELL_CHARACTERS_MAX = 160;
+
+const banned: readonly [RegExp, string][] = [
+  [/\bDate\b/, 'Date'],
+  [/\bperformance\b/, 'performance'],
+  [/\bMath\.random\b/, 'Math.random'],
+  [/\b(setTimeout|setInterval|setImmediate|queueMicrotask)\b/, 'a timer'],
+  [/\bprocess\b/, 'process'],
+  [/\bconsole\.\w/, 'console'],
+  [/\bcrypto\b/, 'crypto'],
+  [/\bPromise\b/, 'Promise'],
+  [/\basync\b|\bawait\b/, 'async'],
+  [/\blocaleCompare\b|\bIntl\b/, 'locales'],
+  [/\b(WeakRef|FinalizationRegistry)\b/, 'garbage collection'],
+];
+
+interface Source {
+  /** From the root, with slashes. */
+  readonly path: string;
+  readonly package: PackageName;
+  readonly text: string;
+  /** Without comments and the contents of strings. */
+  readonly code: string;
+  readonly imports: readonly string[];
+}
+
+const filesBelow = (folder: string): string[] =>
+  readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return filesBelow(path);
+    return /\.ts$/.test(entry.name) ? [path] : [];
+  });
+
+const bare = (text: string): string =>
+  text.replace(/\/\*[\s\S]*?\*\/|\/\/[^\n]*|'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*"|`(?:[^`\\]|\\.)*`/g, (match) =>
+    match.startsWith('`') ? match.replace(/[^`${}\w.()]/g, ' ') : '',
+  );
+
+const sources: Source[] = (Object.keys(packages) as PackageName[]).flatMap((name) =>
+  filesBelow(`${name}/src`)
+    // Tests, and what only tests use, are not part of the packages.
+    .filter((path) => !/\.(test|fixture)\.ts$/.test(path))
+    .map((path) => {
+      const text = readFileSync(join(root, path), 'utf8');
+      const imports = [
+        ...text.matchAll(/(?:^|\n)\s*(?:import|export)\s[^;]*?from\s+'([^']+)'|\bimport\('([^']+)'\)/g),
+      ].map((match) => match[1] ?? match[2] ?? '');
+      return { path, package: name, text, code: bare(text), imports };
+    }),
+);
+const byPath = new Map(sources.map((source) => [source.path, source]));
+
+const resolved = (source: Source, target: string): string =>
+  relative(root, join(root, dirname(source.path), target))
+    .split(sep)
+    .join('/');
+
+/** Each import inside a package, as the paths of both files. */
+const imports = sources.flatMap((source) =>
+  source.imports.filter((target) => target.startsWith('.')).map((target) => [source.path, resolved(source, target)]),
+);
+
+const areaOf = (path: string): string => /^\w+\/src\/([^/.]+)/.exec(path)?.[1] ?? '';
+const folderOf = (path: string): string => (dirname(path).endsWith('/src') ? path : dirname(path));
+const layerOf = (path: string): number =>
+  layers[path.split('/')[0]].findIndex((row) => row.split(' ').includes(areaOf(path)));
+
+function cyclesIn(edges: readonly string[][]): string[] {
+  const cycles = new Set<string>();
+  const finished = new Set<string>();
+  const visit = (node: string, trail: readonly string[]): void => {
+    if (trail.includes(node)) return void cycles.add([...trail.slice(trail.indexOf(node)), node].join(' → '));
+    if (finished.has(node)) return;
+    for (const [from, to] of edges) if (from === node && to !== node) visit(to, [...trail, node]);
+    finished.add(node);
+  };
+  for (const [from] of edges) visit(from, []);
+  return [...cycles];
+}
+
+describe('the sources', () => {
+  it('are found', () => {
+    expect(sources.length).toBeGreaterThan(60);
+    expect(sources.flatMap((source) => source.imports).length).toBeGreaterThan(150);
+  });
+
+  it('import only the packages that their own may stand on', () => {
+    const wrong = sources.flatMap((source) =>
+      source.imports
+        .filter((target) => !target.startsWith('.') && !target.startsWith('node:'))
+        .filter((target) => !(packages[source.package].imports as readonly string[]).includes(target))
+        .map((target) => `${source.path} imports ${target}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  it('see the real machine only where it is adapted', () => {
+    const wrong = sources
+      .filter((source) => !machine.some((pattern) => pattern.test(source.path)))
+      .flatMap((source) =>
+        source.imports
+          .filter((target) => target.startsWith('node:'))
+          .map((target) => `${source.path} imports ${target}`),
+      );
+    expect(wrong).toEqual([]);
+  });
+
+  it('import files of their own package by a relative path with its ending', () => {
+    const wrong = sources.flatMap((source) =>
+      source.imports
+        .filter((target) => target.startsWith('.'))
+        .filter((target) => !byPath.has(resolved(source, target)))
+        .map((target) => `${source.path} imports ${target}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  it('each belong to a listed area, and each listed area exists', () => {
+    for (const [name, rows] of Object.entries(layers)) {
+      const areas = sources.filter((source) => source.package === name).map(({ path }) => areaOf(path));
+      expect(new Set(areas), name).toEqual(new Set(rows.join(' ').split(' ')));
+    }
+  });
+
+  it('import only from lower layers', () => {
+    expect(imports.filter(([from, to]) => areaOf(from) !== areaOf(to) && layerOf(to) >= layerOf(from))).toEqual([]);
+  });
+
+  it.each(Object.entries(pure))('keep %s apart from the rest of the server', (_name, areas) => {
+    const ofServer = imports.filter(([from]) => from.startsWith('server/'));
+    expect(ofServer.filter(([from, to]) => areas.includes(areaOf(from)) && !areas.includes(areaOf(to)))).toEqual([]);
+  });
+
+  it('have no clock, timer, promise, randomness or console in the core', () => {
+    const wrong = sources
+      .filter(({ path }) => core.test(path) && !machine.some((pattern) => pattern.test(path)))
+      .flatMap((source) =>
+        banned.filter(([pattern]) => pattern.test(source.code)).map(([, what]) => `${source.path} uses ${what}`),
+      );
+    expect(wrong).toEqual([]);
+  });
+
+  it('have no import cycles between files, types included', () => {
+    expect(cyclesIn(imports)).toEqual([]);
+  });
+
+  it('have no import cycles between folders', () => {
+    expect(cyclesIn(imports.map((files) => files.map(folderOf)))).toEqual([]);
+  });
+
+  it(`are at most ${FOLDER_FILES_MAX} in a folder`, () => {
+    const counts = new Map<string, number>();
+    for (const { path } of sources) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
+    expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
+  });
+
+  it('are all reachable from an entry point or a command', () => {
+    const reached = new Set<string>();
+    const reach = (path: string): void => {
+      const source = byPath.get(path);
+      if (source === undefined || reached.has(path)) return;
+      reached.add(path);
+      for (const target of source.imports) if (target.startsWith('.')) reach(resolved(source, target));
+    };
+    for (const { source } of entryPoints) reach(source);
+    for (const [name, { commands }] of Object.entries(packages))
+      for (const file of commands) reach(`${name}/src/${file}`);
+    expect(sources.map((source) => source.path).filter((path) => !reached.has(path))).toEqual([]);
+  });
+
+  it('hold no type holes', () => {
+    const hole = /\bas any\b|: any\b|<any>/;
+    const comment = /@ts-(ignore|expect-error|nocheck)/;
+    const wrong = sources
+      .filter((source) => hole.test(source.code) || comment.test(source.text))
+      .map((source) => source.path);
+    expect(wrong).toEqual([]);
+  });
+
+  it('recognize the errors of Node in every realm', () => {
+    // `recipes` meets only errors that the client has made, and those of the program.
+    const wrong = sources
+      .filter((source) => source.package !== 'recipes' && source.path !== 'protocol/src/thrown.ts')
+      .filter((source) => /\binstanceof (Aggregate)?Error\b/.test(source.code))
+      .map((source) => source.path);
+    expect(wrong).toEqual([]);
+  });
+
+  it('are named for what they hold', () => {
+    const empty = /(^|[/-])(utils?|common|helpers?|types|constants|misc|manager|impl)(-|\.|\/)/i;
+    expect(sources.map((source) => source.path).filter((path) => empty.test(path))).toEqual([]);
+  });
+});
+
+it(`the manual has no table cell of more than ${TABLE_CELL_CHARACTERS_MAX} characters`, () => {
+  const pages = ['.', 'docs', 'docs/decisions', ...Object.keys(packages)].flatMap((folder) =>
+    readdirSync(join(root, folder))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `${folder}/${name}`),
+  );
+  const tooLong = pages.flatMap((page) =>
+    (readFileSync(join(root, page), 'utf8').match(/^ *\|.*/gm) ?? [])
+      .flatMap((row) => row.split(/(?<!\\)\|/))
+      .filter((cell) => cell.trim().length > TABLE_CELL_CHARACTERS_MAX)
+      .map((cell) => `${page}: ${cell.trim().slice(0, 60)}…`),
+  );
+  expect(pages).toContain('docs/recipes.md');
+  expect(tooLong).toEqual([]);
+});

@@ -1,0 +1,63 @@
+/** What the documents say is true of the sources: settings, examples. */
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it, vi } from 'vitest';
+import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
+import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8');
+
+it('the code in the README is the example that runs', async () => {
+  const [, code] = /```ts\n([\s\S]*?)```/.exec(await read('README.md')) ?? [];
+  // The example imports the separate packages: `curator-ts` is not installed here.
+  const withoutImports = (text = '') => text.replace(/^import .*\n/gm, '');
+  expect(withoutImports(code)).toBe(withoutImports(await read('examples/quick-start.ts')));
+});
+
+/** Runs the example for tracing. Nothing ends its subscription: this file's process does. */
+async function runTracingExample(): Promise<void> {
+  const [, code] = /## Tracing[\s\S]*?```ts\n([\s\S]*?)```/.exec(await read('docs/client.md')) ?? [];
+  if (code === undefined) throw new Error('docs/client.md has no example for tracing');
+  const cache = join(root, 'node_modules/.cache');
+  await mkdir(cache, { recursive: true });
+  const folder = await mkdtemp(join(cache, 'tracing-'));
+  try {
+    const file = join(folder, 'example.ts');
+    await writeFile(file, code);
+    await import(file);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}
+
+it('the example for tracing in docs/client.md prints a line for each request', async () => {
+  await runTracingExample();
+  const server = new FakeServer();
+  await using client = CuratorFramework.builder()
+    .connectString(server.connectString)
+    .retryPolicy(new RetryNTimes(1, 100))
+    .ensembleTracker(false)
+    .ports(server.ports)
+    .build();
+  client.start();
+  await server.clock.settle();
+  const printed = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  try {
+    const reading = client.getData('/missing').catch(() => undefined);
+    await server.clock.settle();
+    await reading;
+    expect(printed.mock.calls).toEqual([['getData /missing at zk1:2181: NO_NODE in 0 ms']]);
+  } finally {
+    printed.mockRestore();
+  }
+});
+
+it('the README names the versions of Node that can build the package', async () => {
+  // The bundler needs the newest Node of all build tools.
+  const [, old, recent] =
+    /^\^(\S+)\.0 \|\| >=(\S+)\.0$/.exec(JSON.parse(await read('node_modules/rolldown/package.json')).engines.node) ??
+    [];
+  expect((await read('README.md')).replaceAll('\n', ' ')).toContain(`Node ${old}+ or ${recent}+`);
+});

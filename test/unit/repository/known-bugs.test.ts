@@ -1,0 +1,51 @@
+/** The known bugs match the sources: the code that each one changes and its test exist, and their page is current. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+
+interface Row {
+  readonly row: string;
+  readonly bug: string;
+  /** Why it can't be put back. */
+  readonly cannot?: string;
+  readonly changes?: readonly { readonly file: string; readonly anchor: string; readonly replacement: string }[];
+  /** The test that catches it. */
+  readonly by?: { readonly test: string; readonly title?: string };
+}
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const rowsOf = (file: string) => (JSON.parse(read(file)) as { readonly rows: readonly Row[] }).rows;
+const rows = ['server', 'recipes'].flatMap((area) => rowsOf(`test/tools/known-bugs/${area}.json`));
+
+describe('the known bugs', () => {
+  it.each(rows.filter(({ changes }) => changes !== undefined))('can put back $row: $bug', ({ changes = [], by }) => {
+    expect(by !== undefined && existsSync(join(root, by.test))).toBe(true);
+    const texts = new Map<string, string>();
+    for (const { file, anchor, replacement } of changes) {
+      const text = texts.get(file) ?? read(file);
+      expect({ anchor, count: text.split(anchor).length - 1 }).toEqual({ anchor, count: 1 });
+      texts.set(
+        file,
+        text.replace(anchor, () => replacement),
+      );
+    }
+    expect(texts.size).toBeGreaterThan(0);
+  });
+
+  it('name tests that exist', () => {
+    const gone = rows.filter(({ by }) => by?.title !== undefined && !read(by.test).includes(by.title));
+    expect(gone.map(({ by }) => by)).toEqual([]);
+  });
+
+  it('have a test, or a reason why they cannot occur', () => {
+    expect(rows.filter(({ by, cannot }) => (by === undefined) === (cannot === undefined))).toEqual([]);
+  });
+
+  it('are listed in docs/known-bugs.md', () => {
+    const page = execFileSync(process.execPath, [join(root, 'test/tools/known-bugs/page.js')], { encoding: 'utf8' });
+    expect(read('docs/known-bugs.md'), 'run: node test/tools/known-bugs/page.js --write').toBe(page);
+  });
+});

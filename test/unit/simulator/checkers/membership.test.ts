@@ -1,0 +1,26 @@
+/** The checker must fail on what it is there for. */
+import { expect, it } from 'vitest';
+import { ensembleOf, proposal, zxid } from '../../../../server/src/zab/zab.fixture.ts';
+import { MembershipChecker } from '../../../support/simulator/checkers/membership.ts';
+import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
+
+/** The checker reads only these fields. */
+const leader = (name: string, epoch: number) =>
+  ({ name, epoch, role: 'leader', view: () => ({}) }) as unknown as ObservedServer;
+
+it('finds an acknowledged change that the history lacks', () => {
+  const checker = new MembershipChecker(ensembleOf(3), []);
+  checker.onAcknowledged(zxid(1, 4));
+  expect(() => checker.checkEnd([])).toThrow('LIST-1: 0x100000004 is lost');
+});
+
+it('lets a replaced leader finish an old proposal, but no new one', () => {
+  const checker = new MembershipChecker(ensembleOf(3), []);
+  const old = leader('s1', 1);
+  checker.onRole(old, 'leader');
+  checker.onAppended(old, proposal(1, 1));
+  checker.onRole(leader('s4', 2), 'leader');
+  checker.onAppended(old, proposal(1, 2));
+  checker.onDelivered(old, proposal(1, 1));
+  expect(() => checker.onDelivered(old, proposal(1, 2))).toThrow('LIST-2: two ensembles');
+});
