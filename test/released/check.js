@@ -5,19 +5,20 @@
  *     node test/released/check.js zkcli -t 'quota'
  */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { makeProject } from './project.js';
+import { makeProject, packCurrent } from './project.js';
 
-const RELEASED = '0102efa';
+const RELEASES = JSON.parse(readFileSync(new URL('releases.json', import.meta.url), 'utf8'));
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const project = makeProject(RELEASED);
-const report = join(project, 'report.json');
+const folder = mkdtempSync(join(tmpdir(), 'released-'));
+const report = join(folder, 'report.json');
 
 const run = (command, ...words) =>
   spawnSync(join(root, 'node_modules/.bin', command), words, {
-    env: { ...process.env, RELEASED_PROJECT: project },
+    env: { ...process.env, RELEASED_PROJECTS: folder },
     stdio: 'inherit',
   }).status === 0;
 
@@ -26,7 +27,7 @@ const test = (...words) =>
     'vitest',
     'run',
     `--config=${fileURLToPath(new URL('vitest.config.ts', import.meta.url))}`,
-    '--reporter=default',
+    `--reporter=${join(root, 'test/tools/summary-reporter.ts')}`,
     '--reporter=json',
     `--outputFile.json=${report}`,
     ...words,
@@ -36,19 +37,23 @@ const test = (...words) =>
 function testAgain() {
   const { testResults } = JSON.parse(readFileSync(report, 'utf8'));
   const failed = testResults.filter(({ status }) => status === 'failed').map(({ name }) => name);
-  if (failed.length === 0 || !failed.every((file) => file.startsWith(project))) return false;
+  if (failed.length === 0 || !failed.every((file) => file.startsWith(folder))) return false;
   console.log('\nThe released tests that failed are run again, alone. What counts is how they end now.');
   return test('--maxWorkers=1', ...failed);
 }
 
 try {
-  const compiles = run('tsc', '-p', join(project, 'examples'));
+  const tarballs = packCurrent(folder);
+  for (const commit of RELEASES) makeProject(commit, join(folder, commit), tarballs);
+  const compiles = RELEASES.every((commit) => run('tsc', '-p', join(folder, commit, 'examples')));
   const words = process.argv.slice(2);
   const passes = test(...words) || (words.length === 0 && testAgain());
   if (!compiles || !passes) {
-    console.error(`\nPrograms that worked with ${RELEASED} no longer do. What to do: test/released/README.md`);
+    console.error(
+      `\nPrograms that worked with ${RELEASES.join(' or ')} no longer do. What to do: test/released/README.md`,
+    );
     process.exitCode = 1;
   }
 } finally {
-  rmSync(project, { recursive: true, force: true });
+  rmSync(folder, { recursive: true, force: true });
 }

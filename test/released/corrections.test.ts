@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, inject, it } from 'vitest';
-import { corrections } from './corrections.ts';
+import { correctionsOf } from './corrections.ts';
+
+const corrections = correctionsOf(inject('commit'));
 
 it('each correction names one test or export, and its reason', () => {
   for (const correction of corrections) {

@@ -9,6 +9,8 @@ export interface Correction {
   readonly reason: string;
 }
 
-export const corrections = JSON.parse(
-  readFileSync(new URL('corrections.json', import.meta.url), 'utf8'),
-) as readonly Correction[];
+const byCommit = JSON.parse(readFileSync(new URL('corrections.json', import.meta.url), 'utf8')) as Readonly<
+  Record<string, readonly Correction[]>
+>;
+
+export const correctionsOf = (commit: string): readonly Correction[] => byCommit[commit] ?? [];

@@ -18,8 +18,6 @@ const [commit] = process.argv.slice(2);
 if (commit === undefined) throw new Error('which commit? node test/released/keep.js COMMIT');
 
 const scratch = mkdtempSync(join(tmpdir(), 'keep-release-'));
-const filesOf = (folder, path, pattern) =>
-  readdirSync(join(folder, path)).flatMap((name) => (pattern.test(name) ? [`${path}/${name}`] : []));
 const run = (command, words, cwd) => execFileSync(command, words, { cwd, stdio: ['ignore', 'inherit', 'inherit'] });
 try {
   const sources = join(scratch, 'sources');
@@ -51,7 +49,7 @@ try {
     'docs',
     ...['protocol', 'client', 'recipes', 'server'].map((name) => `${name}/README.md`),
   ];
-  const tests = ['test/integration', 'test/client', ...filesOf(sources, 'test/interop', /\.fixture\.ts$/)];
+  const tests = ['test/integration', 'test/support'];
   pack('programs.tgz', sources, [
     '--exclude=dist',
     '--exclude=docs/api',

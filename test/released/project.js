@@ -3,8 +3,7 @@
  * where they stood, and everything that they import comes from packages as `npm pack` makes them.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -27,9 +26,18 @@ function unpackReleased(kept, modules) {
   }
 }
 
-/** @returns its folder */
-export function makeProject(commit) {
-  const folder = mkdtempSync(join(tmpdir(), `released-${commit}-`));
+/** @returns the tarball of each package of today, by its name */
+export function packCurrent(folder) {
+  const sources = [...packages, '.'].map((name) => `./${name}`);
+  const output = execFileSync('npm', ['pack', '--json', '--pack-destination', folder, ...sources], {
+    cwd: root,
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+  });
+  return Object.values(JSON.parse(output)).map(({ name, filename }) => [name, join(folder, filename)]);
+}
+
+export function makeProject(commit, folder, tarballs) {
   const kept = join(root, 'test/released/fixtures', commit);
   const modules = join(folder, 'node_modules');
   unpack(join(kept, 'programs.tgz'), folder);
@@ -40,17 +48,17 @@ export function makeProject(commit) {
     if (!/^(zookeeper|curator)-|^\.(?!bin$)/.test(name))
       symlinkSync(join(root, 'node_modules', name), join(modules, name));
   }
-  const tarballs = execFileSync(
-    'npm',
-    ['pack', '--silent', '--pack-destination', folder, ...packages.map((name) => `./${name}`)],
-    { cwd: root, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
-  );
+  for (const [name, tarball] of tarballs) unpack(tarball, join(modules, name), '--strip-components=1');
+  // The demo uses the console's own package, which is not published.
+  symlinkSync(join(root, 'console'), join(modules, 'zookeeper-console-ts'));
+  // The tests start commands and programs from the folders of a checkout.
   for (const name of packages) {
-    const tarball = tarballs.split('\n').find((line) => line.startsWith(nameOf(name)));
-    if (tarball === undefined) throw new Error(`npm pack did not make a package of ${name}: ${tarballs}`);
-    unpack(join(folder, tarball), join(modules, nameOf(name)), '--strip-components=1');
+    for (const part of ['bin', 'dist']) symlinkSync(join(modules, nameOf(name), part), join(folder, name, part));
   }
-  for (const name of ['client', 'server']) symlinkSync(join(modules, nameOf(name), 'bin'), join(folder, name, 'bin'));
+  mkdirSync(join(folder, 'docs/api'), { recursive: true });
+  symlinkSync(join(root, 'docs/api/node_modules'), join(folder, 'docs/api/node_modules'));
+  mkdirSync(join(folder, 'entry'));
+  symlinkSync(join(modules, 'curator-ts/dist'), join(folder, 'entry/dist'));
 
   // Some tests took it from the sources.
   mkdirSync(join(folder, 'server/src/testing'), { recursive: true });
@@ -61,5 +69,4 @@ export function makeProject(commit) {
   const compilerOptions = { composite: false, incremental: false, rootDir: '.', outDir: 'dist' };
   const config = { extends: '../tsconfig.base.json', compilerOptions, include: ['**/*.ts'], exclude: ['dist'] };
   writeFileSync(join(folder, 'examples/tsconfig.json'), JSON.stringify(config));
-  return folder;
 }

@@ -1,13 +1,23 @@
 /** Runs tests of what a released version did. Those that `corrections.json` names are expected to fail, and fail if they pass. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RunnerTask, type RunnerTestFile, TestRunner } from 'vitest';
-import { corrections } from './corrections.ts';
+import { correctionsOf } from './corrections.ts';
 
 /** Tests that are not run, and why. Whole files are in `vitest.config.ts`. */
-const leftOut = new Set([
-  // They measure the machine.
-  'test/integration/testing-server.test.ts > a testing server > is ready in well under 100 ms, and as quickly again',
-  'test/integration/recipes-locks.test.ts > InterProcessMutex > a thousand wait: a release wakes exactly one, and costs the same however many they are',
+const leftOut = new Map([
+  [
+    'test/integration/testing-server.test.ts > a testing server > is ready in well under 100 ms, and as quickly again',
+    'it measures the machine',
+  ],
+  [
+    'test/integration/recipes-locks.test.ts > InterProcessMutex > a thousand wait: a release wakes exactly one, and costs the same however many they are',
+    'it measures the machine',
+  ],
+  // A correction, but `corrections.json` would abandon the test half-way, and its processes would disturb the next one.
+  [
+    'test/integration/example-services.test.ts > the scheduler runs each job once, whatever becomes of its masters',
+    'it forbids the line with which a latch now names whom it waits for',
+  ],
 ]);
 
 /** What this file needs of a test, or of the file or block around it. */
@@ -27,8 +37,10 @@ export default class ReleasedTestRunner extends TestRunner {
   onCollected(files: RunnerTestFile[]): void {
     for (const file of files) {
       const tests = new Map(testsOf(file as Task));
-      for (const [name, test] of tests) if (leftOut.has(name)) test.mode = 'skip';
-      for (const { test } of corrections) {
+      for (const [name, test] of tests)
+        if (leftOut.has(name))
+          Object.assign(test, { mode: 'skip', result: { state: 'skip', note: leftOut.get(name) } });
+      for (const { test } of correctionsOf(String(this.injectValue('commit')))) {
         if (test === undefined || !test.startsWith(`${file.name} > `)) continue;
         const found = tests.get(test);
         if (found === undefined) throw new Error(`corrections.json names a test that does not exist: ${test}`);

@@ -34,7 +34,7 @@ const inData = (name) => join(folder, 'standalone/version-2', name);
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'released-commands-'));
-  const data = fileURLToPath(new URL('../fixtures/0102efa/data.tgz', import.meta.url));
+  const data = fileURLToPath(new URL(`../fixtures/${inject('commit')}/data.tgz`, import.meta.url));
   await once(spawn('tar', ['-xzf', data, '-C', folder, 'standalone']), 'exit');
 });
 

@@ -54,7 +54,9 @@ function filesOf(folder, kind) {
   return names.sort((a, b) => zxidOf(a) - zxidOf(b)).map((name) => join(folder, name));
 }
 
-describe.each(readdirSync(fixtures))('data of %s', (commit) => {
+const commit = inject('commit');
+
+describe(`data of ${commit}`, () => {
   const contents = JSON.parse(readFileSync(join(fixtures, commit, 'contents.json'), 'utf8'));
   let folder: string;
 

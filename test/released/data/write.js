@@ -199,6 +199,7 @@ async function writeStandalone() {
     await end(life < 3 ? 'SIGTERM' : 'SIGKILL');
   }
   cpSync(`${folder}/data/version-2`, join(target, 'standalone/version-2'), { recursive: true });
+  cpSync(`${folder}/data/session-secret`, join(target, 'standalone/session-secret'));
   // Looking at it changes it: that is done to what stays here.
   const end = startServer(folder, [`dataDir=${folder}/data`, `clientPort=${port}`]);
   const znodes = await listOf(connectString);
@@ -229,7 +230,7 @@ async function writeMember() {
   }
   const znodes = await listOf(`127.0.0.1:${clientPorts[0]}`);
   await Promise.all(ends.map((end) => end('SIGKILL')));
-  for (const folder of ['data/myid', 'data/version-2', 'log/version-2']) {
+  for (const folder of ['data/myid', 'data/session-secret', 'data/version-2', 'log/version-2']) {
     cpSync(join(scratch, '1', folder), join(target, 'member', folder), { recursive: true });
   }
   return { sessions, znodes };

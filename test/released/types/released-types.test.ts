@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { beforeAll, expect, inject, it } from 'vitest';
-import { corrections } from '../corrections.ts';
+import { correctionsOf } from '../corrections.ts';
 import { compareTypes } from './published-types.ts';
 import type { Break } from './type-comparison.ts';
 
 let breaks: readonly Break[];
-const corrected = corrections.flatMap(({ export: name }) => (name === undefined ? [] : [name]));
+const corrected = correctionsOf(inject('commit')).flatMap(({ export: name }) => (name === undefined ? [] : [name]));
 
 beforeAll(() => {
   const project = inject('project');

@@ -20,7 +20,7 @@ const { TypeFlags, SymbolFlags, ModifierFlags } = ts;
 const ANY = TypeFlags.Any | TypeFlags.Unknown;
 const LITERAL = TypeFlags.StringLiteral | TypeFlags.NumberLiteral | TypeFlags.BigIntLiteral;
 /** The packages that are compared: other types are the same on both sides. */
-const OURS = /\/node_modules\/(zookeeper-[a-z]+-ts)\//;
+const OURS = /\/node_modules\/(zookeeper-[a-z]+-ts|curator-ts)\//;
 
 export class TypeComparison {
   readonly #checker: ts.TypeChecker;
