@@ -2,6 +2,7 @@
  * A service with logs (pino), metrics (prom-client) and traces (OpenTelemetry). It takes part in an election, puts each
  * order into a queue, and books the orders under a lock. One trace follows an order from its HTTP request to the lock.
  *
+ *     npm install pino prom-client @opentelemetry/api @opentelemetry/sdk-trace-node
  *     CONNECT=localhost:2181 PORT=8080 node examples/dist/monitored-service.js
  *     curl -X POST localhost:8080/orders/17
  *     curl localhost:8080/metrics
