@@ -23,11 +23,22 @@ const alias = {
   'zookeeper-server-ts': source('./server/src/index.ts'),
 };
 
+/** `test/tools/run.js` divides the tests by these. Without it, Vitest runs them all. */
+const tags = [
+  { name: 'long', description: 'Runs only in `npm run test:long`.' },
+  { name: 'seeds', description: 'Runs a few seeds in `npm test`, and all in `npm run test:long`.' },
+];
+
+/** With more workers than cores, helper threads only add work. A larger young generation is collected less often. */
+const CHEAPER_GARBAGE = ['--single-threaded-gc', '--min-semi-space-size=16', '--max-semi-space-size=32'];
+
 const project = (name: string, include: string[], test: object = {}) => ({
   plugins: [compiledModules(alias)],
   test: {
     name,
     include,
+    tags,
+    execArgv: CHEAPER_GARBAGE,
     server: { deps: { external: [COMPILED] } },
     testTimeout: 20_000,
     hookTimeout: 60_000,
@@ -61,7 +72,9 @@ export default defineConfig({
       project('property', ['test/property/**/*.test.ts'], { ...PATIENT, ...SEEDED }),
       project('simulation', ['test/simulation/**/*.test.ts'], {
         ...PATIENT,
-        setupFiles: ['test/support/setup/low-priority.setup.ts'],
+        // Code that V8 has optimized for one file stays fast for the next.
+        isolate: false,
+        setupFiles: ['test/support/setup/low-priority.setup.ts', 'test/support/setup/quiet-waits.setup.ts'],
       }),
       project('integration', ['test/integration/**/*.test.ts'], PATIENT),
       project('interop', ['test/interop/**/*.test.ts'], PATIENT),

@@ -1,3 +1,4 @@
+// @uncompiled: it looks for the names of source files in stacks.
 import { afterEach, describe, expect, it } from 'vitest';
 import { ConnectionLossError, NoNodeError, type ZooKeeperError } from './errors.ts';
 import { CuratorFramework } from './framework/framework.ts';

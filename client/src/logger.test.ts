@@ -152,11 +152,12 @@ describe('a logger', () => {
     expect(() => checkLogger(three as Logger)).toThrow('logger: it has no method error');
   });
 
-  it('writes by default what nobody else hears of, in one line, and again only after something else', () => {
+  it('prints errors by default, without their stacks, and not twice in a row', () => {
     const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     const logger = debugLogger('zookeeper:test');
     for (const level of ['debug', 'info', 'warn'] as const) logger[level]('not to be seen');
-    for (const line of ['Error: one\n    at here', 'Error: one\n    at here', 'Error: two']) logger.error(line);
+    for (const line of ['Error: one\n    at here (main.js:1:2)', 'Error: one\n    at here (main.js:1:2)', 'Error: two'])
+      logger.error(line);
     const { calls } = written.mock;
     written.mockRestore();
     expect(calls).toEqual([['zookeeper:test Error: one\n'], ['zookeeper:test Error: two\n']]);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { nodeFolder } from './nodes.fixture.ts';
-import { root, run, withClose, write } from './user.fixture.ts';
+import { root, run, write } from './user.fixture.ts';
 
 const folder = inject('folder');
 const ORDINARY = 65534;
@@ -21,12 +21,17 @@ const tools = [...readme.matchAll(/^ {4}npx (zktxnlog|zksnapshot) (\S+)/gm)].map
   name,
   file,
 ]);
-/** Node 20 lacks `await using`. */
-const PROGRAMS = [
-  [24, 'main.mjs'],
-  [20, 'close.mjs'],
-] as const;
-const LEADING = /^leading, with fencing token \d+\nleading no more\n$/;
+const LEADING = /^leading, with fencing token \d+; Ctrl-C ends it\nleading no more\n$/;
+
+/** Runs the README's program until it prints, and presses Ctrl-C. */
+async function runFirstProgram(node: string, cwd: string, uid: number | undefined): Promise<string> {
+  const child = spawn(node, ['main.mjs'], { cwd, uid, gid: uid });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
+  child.stdout.once('data', () => child.kill('SIGINT'));
+  await once(child, 'close');
+  return output;
+}
 
 /** Starts an installed command, and loads the console's script from the address that it prints. */
 async function consoleScriptOf(cwd: string, [command, ...words]: string[], basePath = ''): Promise<string> {
@@ -72,16 +77,15 @@ describe.each(users)('%s', (_, uid) => {
     const cwd = await write(join(home, name.replaceAll(' ', '-')), {
       'package.json': { private: true },
       'main.mjs': program,
-      'close.mjs': withClose(program),
       'zoo.cfg':
         'dataDir=served\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.serverAddress=127.0.0.1\nadmin.serverPort=0\n',
     });
     if (uid !== undefined) await run('chown', ['-R', String(uid), cwd], { cwd });
     // npm 12 asks for the first option; the others don't know it, or have it by default.
     await run('npm', ['install', '--allow-git=root', '--no-audit', '--no-fund', await source()], { cwd, env, uid });
-    for (const [version, file] of PROGRAMS) {
+    for (const version of [24, 20]) {
       const node = join(nodeFolder(version, context), 'node');
-      expect(await run(node, [file], { cwd, env, uid })).toMatch(LEADING);
+      expect(await runFirstProgram(node, cwd, uid)).toMatch(LEADING);
     }
     expect(await run('npx', ['zkserver', '--version'], { cwd, env, uid })).toMatch(/version \d+\.\d+\.\d+/);
     const [log, snapshot] = await Promise.all(tools.map((words) => run('npx', words, { cwd, env, uid })));

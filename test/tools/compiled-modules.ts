@@ -1,9 +1,9 @@
 /**
  * Lets Node itself load what the tests import. Vitest would evaluate each module anew for each test file, and turn each
- * imported name into a property look-up. That doubles the time of a simulation.
+ * imported name into a property look-up. That costs seconds for each file.
  *
- * So all sources and fixtures are compiled once, module by module, and a test's imports lead to those files. Two cases
- * need Vitest's module graph and keep it: a file that mocks modules, and a run that follows changes.
+ * So all sources and fixtures are compiled once, and a test's imports lead to those files. Three cases
+ * keep Vitest's module graph: a run that follows changes, a file that mocks modules, and one with `@uncompiled`.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -18,6 +18,15 @@ const FOLDERS = [
   ...['protocol', 'client', 'recipes', 'server', 'console'].map((name) => `${name}/src`),
   ...['support', 'unit', 'property', 'simulation', 'integration', 'interop'].map((name) => `test/${name}`),
 ];
+/** These load large libraries or the shell, or are no part of a package. */
+const RARELY_NEEDED =
+  /fixture|[\\/](cli|telemetry|sub-path)[\\/]|protocol.src.tls|tls.credentials|\b(rx|observables?|watch-leader|prom-client|opentelemetry)\.ts$/;
+/** Node loads a few large files much faster than hundreds of small ones. Lower packages come first. */
+const SHARED = ['protocol', 'client', 'recipes', 'server'].map((name, index) => ({
+  name,
+  test: (file: string) => file.startsWith(join(root, name, 'src')) && !RARELY_NEEDED.test(relative(root, file)),
+  priority: 4 - index,
+}));
 const KEPT_MS = 3_600_000;
 
 /** For `server.deps.external`. */
@@ -40,14 +49,15 @@ export function compiledModules(aliases: Aliases): Plugin {
     async resolveId(id, importer) {
       const source = aliases[id] ?? (importer && id.startsWith('.') ? resolve(dirname(importer), id) : undefined);
       if (source === undefined) return undefined;
-      if (followsChanges || !importer?.endsWith('.test.ts') || mocksModules(importer)) return aliases[id];
+      if (followsChanges || !importer?.endsWith('.test.ts') || needsSources(importer)) return aliases[id];
       compiling ??= compile(aliases);
       return (await compiling).get(source);
     },
   };
 }
 
-const mocksModules = (file: string): boolean => /\bvi\.(mock|doMock|resetModules)\(/.test(readFileSync(file, 'utf8'));
+const needsSources = (file: string): boolean =>
+  /\bvi\.(mock|doMock|resetModules)\(|@uncompiled/.test(readFileSync(file, 'utf8'));
 
 /** @returns the compiled file of each source. Their folder is named for the sources, so runs side by side share it. */
 async function compile(aliases: Aliases): Promise<ReadonlyMap<string, string>> {
@@ -56,7 +66,7 @@ async function compile(aliases: Aliases): Promise<ReadonlyMap<string, string>> {
       .filter((file) => /(?<!\.test|\.setup|\.d)\.ts$/.test(file))
       .map((file) => join(root, folder, file)),
   ).sort();
-  const hash = createHash('sha1').update(JSON.stringify(aliases)).update(String(bundle));
+  const hash = createHash('sha1').update(JSON.stringify(aliases)).update(`${bundle}${RARELY_NEEDED}`);
   for (const file of sources) hash.update(file).update(readFileSync(file));
   const folder = join(OUTPUT, hash.digest('hex').slice(0, 12));
   if (!existsSync(folder)) {
@@ -73,10 +83,11 @@ async function compile(aliases: Aliases): Promise<ReadonlyMap<string, string>> {
 async function bundle(sources: readonly string[], aliases: Aliases, dir: string): Promise<void> {
   const known = new Set(sources);
   await build({
-    input: [...sources],
+    input: Object.fromEntries(sources.map((file) => [relative(root, file).replace(/\.ts$/, ''), file])),
     platform: 'node',
     tsconfig: false,
     treeshake: false,
+    logLevel: 'silent',
     transform: { target: 'node20' },
     plugins: [
       {
@@ -94,7 +105,15 @@ async function bundle(sources: readonly string[], aliases: Aliases, dir: string)
             : undefined,
       },
     ],
-    output: { dir, preserveModules: true, preserveModulesRoot: root, sourcemap: true, sourcemapExcludeSources: true },
+    preserveEntrySignatures: 'allow-extension',
+    output: {
+      dir,
+      keepNames: true,
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+      comments: { jsdoc: false },
+      codeSplitting: { groups: SHARED },
+    },
   });
 }
 

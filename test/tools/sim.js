@@ -1,10 +1,10 @@
 /**
  * `npm run sim`: the scenarios of the simulator.
  *
- *     npm run sim                     each of them, as `npm test` does
+ *     npm run sim                     each of them, with all its seeds
  *     npm run sim -- --seed 17        seed 17 of each profile, with the readable trace of what fails
  *     npm run sim -- --minutes 30     one seed after the other from --seed on, for so long
- *     npm run sim -- --only ensemble  only test files with that in their name
+ *     npm run sim -- --only ensemble  only test files with that in their path
  *     npm run sim -- --seeds 10000    so many of each profile from --seed on, on all cores, whatever fails, and a line of figures
  *     npm run sim -- --profile standard  longer lives, where a profile has them (ensemble)
  *     npm run sim -- --known-bugs     known bugs, put back one at a time (`known-bugs/check.js`); `--museum` is an alias
@@ -34,7 +34,7 @@ const { values } = parseArgs({
   },
 });
 
-const files = values.only === undefined ? [] : [`test/simulation/${values.only}`];
+const files = values.only === undefined ? [] : [values.only];
 // Avoid npx, which is not an executable on Windows.
 const command = [VITEST, 'run', '--project', 'simulation', ...files];
 const profile = values.profile === undefined ? {} : { SIM_PROFILE: values.profile };

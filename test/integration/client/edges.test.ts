@@ -1,4 +1,5 @@
 /** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process: see test/unit/repository/client-tests.md. */
+// @module-tag long
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { describeNetworkOutages } from '../../support/client/network-outages.fixture.ts';
 

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describeServerOutages } from '../../support/client/server-outages.fixture.ts';
 import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
 

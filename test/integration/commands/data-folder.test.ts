@@ -2,6 +2,7 @@
  * Two servers on one data folder, as two terminals, two containers with one volume, or a reloading watcher start them. Each is a
  * process of its own, and process 1 of its own namespace where the system allows that. Runs what `npm run build` made.
  */
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

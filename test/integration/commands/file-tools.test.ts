@@ -1,4 +1,5 @@
 /** The commands `zktxnlog` and `zksnapshot` in the pipes and redirections of scripts. Runs what `npm run build` made. */
+// @module-tag long
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -3,6 +3,9 @@ import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from '
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { tuneV8 } from '../../../server/src/node/zkserver/v8-tuning.ts';
 
+// The flags of this worker would count as an operator's.
+process.execArgv.splice(0);
+
 const observers = vi.hoisted((): (() => void)[] => []);
 vi.mock('node:net', () => ({ Socket: vi.fn() }));
 vi.mock('node:v8', () => ({ getHeapSpaceStatistics: vi.fn(), setFlagsFromString: vi.fn() }));

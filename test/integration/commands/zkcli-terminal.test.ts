@@ -1,4 +1,5 @@
 /** The command `zkcli` as people use it: at a terminal. Runs what `npm run build` made. */
+// @module-tag long
 import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The command `zkcli`, as a user has it: in a process of its own, on our server. Runs what `npm run build` made. */
+// @module-tag long
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

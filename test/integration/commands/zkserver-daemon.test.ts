@@ -1,4 +1,5 @@
 /** `zkserver start`, `stop` and `restart`, and what may happen between two of them. Runs what `npm run build` made. */
+// @module-tag long
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Large trees. These tests assert states and counts. On a quiet machine, `CONSOLE_TIMES=1` also asserts the times. */
+// @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { connect } from 'zookeeper-client-ts';

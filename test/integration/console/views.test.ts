@@ -1,4 +1,5 @@
 /** Every view, with real recipes. `CONSOLE_SCREENSHOTS=FOLDER` also lets the charts fill, and keeps the pictures there. */
+// @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';

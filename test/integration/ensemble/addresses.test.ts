@@ -2,6 +2,7 @@
  * On which addresses a member listens, and whom it reaches: the table "Addresses" of docs/server.md, on machines with IPv4, with IPv6 and
  * with both. Each machine is a network namespace.
  */
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -2,6 +2,7 @@
  * What an ensemble of processes of ours does with those who don't belong to it: strangers on its ports, a second server with the same
  * number, folders that are at odds. A clear message, a safe refusal, and it goes on.
  */
+// @module-tag long
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';

@@ -2,6 +2,7 @@
  * Ensembles of real processes of ours, larger and in need: five servers, a disk that is full, and the classic zoo.cfg of four servers
  * with an observer. Every write that was acknowledged is there afterwards, on all servers.
  */
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import {

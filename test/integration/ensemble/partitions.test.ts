@@ -2,6 +2,7 @@
  * An ensemble of real processes of ours, each on a network of its own: cables are pulled, and nobody is told. What a majority can
  * reach goes on, what it can't reach doesn't, and afterwards all have everything that was acknowledged.
  */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectOneDigest, expectOneTree, Writers } from '../../support/ensemble/ensemble-checks.fixture.ts';
 import {

@@ -2,6 +2,7 @@
  * What docs/ensemble.md tells an operator to do, done: with real processes, under writes. No acknowledged write is lost on the way,
  * and in the end all servers have the same tree.
  */
+// @module-tag long
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -58,7 +59,7 @@ describe('the procedures of docs/ensemble.md', () => {
     for (const member of three) await list(member, linesOf(three));
     for (const member of three) await ensemble.restart(member);
     await ensemble.untilServing(three);
-    await using writers = await Writers.start(ensemble.connectString, '/written');
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
     await writers.go(SOME);
 
     for (const count of [4, 5]) {
@@ -106,7 +107,7 @@ describe('the procedures of docs/ensemble.md', () => {
     for (const member of [one, two, old]) await list(member, linesOf([one, two, old]));
     for (const member of [one, two, old]) await ensemble.restart(member);
     await ensemble.untilServing([one, two, old]);
-    await using writers = await Writers.start(ensemble.connectString, '/written');
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
     await writers.go(SOME);
 
     await untilWhole([one, two, old]);

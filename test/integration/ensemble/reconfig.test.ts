@@ -1,4 +1,5 @@
 /** Dynamic reconfiguration with real processes and files. The commands come from the steps of docs/ensemble.md. */
+// @module-tag long
 import { execFile } from 'node:child_process';
 import { appendFile, chmod, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-/** The examples run, as `npm run build` made them. */
+/** The examples run on the packed tarball, and the demo runs in the checkout. */
+// @module-tag long
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -6,8 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
-const pathOf = (file: string): string => fileURLToPath(new URL(`../../../${file}`, import.meta.url));
+const installed = installExamples();
+const DEMO = fileURLToPath(new URL('../../../demo/dist/start.js', import.meta.url));
 
 async function run(
   script: string,
@@ -16,7 +19,7 @@ async function run(
 ): Promise<{ code: number | null; output: string }> {
   const folder = await mkdtemp(join(tmpdir(), 'example-'));
   try {
-    const child = spawn(process.execPath, [pathOf(script), ...words], { cwd: folder, env: { ...process.env, ...env } });
+    const child = spawn(process.execPath, [script, ...words], { cwd: folder, env: { ...process.env, ...env } });
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += String(bytes)));
     const [code] = await once(child, 'close');
@@ -26,25 +29,17 @@ async function run(
   }
 }
 
-describe('the quick start', () => {
-  it('leads, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/quick-start.js');
-    expect(output).toMatch(/^leading, with fencing token \d+\nleading no more\n$/);
-    expect(code).toBe(0);
-  });
-});
-
 describe('transactions', () => {
   it('move money and lose none, and end by themselves', async () => {
-    const { code, output } = await run('examples/dist/transactions.js');
+    const { code, output } = await run(installed('transactions.js'));
     expect(output).toBe('savings 0, current 100, after 10 transfers\nrefused as a whole: OK, BAD_VERSION\n');
     expect(code).toBe(0);
   });
 });
 
 describe('the locks', () => {
-  it('let one in at a time, refuse a token of the past, and end by themselves', async () => {
-    const { code, output } = await run('examples/dist/locks.js');
+  it('admit one holder at a time, refuse a stale token, and end by themselves', async () => {
+    const { code, output } = await run(installed('locks.js'));
     // A busy server may not name the holder in time.
     expect(output.replace(/first in line is .* data ".+:\d+".*|the server does not answer/, '…')).toBe(
       [
@@ -64,7 +59,7 @@ describe('the locks', () => {
 
 describe('the read-write lock', () => {
   it('lets readers in together and a writer alone, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/read-write-lock.js');
+    const { code, output } = await run(installed('read-write-lock.js'));
     expect(output).toBe(
       [
         'readers at the same time: 2',
@@ -80,7 +75,7 @@ describe('the read-write lock', () => {
 
 describe('the queue', () => {
   it('loses no job when a worker is killed, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/queue.js');
+    const { code, output } = await run(installed('queue.js'));
     expect(code, output).toBe(0);
     expect(output).toMatch(
       /^alpha was killed with jobs in hand: SIGKILL\n200 jobs were put, 200 were done, \d+ of them twice\n$/,
@@ -89,8 +84,8 @@ describe('the queue', () => {
 });
 
 describe('service discovery', () => {
-  it('turns from one instance to the other, leaves alone what fails, follows what is said, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/service-discovery.js');
+  it('alternates between instances, avoids one that fails, follows updates, and ends by itself', async () => {
+    const { code, output } = await run(installed('service-discovery.js'));
     expect(output).toBe(
       [
         'services: greeter',
@@ -108,7 +103,7 @@ describe('service discovery', () => {
 
 describe('the watch streams', () => {
   it('follow configuration, workers and tree over a restart, and end by themselves', async () => {
-    const { code, output } = await run('examples/dist/watch-streams.js');
+    const { code, output } = await run(installed('watch-streams.js'));
     expect(code, output).toBe(0);
     expect(output.match(/^limit: .*$/gm)?.at(-1)).toBe('limit: 20');
     expect(output).toMatch(/workers: 1 \(\+alpha\)[\s\S]*state: SUSPENDED[\s\S]*state: RECONNECTED/);
@@ -119,7 +114,7 @@ describe('the watch streams', () => {
 
 describe('the main job', () => {
   it('shows a take-over after a kill within session timeout and two ticks, and a hand-over, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/start.js');
+    const { code, output } = await run(DEMO);
     expect(code, output).toBe(0);
     const [, killed, heir] =
       /(\w+) is the first leader[\s\S]*?\n\s+[\d.]+ s\s+(\w+) took over [\d.]+ s after the kill/.exec(output) ?? [];
@@ -131,8 +126,8 @@ describe('the main job', () => {
     expect(output).toMatch(/took over \d+ ms after \w+ gave up/);
   });
 
-  it('goes on on two of three servers when their leader is killed under it, and ends by itself', async () => {
-    const { code, output } = await run('examples/dist/start.js', {}, ['--ensemble']);
+  it('continues on two of three servers after their leader is killed, and ends by itself', async () => {
+    const { code, output } = await run(DEMO, {}, ['--ensemble']);
     expect(code, output).toBe(0);
     const [, killed, next] =
       /(server \d) +led the ensemble, and was killed[\s\S]*?(server \d) leads the ensemble [\d.]+ s after the kill/.exec(
@@ -144,13 +139,13 @@ describe('the main job', () => {
   });
 
   it('ends with a message that names the host and the reason when nobody is there', async () => {
-    const { code, output } = await run('examples/dist/start.js', { CONNECT: '127.0.0.1:1' });
+    const { code, output } = await run(DEMO, { CONNECT: '127.0.0.1:1' });
     expect(code).toBe(1);
     expect(output).toMatch(/no connection to 127\.0\.0\.1:1 .*ECONNREFUSED/);
   });
 
   it('ends with a message that names what is wrong with a mistyped connect string', async () => {
-    const { code, output } = await run('examples/dist/start.js', { CONNECT: 'localhost:port' });
+    const { code, output } = await run(DEMO, { CONNECT: 'localhost:port' });
     expect(code).toBe(1);
     expect(output).toMatch(/connect string "localhost:port": .*host:port/);
   });

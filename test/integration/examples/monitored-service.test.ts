@@ -3,18 +3,20 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { installExamples } from '../../support/process/installed-examples.fixture.ts';
+
+const installed = installExamples(['pino', 'prom-client', '@opentelemetry/api', '@opentelemetry/sdk-trace-node']);
 
 it('logs with fields, serves metrics, traces an order through queue and lock, and stops cleanly', async () => {
   await using server = await TestingServer.start();
   await using client = await connect(server.connectString);
   const ledger = new InterProcessMutex(client, '/shop/ledger');
   const held = await ledger.acquire();
-  const script = fileURLToPath(new URL('../../../examples/dist/monitored-service.js', import.meta.url));
+  const script = installed('monitored-service.js');
   const env = { CONNECT: server.connectString, PORT: '0' };
   const service = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void service.kill('SIGKILL'));

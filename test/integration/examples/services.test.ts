@@ -1,7 +1,8 @@
 /**
- * The examples that are services, as `npm run build` made them: three processes of each are stopped, killed, frozen, and cut off from their
+ * The examples that are services, on the packed tarball: three processes of each are stopped, killed, frozen, and cut off from their
  * server. What they have done must be right in the end.
  */
+// @module-tag long
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
@@ -9,7 +10,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import {
@@ -22,6 +22,9 @@ import {
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
+import { installExamples } from '../../support/process/installed-examples.fixture.ts';
+
+const installed = installExamples();
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
 
@@ -57,7 +60,7 @@ class Service {
   static async start(example: string, name: string, settings: readonly string[] = []): Promise<Service> {
     const output = join(folder, name);
     await writeFile(output, '');
-    const script = fileURLToPath(new URL(`../../../examples/dist/${example}.js`, import.meta.url));
+    const script = installed(`${example}.js`);
     const env = [`CONNECT=${server.connectString}`, `NAME=${name}`, ...settings];
     const service = new Service(
       name,
@@ -68,9 +71,9 @@ class Service {
     return service;
   }
 
-  /** All that it has printed, errors as well. */
-  printed(): Promise<string> {
-    return readFile(this.#output, 'utf8');
+  /** All that it has printed, errors as well. Whether it waits long enough to say for whom depends on the machine. */
+  async printed(): Promise<string> {
+    return (await readFile(this.#output, 'utf8')).replace(/^zookeeper:recipe waiting at .*\n/gm, '');
   }
 
   /** The first group of each match in what it has printed. */
@@ -219,7 +222,10 @@ it('the job workers do each job, and only those twice that a killed or frozen on
   expect(await begun(frozen)).toEqual(expect.arrayContaining(twiceAfterFreeze));
 
   // The one that was frozen works again.
-  expect(running()).toHaveLength(3);
+  expect(
+    running(),
+    (await Promise.all(started.map((each) => each.printed()))).join('').replace(/^(begins|has done) .*\n/gm, ''),
+  ).toHaveLength(3);
   const sessions = String(server.sessions);
   const twiceAfterOutage = await workDuring(async () => {
     await server.stop();

@@ -119,7 +119,10 @@ it('start-foreground without a file asks for the stated port and folder', async 
   vi.spyOn(console, 'error').mockReturnValue();
   // This process belongs to the test runner: the command must not take its signals or write to its channel.
   vi.spyOn(process, 'once').mockReturnThis();
-  if (process.connected) vi.spyOn(process, 'connected', 'get').mockReturnValueOnce(false);
+  // Vitest keeps its own `send`. It also reads `connected`, and its worker exits if that is false for a moment.
+  const { send } = process;
+  process.send = undefined;
+  onTestFinished(() => void Object.assign(process, { send }));
   await startForeground(undefined);
   expect(start.mock.lastCall?.[0]).toMatchObject({
     clientPort: stated(/serves on port (\d+)/),

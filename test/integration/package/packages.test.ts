@@ -2,6 +2,7 @@
  * The packages as users get them: packed, unpacked into a folder of their own, imported and required, type-checked. Nothing is
  * fetched: what they depend on is taken from here. Runs what `npm run build` made.
  */
+// @module-tag long
 import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';

@@ -4,6 +4,7 @@
  * is covered by itself; at most it needs a sample below.
  */
 // biome-ignore-all lint/suspicious/noExplicitAny: these are the calls that types forbid
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Caches and watchers on a server in memory, over real sockets, through outages, restarts and lost sessions. */
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   type ConnectOptions,

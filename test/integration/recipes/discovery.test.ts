@@ -1,4 +1,5 @@
 /** Service discovery on a server in memory, over real sockets. */
+// @module-tag long
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type ConnectOptions, type CuratorFramework, connect, READ_ACL, RetryNTimes } from 'zookeeper-client-ts';
 import {

@@ -1,4 +1,5 @@
 /** Nodes that stay, and groups, on a server in memory, over real sockets. */
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   type ConnectOptions,

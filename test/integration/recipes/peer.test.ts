@@ -1,4 +1,5 @@
 /** The peer program (`examples/peer`), each of its commands on a server of ours: what it says, in the words of its Java counterpart. */
+// @module-tag long
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect, RetryNTimes } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';

@@ -1,4 +1,5 @@
 /** Queues on a server of ours: every item gets to one consumer, over lost sessions, lost connections and lost answers. */
+// @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {

@@ -1,4 +1,5 @@
 /** The AdminServer's commands `snapshot` and `restore`, over real sockets and files. */
+// @uncompiled: it spies on the exports of a module.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';

@@ -12,6 +12,7 @@
  * - the HTTP port (Z28): `admin.test.ts`. Depth, children of ephemerals, versions (Z29): here and in `server.test.ts`.
  * - connections that end at every byte (Z31): here; of whole conversations, and bytes changed at random: `test/property/fuzz-*`.
  */
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   AddWatchMode,

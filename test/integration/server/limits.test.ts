@@ -1,4 +1,5 @@
 /** What the server does at each of its limits: who is stopped, who goes on, and what it keeps in memory meanwhile. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, OPEN_ACL, operations, type ReplyHeader } from 'zookeeper-protocol-ts';
 import { CONNECTION_THROTTLE_DEFAULTS } from '../../../server/src/session/connection-throttle.ts';

@@ -1,5 +1,6 @@
 /** The server's TLS on real sockets: docs/tls.md. */
 
+// @module-tag long
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

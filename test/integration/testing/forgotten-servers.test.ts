@@ -1,4 +1,5 @@
 /** Programs that don't close their server and client, as `npm run build` made both: a test run ends, everything else goes on. */
+// @module-tag long
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

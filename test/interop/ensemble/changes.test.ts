@@ -96,7 +96,7 @@ describe.skipIf(missing !== undefined)('an ensemble of both kinds', () => {
       const [follower, leader] = [ensemble.member(1), await ensemble.leader()];
       expect(leader.id).not.toBe(1);
       await using client = await connectThrough(leader.connectString);
-      await using writers = await Writers.start(leader.connectString, '/written');
+      await using writers = await Writers.start(leader.connectString, '/written', { pauseMs: 10 });
       await writers.go(FEW);
       await follower.kill();
       await client.create('/changed');
@@ -120,7 +120,7 @@ describe.skipIf(missing !== undefined)('an ensemble of both kinds', () => {
     await using client = await connectThrough(ensemble.connectString);
     await client.create('/kept', { data: 'by Java', mode: 'EPHEMERAL' });
     const { sessionId } = client;
-    await using writers = await Writers.start(ensemble.connectString, '/written');
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
     const hasConstantPassword = async () => {
       await using fresh = await connectThrough(ensemble.member(3).connectString);
       return Buffer.from(fresh.zookeeper.sessionPassword).equals(constantPasswordOf(fresh.sessionId));

@@ -86,7 +86,7 @@ describe.skipIf(missing !== undefined)('DIGEST-MD5', () => {
 
   it('is switched on in a mixed ensemble, one server at a time, under writes', async () => {
     await using ensemble = await EnsembleOfProcesses.start({ runners: mixedRunners(flags) });
-    await using writers = await Writers.start(ensemble.connectString, '/written');
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
     for (const step of QUORUM_STEPS) {
       for (const member of ensemble.members) {
         await appendFile(join(member.folder, 'zoo.cfg'), `${step}\n`);

@@ -17,7 +17,7 @@ it.skipIf(lacksJavaTls)(
       runners: [ours, (zooCfg) => [...java(zooCfg), WITH_NETTY], ours],
       settings: settingsWith('syncLimit=25'),
     });
-    await using writers = await Writers.start(ensemble.connectString, '/written');
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
     for (const step of ['portUnification=true', 'sslQuorum=true', 'portUnification=false']) {
       for (const member of ensemble.members) {
         const stores = writeStores(

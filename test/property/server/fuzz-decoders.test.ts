@@ -2,6 +2,7 @@
  * Decoders before bytes that nobody should send: recorded ones, changed where it hurts, and any at all. The contract of all of
  * them: a value, or their one error; never another error, never a loop.
  */
+// @module-tag seeds
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {

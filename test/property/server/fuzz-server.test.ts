@@ -3,6 +3,7 @@
  * cut into pieces. Whatever comes: the server lives, each request that is one gets one answer, the neighbour is served, and
  * when the client has gone nothing of it is kept.
  */
+// @module-tag seeds
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CreateMode, ErrorCode, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';

@@ -306,7 +306,7 @@ describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s'
     expect(messages.length).toBeGreaterThan(25);
   });
 
-  it('keeps its promises with a fault of each kind at each of its messages', { timeout: 300_000 }, async () => {
+  it('keeps its promises with a fault of each kind at each of its messages', { tags: ['long'] }, async () => {
     const { messages } = await runProgram(mode, [], new Map());
     const marks: Marks = new Map();
     const problems: string[] = [];
@@ -322,7 +322,7 @@ describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s'
     expect([...marks.keys()]).toEqual(expect.arrayContaining([...MET.always, ...MET[mode]]));
   });
 
-  it('keeps its promises when the session ends over each of its messages', { timeout: 300_000 }, async () => {
+  it('keeps its promises when the session ends over each of its messages', { tags: ['long'] }, async () => {
     const { messages } = await runProgram(mode, [], new Map());
     const marks: Marks = new Map();
     const problems: string[] = [];
@@ -338,7 +338,7 @@ describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s'
     expect([...marks.keys()]).toContain('a watch told of the end of its session');
   });
 
-  it('says LOST in time when answers are slow and then nothing arrives any more', { timeout: 300_000 }, async () => {
+  it('says LOST in time when answers are slow and then nothing arrives any more', { tags: ['long'] }, async () => {
     const { messages } = await runProgram(mode, [], new Map());
     const marks: Marks = new Map();
     const problems: string[] = [];
@@ -356,7 +356,7 @@ describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s'
     expect(marks.get('LOST')).toBeGreaterThan(0);
   });
 
-  it('keeps its promises when a second fault strikes soon after the first', { timeout: 300_000 }, async () => {
+  it('keeps its promises when a second fault strikes soon after the first', { tags: ['long'] }, async () => {
     const { messages } = await runProgram(mode, [], new Map());
     const problems: string[] = [];
     let struckTwice = 0;

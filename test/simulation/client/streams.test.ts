@@ -166,7 +166,7 @@ describe('watch streams', () => {
 
   it.each(['request', 'reply'] as const)(
     'show the tree in the end, with faults at each %s',
-    { timeout: 300_000 },
+    { tags: ['long'] },
     async (direction) => {
       const { busy } = await follow([]);
       const problems: string[] = [];

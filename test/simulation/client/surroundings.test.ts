@@ -8,7 +8,7 @@ import { ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import { DistributedAtomicLong, InterProcessMutex } from 'zookeeper-recipes-ts';
 import { ClientWorld, QUIET_MS } from '../../support/client/client-world.fixture.ts';
-import { runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 
 const COVERS = [
   'a look-up that hangs',
@@ -55,8 +55,6 @@ async function run(seed: number) {
   return surroundings.marks;
 }
 
-it(
-  'comes back, whatever lies between it and the server',
-  () => runSeeds({ name: 'comes back', file: 'test/simulation/client/surroundings.test.ts', covers: COVERS, run }),
-  SEEDS_TIMEOUT_MS,
+it('comes back, whatever lies between it and the server', seeded(), () =>
+  runSeeds({ name: 'comes back', file: 'test/simulation/client/surroundings.test.ts', covers: COVERS, run }),
 );

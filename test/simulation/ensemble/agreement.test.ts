@@ -1,6 +1,6 @@
 /** Agreement of three to five voters, with and without observers, under crashes, partitions, resets, pauses and slow disks. */
 import { describe, it } from 'vitest';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { AgreementWorld } from './agreement-world.fixture.ts';
 
 /** They are short. */
@@ -25,7 +25,7 @@ const live = async (seed: number): Promise<Marks> => {
 };
 
 describe('agreement', () => {
-  it('loses nothing, has one history, and comes right', { timeout: SEEDS_TIMEOUT_MS }, async () => {
+  it('loses nothing, has one history, and comes right', seeded(), async () => {
     await runSeeds({
       name: 'loses nothing',
       file: 'test/simulation/ensemble/agreement.test.ts',

@@ -2,7 +2,7 @@
 import { describe, it } from 'vitest';
 import { ENSEMBLE_MARKS } from '../../support/simulator/ensemble-marks.ts';
 import { FAULT_KINDS } from '../../support/simulator/faults.ts';
-import { runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { STORIES } from '../../support/simulator/stories.ts';
 import { MOMENT_NAMES } from '../../support/simulator/triggers.ts';
 import { liveEnsemble, QUICK, STANDARD } from './ensemble-life.fixture.ts';
@@ -13,7 +13,7 @@ const SEEDS = 250;
 const profile = process.env.SIM_PROFILE === STANDARD.name ? STANDARD : QUICK;
 
 describe('an ensemble of whole servers', () => {
-  it('keeps what it has acknowledged, in order, and comes right', { timeout: seedsTimeoutMs(SEEDS) }, async () => {
+  it('keeps what it has acknowledged, in order, and comes right', seeded(SEEDS), async () => {
     await runSeeds({
       name: 'keeps what it has acknowledged',
       file: 'test/simulation/ensemble/ensemble.test.ts',

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { CreateMode } from 'zookeeper-protocol-ts';
 import { QUORUM_PORT, QuorumWire } from '../../support/simulator/quorum-wire.ts';
-import { runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import type { ServerProgram } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
@@ -26,9 +26,7 @@ function profile(name: string, { seeds, covers, forbids, ...options }: LeaseProf
     if (violations.length > 0) throw new Error(`${violations} in a run with: ${[...marks.keys()].join('; ')}`);
     return marks;
   };
-  it(name, { timeout: seedsTimeoutMs(seeds) }, () =>
-    runSeeds({ name, file: 'test/simulation/ensemble/lease.test.ts', seeds, covers, run }),
-  );
+  it(name, seeded(seeds), () => runSeeds({ name, file: 'test/simulation/ensemble/lease.test.ts', seeds, covers, run }));
 }
 
 describe('leases', () => {

@@ -1,6 +1,6 @@
 /** The lives of `ensemble.test.ts`, with random membership changes and with leaders that die in them. */
 import { it } from 'vitest';
-import { runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { CHANGE_MARKS } from './ensemble-changes.fixture.ts';
 import { liveEnsemble, QUICK_CHANGES, STANDARD_CHANGES } from './ensemble-life.fixture.ts';
 
@@ -9,7 +9,7 @@ const SEEDS = 60;
 
 const profile = process.env.SIM_PROFILE === STANDARD_CHANGES.name ? STANDARD_CHANGES : QUICK_CHANGES;
 
-it('an ensemble whose members change loses nothing, and stays one', { timeout: seedsTimeoutMs(SEEDS) }, async () => {
+it('an ensemble whose members change loses nothing, and stays one', seeded(SEEDS), async () => {
   await runSeeds({
     name: 'an ensemble whose members change',
     file: 'test/simulation/ensemble/membership.test.ts',

@@ -7,7 +7,7 @@ import { answerFourLetterWord } from '../../../server/src/admin/four-letter-word
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { QUORUM_PORT, QuorumWire, type SeenPacket } from '../../support/simulator/quorum-wire.ts';
-import { runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { liveEnsemble, QUICK } from './ensemble-life.fixture.ts';
@@ -229,7 +229,7 @@ describe('observerMasterPort', () => {
   });
 
   const name = 'keeps all promises under faults';
-  it(name, { timeout: seedsTimeoutMs() }, () =>
+  it(name, seeded(), () =>
     runSeeds({
       ...{ name, file: 'test/simulation/ensemble/read-capacity.test.ts' },
       covers: ['observer', 'sync'],

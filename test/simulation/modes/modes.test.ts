@@ -10,7 +10,7 @@ import { expect, it } from 'vitest';
 import { type CuratorFramework, hasCode, isRetryable } from 'zookeeper-client-ts';
 import { InterProcessMutex, InterProcessSemaphoreMutex, LeaderLatch, type Ownership } from 'zookeeper-recipes-ts';
 import { SeededRandom } from '../../support/simulator/random.ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { codesOf, LOCAL, Stage, UPGRADING, WITH_READ_ONLY } from './modes.fixture.ts';
 
 async function run(seed: number): Promise<Marks> {
@@ -111,7 +111,7 @@ async function run(seed: number): Promise<Marks> {
   return marks;
 }
 
-it('recipes keep their promises with read-only mode and local sessions', { timeout: SEEDS_TIMEOUT_MS }, async () => {
+it('recipes keep their promises with read-only mode and local sessions', seeded(), async () => {
   const covers = ['READ_ONLY', 'LOST', 'write OK', 'write NOT_READ_ONLY', 'upgraded'];
   await runSeeds({
     name: 'recipes keep their promises',

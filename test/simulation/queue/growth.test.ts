@@ -1,4 +1,5 @@
 /** What queues cost with many consumers, producers and items, on a server in simulated time. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import {

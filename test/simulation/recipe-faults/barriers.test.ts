@@ -11,7 +11,7 @@ import {
   OwnershipLostError,
 } from 'zookeeper-recipes-ts';
 import { holdUp } from '../../support/client/held-up-client.fixture.ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, GaveUp, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/barriers.test.ts';
@@ -169,7 +169,7 @@ async function runGate(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a double barrier lets nobody in before all have come, and nobody out before all leave', async () => {
     const covers = [...FAULTS, 'entered', 'left', 'barrier given up'];
     await runSeeds({ name: 'a double barrier', file, covers, run: runDoubleBarrier });

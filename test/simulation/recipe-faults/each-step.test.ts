@@ -19,7 +19,7 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import type { FaultKind } from '../../support/simulator/message-faults.ts';
-import { type Marks, runSeeds, seedsTimeoutMs } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, type HoldingRules, Holdings, inLine } from './holdings.fixture.ts';
 import { onlyRetryable } from './recipe-turns.fixture.ts';
 import { type Actor, RecipeWorld, type Strike } from './recipe-world.fixture.ts';
@@ -235,7 +235,7 @@ async function runStrike(seed: number): Promise<Marks> {
   }
 }
 
-describe('in every seed', { timeout: seedsTimeoutMs(SEEDS) }, () => {
+describe('in every seed', seeded(SEEDS), () => {
   it('who is struck at one step of its life does no harm, whatever it wants', async () => {
     const covers = [
       ...[

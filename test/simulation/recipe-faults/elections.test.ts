@@ -4,7 +4,7 @@
  */
 import { describe, it } from 'vitest';
 import { LeaderLatch, LeaderSelector, type Ownership } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { Holdings, inLine } from './holdings.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
 
@@ -136,7 +136,7 @@ async function runSteady(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('one latch leads at a time, hears of each leadership once, and everybody leads when the faults are over', async () => {
     await runSeeds({ name: 'one latch leads', file, covers: [...MARKS, 'led in the end'], run: runLatch });
   });

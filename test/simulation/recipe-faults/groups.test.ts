@@ -5,7 +5,7 @@
 import { describe, it } from 'vitest';
 import { isRetryable } from 'zookeeper-client-ts';
 import { GroupMember, makeServiceInstance, RecipeStateError, ServiceDiscovery, string } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/groups.test.ts';
@@ -137,7 +137,7 @@ async function startedCache(discovery: ServiceDiscovery) {
   }
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a member always finds itself, and when the faults are over all members find those who live, and nobody else', async () => {
     const covers = [...FAULTS, 'members changed', 'left', 'all see all'];
     await runSeeds({ name: 'a member always', file, covers, run: runGroup });

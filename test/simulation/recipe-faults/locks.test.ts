@@ -12,7 +12,7 @@ import {
   InterProcessSemaphoreV2,
   type Ownership,
 } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
 import {
   acquired,
@@ -290,7 +290,7 @@ async function runHerd(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a mutex is held by one alone, in the order of the line, with tokens that rise, and leaves nothing behind', async () => {
     await runSeeds({ name: 'a mutex is', file, covers: [...LOCK_MARKS, 'entered twice'], run: runMutex });
   });

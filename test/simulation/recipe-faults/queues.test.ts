@@ -17,7 +17,7 @@ import {
   SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { Holdings } from './holdings.fixture.ts';
 import { consumeAll, JOBS, Jobs, type Producer, produce } from './recipe-jobs.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
@@ -304,7 +304,7 @@ async function runSimpleQueue(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a queue delivers everything at least once, to one consumer at a time, and nothing after its acknowledgement', async () => {
     const covers = [
       ...FAULTS,

@@ -12,12 +12,12 @@
 import { CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
+import { ConnectionOrder } from '../../support/client/connection-order.fixture.ts';
 import { FAULT_KINDS, FaultyTransport, type MessageFault } from '../../support/simulator/message-faults.ts';
 import type { Process } from '../../support/simulator/process.ts';
 import { Draws, type Range, SeededRandom } from '../../support/simulator/random.ts';
 import { startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
-import { ConnectionOrder } from '../client/connection-order.fixture.ts';
 
 const TICK_MS = 500;
 const SESSION_TIMEOUTS_MS: Range = [2000, 5000];

@@ -12,7 +12,7 @@ import {
   SharedValue,
   type VersionedValue,
 } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/shared-values.test.ts';
@@ -189,7 +189,7 @@ async function runCachedNumber(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a shared value never goes back, is the same for all, and is replaced once by one of those who compare it', async () => {
     const covers = [...FAULTS, 'written', 'refused', 'outcome unknown', 'right behind what it was written over'];
     await runSeeds({ name: 'a shared value', file, covers, run: runSharedValue });

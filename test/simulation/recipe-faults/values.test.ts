@@ -5,7 +5,7 @@
 import { describe, it } from 'vitest';
 import { isRetryable, NodeExistsError, NoNodeError, NotEmptyError } from 'zookeeper-client-ts';
 import { type ChildData, CuratorCache, DistributedAtomicLong, string } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, SEEDS_TIMEOUT_MS } from '../../support/simulator/seeds.fixture.ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/values.test.ts';
@@ -172,7 +172,7 @@ async function runCounter(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-describe('in every seed', { timeout: SEEDS_TIMEOUT_MS }, () => {
+describe('in every seed', seeded(), () => {
   it('a cache goes from step to step that are possible, and shows the tree when the faults are over', async () => {
     const covers = [...FAULTS, 'synced', 'changed', 'deleted', 'deleted and created in one transaction'];
     await runSeeds({ name: 'a cache goes', file, covers, run: runCache });

@@ -1,4 +1,5 @@
 /** What recipes cost when many clients compete, on a server in simulated time. */
+// @module-tag long
 import { expect, it, vi } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import { DistributedDoubleBarrier, InterProcessMutex, type OnMessageOptions } from 'zookeeper-recipes-ts';

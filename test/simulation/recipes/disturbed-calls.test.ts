@@ -1,4 +1,5 @@
 /** Barriers, values, caches, nodes and discovery, disturbed at each request of a call. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import {

@@ -263,6 +263,7 @@ async function connect(
 
 describe('a server that crashes', () => {
   it(`has every acknowledged write, and a tree of the model, in ${ROUNDS} lives from seed ${FIRST_SEED}`, {
+    tags: ['seeds'],
     timeout: 3_600_000,
   }, async () => {
     let acknowledged = 0;

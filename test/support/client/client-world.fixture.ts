@@ -9,12 +9,12 @@
 import { type Clock, type ConnectionState, CuratorFramework, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
 import type { SessionId } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
-import { ConnectionOrder } from '../../simulation/client/connection-order.fixture.ts';
 import { ClientSurroundings } from '../simulator/client-surroundings.ts';
 import { FaultyTransport, type MessageFault } from '../simulator/message-faults.ts';
 import type { Process } from '../simulator/process.ts';
 import { startServer } from '../simulator/start-server.ts';
 import { World } from '../simulator/world.ts';
+import { ConnectionOrder } from './connection-order.fixture.ts';
 
 const SESSION_TIMEOUT_MS = 4000;
 const TICK_MS = 500;

@@ -14,11 +14,8 @@ const SEED_TIMEOUT_MS = 5_000;
 
 const seedsOf = (count = SEEDS_DEFAULT): number => Number(process.env.SIM_SEEDS ?? count);
 
-/** For a test that runs so many seeds, or as many as it is told to. */
-export const seedsTimeoutMs = (count?: number): number => 60_000 + seedsOf(count) * SEED_TIMEOUT_MS;
-
-/** For a test that runs seeds. */
-export const SEEDS_TIMEOUT_MS = seedsTimeoutMs();
+/** The options of a test that runs so many seeds. `npm test` runs a few others, and `npm run test:long` these. */
+export const seeded = (count?: number) => ({ tags: ['seeds'], timeout: 600_000 + seedsOf(count) * SEED_TIMEOUT_MS });
 
 /** How often each situation was met. */
 export type Marks = ReadonlyMap<string, number>;

@@ -36,7 +36,10 @@ const packages = {
     imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls'],
     commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
   },
-  console: { imports: ['zookeeper-client-ts', 'zookeeper-client-ts/tools'], commands: ['index.ts'] },
+  console: {
+    imports: ['zookeeper-client-ts', 'zookeeper-client-ts/internal', 'zookeeper-client-ts/tools'],
+    commands: ['index.ts'],
+  },
 } as const;
 type PackageName = keyof typeof packages;
 

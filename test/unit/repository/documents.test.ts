@@ -1,5 +1,5 @@
 /** What the documents say is true of the sources: settings, examples. */
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, vi } from 'vitest';
@@ -11,9 +11,18 @@ const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8
 
 it('the code in the README is the example that runs', async () => {
   const [, code] = /```ts\n([\s\S]*?)```/.exec(await read('README.md')) ?? [];
-  // The example imports the separate packages: `curator-ts` is not installed here.
-  const withoutImports = (text = '') => text.replace(/^import .*\n/gm, '');
-  expect(withoutImports(code)).toBe(withoutImports(await read('examples/quick-start.ts')));
+  expect(code).toBe(await read('examples/quick-start.ts'));
+});
+
+it('the README, the manual and the examples import no package of ours but curator-ts', async () => {
+  const files = ['README.md'];
+  for (const folder of ['docs', 'examples']) {
+    const names = await readdir(join(root, folder), { recursive: true });
+    files.push(...names.filter((name) => /^(?!api|dist).*\.(md|ts)$/.test(name)).map((name) => `${folder}/${name}`));
+  }
+  expect(files).toContain('examples/locks.ts');
+  for (const file of files)
+    expect((await read(file)).match(/(from |require\()[`']zookeeper-\w+-ts.*/g), file).toBeNull();
 });
 
 /** Runs the example for tracing. Nothing ends its subscription: this file's process does. */

@@ -16,6 +16,6 @@ export const entryPoints = PACKAGES.flatMap(([folder, sources]) => {
   return Object.entries(manifest.exports).flatMap(([path, { import: built }]) =>
     built === undefined
       ? []
-      : { name: manifest.name + path.slice(1), source: built.replace('../../dist', sources).replace(/\.js$/, '.ts') },
+      : { name: manifest.name + path.slice(1), source: built.replace('./dist', sources).replace(/\.js$/, '.ts') },
   );
 });

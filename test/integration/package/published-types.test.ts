@@ -1,0 +1,87 @@
+/** Walks all types that `curator-ts` publishes: callbacks, events and signals. Reads what `npm run build` made. */
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+
+const dist = fileURLToPath(new URL('../../../dist/', import.meta.url));
+const ENTRIES = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
+const MAIN = `${dist}main.ts`;
+const PROGRAM = `
+import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, LeaderLatch, NodeCache, onAbort } from './index.js';
+declare const client: CuratorFramework;
+const [latch, cache, queue] = [new LeaderLatch(client, '/a'), new NodeCache(client, '/b'), new DistributedQueue(client, '/c')];
+for (const recipe of [latch, cache]) recipe.on('error', (error) => error);
+queue.on('error', (_error, { item }) => item?.length);
+// @ts-expect-error
+latch.on('leeder', () => {});
+// @ts-expect-error
+latch.on('leader', (leadership: string) => leadership);
+latch.on('notLeader', (held) => {
+  // @ts-expect-error
+  held.signal.reason.reason === 'LOSST';
+  held.end('RELEASED');
+  onAbort(held.signal, () => held.origin);
+});
+// @ts-expect-error
+(await new InterProcessMultiLock(client, ['/d']).acquire()).signal.reason.nothing;
+// @ts-expect-error
+await client.withSession(async ({ signal }) => signal.reason.nothing);
+`;
+
+const service = ts.createLanguageService({
+  getCompilationSettings: () => ({
+    module: ts.ModuleKind.NodeNext,
+    strict: true,
+    types: ['node'],
+    lib: ['lib.esnext.d.ts'],
+  }),
+  getScriptFileNames: () => [MAIN, ...ENTRIES.map((name) => `${dist}${name}.d.ts`)],
+  getScriptVersion: () => '',
+  getScriptSnapshot: (file) => ts.ScriptSnapshot.fromString(file === MAIN ? PROGRAM : (ts.sys.readFile(file) ?? '')),
+  getCurrentDirectory: () => dist,
+  getDefaultLibFileName: ts.getDefaultLibFilePath,
+  fileExists: (file) => file === MAIN || ts.sys.fileExists(file),
+  readFile: ts.sys.readFile,
+});
+const program = service.getProgram();
+const checker = program.getTypeChecker();
+
+function nodesOf(test) {
+  const found = [];
+  const visit = (node) => {
+    if (test(node)) found.push(node);
+    ts.forEachChild(node, visit);
+  };
+  for (const file of program.getSourceFiles()) if (file.fileName.startsWith(`${dist}commonjs`)) visit(file);
+  return found;
+}
+const placeOf = (node) => `${node.getSourceFile().fileName.slice(dist.length)}: ${node.getText()}`;
+
+it('no callback has to return nothing: only a plain void accepts any result', () => {
+  const unions = nodesOf((node) => ts.isUnionTypeNode(node) && ts.isFunctionLike(node.parent));
+  expect(unions.length).toBeGreaterThan(20);
+  expect(
+    unions.filter(({ types }) => types.some(({ kind }) => kind === ts.SyntaxKind.VoidKeyword)).map(placeOf),
+  ).toEqual([]);
+});
+
+it('no method `on` accepts every event name', () => {
+  const methods = nodesOf((node) => ts.isFunctionLike(node) && node.name?.getText() === 'on');
+  expect(methods.length).toBeGreaterThan(20);
+  const acceptsAll = ({ parameters: [name] }) => {
+    const type = checker.getTypeAtLocation(name);
+    const parts = type.isUnion() ? type.types : [checker.getBaseConstraintOfType(type) ?? type];
+    return parts.some((part) => checker.isTypeAssignableTo(checker.getStringType(), part));
+  };
+  expect(methods.filter(acceptsAll).map(placeOf)).toEqual([]);
+});
+
+it('the compiler refuses a misspelt event or reason, and accepts one listener for several recipes', () => {
+  expect(service.getSemanticDiagnostics(MAIN).map(({ messageText }) => messageText)).toEqual([]);
+});
+
+it('an editor marks the leaked names as deprecated', () => {
+  const marked = service.getSuggestionDiagnostics(MAIN).filter(({ reportsDeprecated }) => reportsDeprecated);
+  const names = marked.map(({ start, length }) => PROGRAM.slice(start, start + length));
+  expect(new Set(names)).toEqual(new Set(['onAbort', 'end', 'origin']));
+});

@@ -1,0 +1,51 @@
+/** A waiter logs once whom it waits for. The test moves the clock. */
+import { expect, it } from 'vitest';
+import { connect } from 'zookeeper-client-ts';
+import {
+  InterProcessMultiLock,
+  InterProcessMutex,
+  InterProcessReadWriteLock,
+  InterProcessSemaphoreMutex,
+  InterProcessSemaphoreV2,
+  LeaderLatch,
+  LeaderSelector,
+} from 'zookeeper-recipes-ts';
+import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
+
+const HOLDER = /^waiting at \/r for \/r\/_c_\S+ \(session 0x\w+, data "holder"/;
+const LEASE = /^waiting at \/r for a lease: 1 of 1 are taken, the oldest is \/r\/leases\/_c_/;
+const select = (client, done) => {
+  const takeLeadership = (_client, { signal }) => new Promise((end) => done(signal.addEventListener('abort', end)));
+  new LeaderSelector(client, '/r', { takeLeadership }).start();
+};
+
+it.each([
+  ['a mutex', (client) => new InterProcessMutex(client, '/r').acquire(), HOLDER],
+  ['a write lock', (client) => new InterProcessReadWriteLock(client, '/r').writeLock.acquire(), HOLDER],
+  ['a multi lock', (client) => new InterProcessMultiLock(client, ['/r']).acquire(), HOLDER],
+  ['a semaphore', (client) => new InterProcessSemaphoreV2(client, '/r', 1).acquire(), LEASE],
+  ['a semaphore mutex', (client) => new InterProcessSemaphoreMutex(client, '/r').acquire(), LEASE],
+  ['a latch', (client) => new LeaderLatch(client, '/r', { id: 'holder' }).start().leadership(), HOLDER],
+  ['a selector', (client) => new Promise((done) => select(client, done)), HOLDER],
+])('%s logs the holder after three seconds, and only once', async (_, take, expected) => {
+  const clock = new TestingClock();
+  const lines: string[] = [];
+  const ignore = () => undefined;
+  const info = (line) => line.startsWith('waiting') && lines.push(line);
+  await using server = await TestingServer.start({ clock });
+  await using holder = await connect(server.connectString, { clock, defaultData: 'holder' });
+  await using waiter = await connect(server.connectString, {
+    clock,
+    logger: { debug: ignore, info, warn: ignore, error: ignore },
+  });
+  await take(holder);
+  take(waiter).catch(ignore);
+  // Each round trip lets the waiter take at least one step.
+  for (let step = 0; step < 20; step++) await waiter.sync('/');
+  await clock.advance(2_900);
+  expect(lines).toEqual([]);
+  await clock.advance(200);
+  expect(lines).toEqual([expect.stringMatching(expected)]);
+  await clock.advance(10_000);
+  expect(lines).toHaveLength(1);
+});
