@@ -131,7 +131,8 @@ function replay(lines: readonly string[]): { leader: string | undefined; faults:
         holder = undefined;
         break;
       default:
-        faults.push(line);
+        // A standby names the leader that it waits for.
+        if (!line.startsWith('zookeeper:recipe waiting at ')) faults.push(line);
     }
   }
   return { leader, faults };
