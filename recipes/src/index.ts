@@ -56,7 +56,7 @@ export type { Participant } from './election/participant.ts';
 // Former names. They stay for the programs that use them.
 export type {
   FairLock,
-  /** @deprecated Use `FairLock`. @hidden */
+  /** @deprecated Use `FairLock`. */
   LineLock,
   LockAcquireOptions,
   LockEvents,
@@ -66,7 +66,7 @@ export type { Held, InterProcessLock } from './lock/lock.ts';
 export { InterProcessMultiLock, type MultiLockOptions } from './lock/multi-lock.ts';
 export { InterProcessMutex, type MutexOptions } from './lock/mutex.ts';
 export {
-  /** @deprecated Use `OwnershipGroup`. @hidden */
+  /** @deprecated Use `OwnershipGroup`. */
   HeldTogether,
   OwnershipGroup,
 } from './lock/ownership-group.ts';

@@ -1,11 +1,11 @@
 export {
   type AcquireOptions,
   AcquireTimeoutError,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   checkAcquireOptions,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   checkTimeout,
   type FirstInLine,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   withinTime,
 } from '../acquire-timeout.ts';

@@ -3,7 +3,7 @@ export {
   DeserializationError,
   deserialize,
   json,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   type OptionsFor,
   type Serializer,
   string,

@@ -1,5 +1,5 @@
 export {
   type DownInstancePolicy,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   DownInstances,
 } from '../../discovery/down-instances.ts';

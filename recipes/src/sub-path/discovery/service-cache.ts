@@ -1,6 +1,6 @@
 export {
   ServiceCache,
   type ServiceCacheEvents,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   type ServiceCacheParts,
 } from '../../discovery/service-cache.ts';

@@ -1,9 +1,9 @@
 export {
   buildUri,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   checkNames,
   makeServiceInstance,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   registrationKeyOf,
   type ServiceInstance,
   type ServiceInstanceOptions,

@@ -1,7 +1,7 @@
 export {
-  /** @deprecated Use `OwnershipGroup`. @hidden */
+  /** @deprecated Use `OwnershipGroup`. */
   HeldTogether,
   OwnershipGroup,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   releaseAll,
 } from '../../lock/ownership-group.ts';

@@ -1,5 +1,5 @@
 export {
   attemptRevoke,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   isRevocation,
 } from '../../lock/revocation.ts';

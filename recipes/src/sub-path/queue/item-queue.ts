@@ -2,7 +2,7 @@ export {
   type CloseQueueOptions,
   type ConsumeOptions,
   type ErrorMode,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   ItemQueue,
   type OnMessageOptions,
   type QueueErrorContext,

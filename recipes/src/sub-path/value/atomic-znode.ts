@@ -5,6 +5,6 @@ export {
   type AtomicStats,
   AtomicZnode,
   type PromotedToLock,
-  /** @deprecated Not meant for programs. @hidden */
+  /** @deprecated Not meant for programs. */
   takeTurn,
 } from '../../value/atomic-znode.ts';
