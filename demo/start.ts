@@ -148,7 +148,7 @@ class Ensemble {
           'clientPortAddress=127.0.0.1',
           'admin.enableServer=false',
           WORDS,
-          ...members,
+          members.join('\n'),
         );
         const file = join(folder, `zoo-${id}.cfg`);
         await writeFile(file, `${lines.join('\n')}\n`);

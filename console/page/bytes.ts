@@ -22,7 +22,9 @@ export function fromHex(text: string): Uint8Array {
 export function hexDump(bytes: Uint8Array): string {
   return Array.from({ length: Math.ceil(bytes.length / 16) }, (_, line) => {
     const row = bytes.subarray(line * 16, line * 16 + 16);
-    const letters = String.fromCharCode(...row).replace(/[^ -~]/g, '.');
+    const letters = Array.from(row, (byte) => String.fromCharCode(byte))
+      .join('')
+      .replace(/[^ -~]/g, '.');
     return `${(line * 16).toString(16).padStart(8, '0')}  ${toHex(row).padEnd(47)}  ${letters}`;
   }).join('\n');
 }

@@ -8,7 +8,7 @@ import type { CuratorFramework, Held, Ownership } from 'curator-ts';
 
 /** Prints a line with the current time. */
 export function say(word: string, ...details: readonly unknown[]): void {
-  console.log([word, Date.now(), ...details].join(' '));
+  console.log([word, Date.now(), ...details.flat()].join(' '));
 }
 
 /** Reads the driver's commands, line by line. */
@@ -48,7 +48,10 @@ export class Input {
   /** Prints the tokens of a grant, and later its loss. The command `held` reports this grant from now on. */
   watch(held: Held, parts: readonly Ownership[]): void {
     this.#held = held;
-    say('TOKEN', ...parts.map(({ token }) => token));
+    say(
+      'TOKEN',
+      parts.map(({ token }) => token),
+    );
     for (const { signal } of parts) {
       signal.addEventListener('abort', () => {
         if (signal.reason.reason !== 'RELEASED') say('LOST', signal.reason.reason);

@@ -28,7 +28,7 @@ async function takeTurns({ input, args }: Setting, taking: Taking): Promise<numb
     say('WAITING', turn);
     try {
       const { held, parts } = await taking.acquire(timeoutMs);
-      say('ACQUIRED', turn, ...(taking.details?.(parts) ?? []));
+      say('ACQUIRED', turn, taking.details?.(parts) ?? []);
       input.watch(held, parts);
       await input.hold(holdMs);
       if (taking.participants !== undefined) say('PARTICIPANTS', (await taking.participants()).length);

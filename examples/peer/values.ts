@@ -119,7 +119,7 @@ export const values: Readonly<Record<string, Command>> = {
       case 'list': {
         const instances = await discovery.queryForInstances(name);
         for (const instance of instances.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
-          say('INSTANCE', ...fieldsOf(instance));
+          say('INSTANCE', fieldsOf(instance));
         say('COUNT', instances.length);
         return ExitCode.done;
       }

@@ -100,7 +100,7 @@ export class Membership {
 
   /** 0 for a server that must not lead. */
   weightOf(id: ServerId): number {
-    return Math.max(...this.#lists.map((list) => (list.isVoter(id) ? list.weightOf(id) : 0)));
+    return this.#lists.reduce((most, list) => Math.max(most, list.isVoter(id) ? list.weightOf(id) : 0), 0);
   }
 
   /** A proposed voter is a candidate too: it may have the longest history, and could then follow nobody else. */

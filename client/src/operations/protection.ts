@@ -30,7 +30,7 @@ export function randomUuid(random: () => number): string {
     // The digits of the version and the variant.
     codes.push(HEX_DIGITS.charCodeAt(at === 12 ? 4 : at === 16 ? 8 + (digit & 3) : digit));
   }
-  return String.fromCharCode(...codes);
+  return Buffer.from(codes).toString('latin1');
 }
 
 const HEX_DIGITS = '0123456789abcdef';

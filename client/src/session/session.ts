@@ -473,7 +473,7 @@ export class Session {
     for (const credential of this.#credentials) this.#writeCredential(connected, credential);
     if (this.#closing === undefined) {
       const watches = this.#handler.watchesToRestore(this.#lastZxid);
-      this.#queue.unshift(...watches.map((each) => this.#toWatchRequest(each)));
+      this.#queue = watches.map((each) => this.#toWatchRequest(each)).concat(this.#queue);
     }
     this.#flush();
     this.#arm();

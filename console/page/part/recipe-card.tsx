@@ -133,7 +133,7 @@ function Figures({ recipe, now }: Props) {
       />
     );
   const values = trend?.values ?? [];
-  const floor = kind === 'queue' ? 0 : Math.min(...values);
+  const floor = kind === 'queue' ? 0 : values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
   const facts: [string, string][] =
     kind === 'queue'
       ? [
@@ -153,7 +153,7 @@ function Figures({ recipe, now }: Props) {
       <Chart
         label={`${facts[0]?.[0]} in the last minute`}
         points={values.map((each, index) => [index, each - floor])}
-        top={Math.max(...values) - floor}
+        top={values.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY) - floor}
       />
     </>
   );

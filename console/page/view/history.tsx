@@ -67,7 +67,7 @@ function Rate({
   rate: Exclude<keyof Sample, 'at'>;
 }) {
   const points = samples.map((sample): Point => [sample.at, sample[rate]]);
-  const top = Math.max(0, ...points.map(([, value = 0]) => value));
+  const top = points.reduce((most, [, value = 0]) => Math.max(most, value), 0);
   const [first, last] = [samples[0], samples.at(-1)];
   return (
     <section class={`card rate ${tone}`} aria-label={title}>

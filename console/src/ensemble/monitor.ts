@@ -108,7 +108,7 @@ function ratesBetween(
   if (steps.length === 0) return {};
   return {
     requestsPerSecond: steps.reduce((sum, { requests }) => sum + requests, 0) / seconds,
-    writesPerSecond: Math.max(...steps.map(({ writes }) => writes)) / seconds,
+    writesPerSecond: steps.map(({ writes }) => writes).reduce((a, b) => Math.max(a, b)) / seconds,
   };
 }
 

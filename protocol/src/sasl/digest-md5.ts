@@ -94,7 +94,7 @@ function toProofs(
   const { username, password, realm, nonce, cnonce, authzid } = inputs;
   const hash = (...parts: Uint8Array[]): Buffer => Buffer.from(environment.md5(Buffer.concat(parts)));
   const hex = (text: string): string => hash(Buffer.from(text)).toString('hex');
-  const secret = hash(...[username, ':', realm, ':', password].map(toLatin1IfPossible));
+  const secret = hash(Buffer.concat([username, ':', realm, ':', password].map(toLatin1IfPossible)));
   const key = hash(secret, Buffer.from(`:${nonce}:${cnonce}${authzid === undefined ? '' : `:${authzid}`}`)).toString(
     'hex',
   );

@@ -63,7 +63,7 @@ export function encode(tag: number, ...parts: readonly (Uint8Array | string)[]):
   const digits: number[] = [];
   for (let left = contents.length; left > 0; left >>= 8) digits.unshift(left & 0xff);
   const length = contents.length < 0x80 ? [contents.length] : [0x80 | digits.length, ...digits];
-  return Buffer.concat([Buffer.of(tag, ...length), contents]);
+  return Buffer.concat([Buffer.from([tag, ...length]), contents]);
 }
 
 export const sequence = (...parts: readonly Uint8Array[]): Buffer => encode(Tag.sequence, ...parts);

@@ -70,9 +70,12 @@ export class CertificateAuthority {
     const { hosts = [], usages = [] } = options;
     const { publicKey, privateKey } = generateKeys();
     const extensions: Buffer[] = [];
-    if (hosts.length > 0) extensions.push(toExtension(Extension.subjectAltName, sequence(...hosts.map(toAltName))));
+    if (hosts.length > 0)
+      extensions.push(toExtension(Extension.subjectAltName, sequence(Buffer.concat(hosts.map(toAltName)))));
     if (usages.length > 0) {
-      extensions.push(toExtension(Extension.extendedKeyUsage, sequence(...usages.map((usage) => oid(USAGES[usage])))));
+      extensions.push(
+        toExtension(Extension.extendedKeyUsage, sequence(Buffer.concat(usages.map((usage) => oid(USAGES[usage]))))),
+      );
     }
     return { key: privateKey, cert: this.#sign(options, publicKey, extensions) + this.#intermediates, ca: this.#root };
   }
@@ -99,7 +102,7 @@ export class CertificateAuthority {
       sequence(toTime(notBefore), toTime(notAfter)),
       typeof subject === 'string' ? toName(subject) : subject,
       publicKey,
-      encode(Field.extensions, sequence(...keyIds, ...extensions)),
+      encode(Field.extensions, sequence(Buffer.concat([...keyIds, ...extensions]))),
     );
     const signature = encode(Tag.bitString, Buffer.of(0), sign('sha256', body, this.#keys.privateKey));
     return new X509Certificate(sequence(body, algorithm, signature)).toString();
@@ -132,7 +135,7 @@ const generateKeys = () =>
 const toKeyId = (publicKey: Buffer): Buffer => createHash('sha1').update(publicKey).digest();
 
 const toExtension = (id: string, value: Buffer, { isCritical = false } = {}): Buffer =>
-  sequence(oid(id), ...(isCritical ? [TRUE] : []), encode(Tag.octetString, value));
+  sequence(oid(id), isCritical ? TRUE : Buffer.alloc(0), encode(Tag.octetString, value));
 
 function toTime(date: Date): Buffer {
   const text = date.toISOString().replace(/[-:T]|\.\d+/g, '');
@@ -168,9 +171,9 @@ function toName(subject: string): Buffer {
       const [, type = attribute, value = ''] = /^\s*(\w+)=(.*)$/s.exec(attribute) ?? [];
       return toAttribute(type, value.replace(/\\(.)/gs, '$1'));
     });
-    return encode(Tag.set, ...attributes);
+    return encode(Tag.set, Buffer.concat(attributes));
   });
-  return sequence(...parts.reverse());
+  return sequence(Buffer.concat(parts.reverse()));
 }
 
 function toAttribute(type: string, value: string): Buffer {

@@ -41,8 +41,8 @@ export function readJks(file: Buffer, password: string): Store {
     }
     const chain: X509Certificate[] = [];
     for (let left = isKey ? readInt() : 1; left > 0; left--) chain.push(readCertificate());
-    store.certificates.push(...chain);
-    store.trusted.push(...chain.slice(0, 1));
+    for (const certificate of chain) store.certificates.push(certificate);
+    if (chain[0] !== undefined) store.trusted.push(chain[0]);
   }
   const expected = sha1(secret, Buffer.from('Mighty Aphrodite'), file.subarray(0, offset));
   if (!expected.equals(take(HASH_BYTES))) throw new WrongPasswordError();

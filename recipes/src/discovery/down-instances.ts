@@ -92,7 +92,7 @@ export class DownInstances {
     const now = this.#clock.now();
     if (now >= this.#nextBackAt) {
       for (const [key, backAt] of this.#downUntil) if (now >= backAt) this.#downUntil.delete(key);
-      this.#nextBackAt = Math.min(...this.#downUntil.values());
+      this.#nextBackAt = [...this.#downUntil.values()].reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
       this.#revision++;
     }
     return this.#revision;

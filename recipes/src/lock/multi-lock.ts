@@ -115,7 +115,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
           return undefined;
         }
         granted.push(held);
-        grants.push(...InterProcessMultiLock.#grantsOf(lock, held));
+        for (const grant of InterProcessMultiLock.#grantsOf(lock, held)) grants.push(grant);
       }
     } catch (error) {
       await giveBack();

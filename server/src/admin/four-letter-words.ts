@@ -127,7 +127,7 @@ function figures(view: ServerView): string {
     `Zxid: ${toHex(lastZxidOf(view))}`,
     `Mode: ${mode}`,
     `Node count: ${database.tree.nodeCount}`,
-    ...(mode === 'leader' ? [`Proposal sizes last/min/max: ${proposals.last}/${proposals.min}/${proposals.max}`] : []),
+    mode === 'leader' ? [`Proposal sizes last/min/max: ${proposals.last}/${proposals.min}/${proposals.max}`] : [],
   );
 }
 
@@ -200,7 +200,10 @@ function directories(view: ServerView): string {
 }
 
 function environment({ machine }: ServerView): string {
-  return lines('Environment:', ...environmentOf(machine).map(([name, value]) => `${name}=${value}`));
+  return lines(
+    'Environment:',
+    environmentOf(machine).map(([name, value]) => `${name}=${value}`),
+  );
 }
 
 function dump(view: ServerView): string {

@@ -182,12 +182,12 @@ export class FastLeaderElection {
     if (notification.round > this.#round) {
       this.#round = notification.round;
       this.#received.clear();
-      outputs.push(...this.#propose(this.#better(notification, this.#initial)));
+      for (const output of this.#propose(this.#better(notification, this.#initial))) outputs.push(output);
     } else if (notification.round < this.#round) {
       // A voter answers each notification of a non-voter, so answering in turn would never end.
       return this.#membership.committed.isVoter(this.#self) ? [this.notify(from)] : [];
     } else if (isBetter(notification, this.#proposal, this.#weightOf)) {
-      outputs.push(...this.#propose(notification));
+      for (const output of this.#propose(notification)) outputs.push(output);
     }
     this.#received.set(from, notification);
     return [...outputs, ...this.#decide(now)];

@@ -58,8 +58,10 @@ export class ObserverRouting {
 
   #stepPeer(input: Input, now: Millis, clockMs: Millis): AnyOutput[] {
     const outputs: AnyOutput[] = [];
-    for (const output of this.#options.peer.step(input, now, clockMs))
-      outputs.push(...this.#before(output, input, now), output);
+    for (const output of this.#options.peer.step(input, now, clockMs)) {
+      for (const earlier of this.#before(output, input, now)) outputs.push(earlier);
+      outputs.push(output);
+    }
     // This comes last, because a snapshot must include the transactions that this step has delivered.
     return outputs.concat(this.#master?.startSyncs() ?? []);
   }

@@ -93,7 +93,7 @@ export class PeerPorts {
       ...ofMember,
       ...[...new Set(hosts)].map((host) => new Door('observer master', { host, port }, Number.POSITIVE_INFINITY)),
     ];
-    this.#doors.push(...wanted.map((door) => before.find(({ text }) => text === door.text) ?? door));
+    for (const door of wanted) this.#doors.push(before.find(({ text }) => text === door.text) ?? door);
     for (const door of before) if (!this.#doors.includes(door)) door.listener?.close();
     for (const door of this.#doors) if (!before.includes(door)) this.#try(door);
   }

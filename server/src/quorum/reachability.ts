@@ -18,7 +18,7 @@ export class Reachability {
 
   nextDeadline(): Millis {
     if (this.#lost.size === 0) return Number.POSITIVE_INFINITY;
-    return Math.min(...[...this.#lost.values()].map(({ since }) => since + RETURN_MS));
+    return [...this.#lost.values()].map(({ since }) => since + RETURN_MS).reduce((a, b) => Math.min(a, b));
   }
 
   wake(now: Millis): void {

@@ -70,7 +70,7 @@ export function prepareTree(
     // Every server counts the usage of a quota itself.
     if (node !== undefined && countedIn(znode.path) !== undefined) continue;
     if (node === undefined) txns.push(create(znode));
-    txns.push(...restore(znode, node));
+    for (const txn of restore(znode, node)) txns.push(txn);
   }
   return { type: OpCode.multi, txns };
 

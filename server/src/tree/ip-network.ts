@@ -78,7 +78,7 @@ function parseGroups(text: string, mayEndInIpv4: boolean): number[] | undefined 
     }
     const embedded = mayEndInIpv4 && i === groups.length - 1 ? parseIpv4(group) : undefined;
     if (embedded === undefined) return undefined;
-    bytes.push(...embedded);
+    for (const byte of embedded) bytes.push(byte);
   }
   return bytes;
 }
@@ -90,5 +90,5 @@ export function networkKey({ bytes, bits }: Network): string | number {
     return bits * 2 ** 32 + (bits === 0 ? 0 : address >>> (32 - bits));
   }
   const masked = bytes.map((byte, i) => byte & (0xff00 >> Math.min(Math.max(bits - i * 8, 0), 8)));
-  return String.fromCharCode(bits, ...masked);
+  return Buffer.from([bits, ...masked]).toString('latin1');
 }

@@ -138,6 +138,17 @@ describe('a leader whose epoch is being accepted', () => {
 });
 
 describe('a leader in synchronization', () => {
+  it('sends 200,000 transactions from memory to a learner that waited for the epoch to begin', () => {
+    const { leader, history, introduce, accept } = leaderWith({ recentMax: 200_000 });
+    for (let first = 6; first < 200_006; first += 1000) history.append(batch(1, first, first + 999));
+    introduce(2);
+    leader.onEpochSaved('accepted');
+    accept(2);
+    const kinds = kindsOf(saidOn(leader.onEpochSaved('current'), 2));
+    expect([kinds[0], kinds.at(-1)]).toEqual(['diff', 'newLeader']);
+    expect(kinds.filter((kind) => kind === 'commit').length).toBe(200_000);
+  });
+
   it('sends UPTODATE only after a quorum has acknowledged NEWLEADER, and serves then', () => {
     const { leader, hear } = synchronizing();
     expect(leader.isEstablished).toBe(false);

@@ -182,7 +182,7 @@ export class Leader {
     const outputs = this.#dropSilent(now);
     if (this.#phase.kind === 'broadcast') {
       if (!this.#hasFollowers()) return [...outputs, ...this.abandon('a quorum of followers is gone')];
-      outputs.push(...this.#ping(() => true, clockMs));
+      return outputs.concat(this.#ping(() => true, clockMs));
     }
     return outputs;
   }
@@ -278,7 +278,8 @@ export class Leader {
       if (isVoter && isForwarded(phase)) outputs.push(send(link, message));
     }
     // The next proposal would need a new epoch, which only an election can begin (ZOOKEEPER-1277).
-    if (counterOf(batch.last) >= this.#counterMax) outputs.push(...this.abandon('the zxids of this epoch are used up'));
+    if (counterOf(batch.last) >= this.#counterMax)
+      return outputs.concat(this.abandon('the zxids of this epoch are used up'));
     return outputs;
   }
 
@@ -352,7 +353,8 @@ export class Leader {
   ): Output[] {
     const outputs: Output[] = [];
     for (const other of this.#learners.values()) {
-      if (other.id === id && isVoter) outputs.push(...this.#refuse(other.link, `server ${id} has reconnected`));
+      if (other.id === id && isVoter)
+        for (const output of this.#refuse(other.link, `server ${id} has reconnected`)) outputs.push(output);
     }
     if (this.#phase.kind === 'ended') return outputs;
     const learner: LearnerProgress = {
@@ -375,13 +377,13 @@ export class Leader {
       if (isVoter && this.#membership.isVoter(id)) this.#acceptedEpochs.set(id, acceptedEpoch);
       return [...outputs, ...this.#discover()];
     }
-    if (this.#phase.kind !== 'savingAccepted') outputs.push(...this.#sendEpoch(learner));
+    if (this.#phase.kind !== 'savingAccepted') return outputs.concat(this.#sendEpoch(learner));
     return outputs;
   }
 
   #discover(): Output[] {
     if (!this.#membership.hasQuorum((voter) => this.#acceptedEpochs.has(voter))) return [];
-    this.#epoch = toEpoch(Math.max(...this.#acceptedEpochs.values()) + 1);
+    this.#epoch = toEpoch([...this.#acceptedEpochs.values()].reduce<number>((a, b) => Math.max(a, b), 0) + 1);
     this.#phase = { kind: 'savingAccepted' };
     return [{ kind: 'saveEpoch', which: 'accepted', epoch: this.#epoch }];
   }
@@ -431,7 +433,7 @@ export class Leader {
       .deliverUpTo(this.#history.lastLogged)
       .map((batch) => ({ kind: 'deliver', batch }));
     for (const learner of this.#learners.values())
-      if (learner.phase === 'accepted') outputs.push(...this.#startSync(learner));
+      if (learner.phase === 'accepted') for (const output of this.#startSync(learner)) outputs.push(output);
     return [...outputs, ...this.#countSelf()];
   }
 
@@ -497,7 +499,7 @@ export class Leader {
     this.#phase = { kind: 'broadcast', broadcast };
     const outputs: Output[] = [{ kind: 'established', epoch: this.#epoch }];
     for (const learner of this.#learners.values())
-      if (learner.phase === 'synced') outputs.push(...this.#serve(learner));
+      if (learner.phase === 'synced') for (const output of this.#serve(learner)) outputs.push(output);
     return outputs;
   }
 

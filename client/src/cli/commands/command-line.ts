@@ -38,7 +38,7 @@ export function parseArguments(typed: readonly string[], known: Flags): Argument
   while (at < typed.length) {
     const word = typed[at++] ?? '';
     if (word === '--') {
-      words.push(...typed.slice(at));
+      for (const rest of typed.slice(at)) words.push(rest);
       break;
     }
     if (!looksLikeFlag(word)) {

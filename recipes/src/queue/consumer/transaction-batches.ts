@@ -63,7 +63,7 @@ export class TransactionBatches {
   async #sendJoined(members: readonly Member[]): Promise<void> {
     if (members.length === 0) return;
     const joined: TransactionOp[] = [];
-    for (const { ops } of members) joined.push(...ops);
+    for (const { ops } of members) for (const op of ops) joined.push(op);
     try {
       await this.#client.transaction(joined);
       if (members.length === this.#joined) this.#joined = Math.min(this.#joined * 2, JOINED_MAX);

@@ -234,7 +234,7 @@ export class QueueProducer {
       }
       for (const put of batch) put.isAlone = true;
     }
-    this.#waiting.unshift(...batch.filter(({ signal }) => !signal?.aborted));
+    this.#waiting = batch.filter(({ signal }) => !signal?.aborted).concat(this.#waiting);
     if (this.#isClosed) this.#refuseWaiting(this.#closedError());
   }
 

@@ -216,7 +216,7 @@ async function compare(before: Snapshot, after: Snapshot, output: ToolOutput): P
   for (const [node, path] of walk(before.tree)) {
     const other = after.tree.find(path);
     if (other === undefined) differences.push(`- ${path}`);
-    else differences.push(...changesOf(path, fieldsOf(before, node), fieldsOf(after, other)));
+    else for (const change of changesOf(path, fieldsOf(before, node), fieldsOf(after, other))) differences.push(change);
   }
   for (const [, path] of walk(after.tree)) if (before.tree.find(path) === undefined) differences.push(`+ ${path}`);
   const sessions = new Set([...before.sessions.keys(), ...after.sessions.keys()]);

@@ -10,7 +10,7 @@ import { type EnsembleReader, isReconfigured, type Membership, type Transactions
 export function parseEnsemble(text: string): Ensemble | undefined {
   const lines = new EnsembleLines();
   try {
-    for (const line of text.split('\n')) lines.take(...splitLine(line));
+    for (const [key, value] of text.split('\n').map(splitLine)) lines.take(key, value);
     return lines.complete({ standaloneEnabled: false });
   } catch (error) {
     if (error instanceof EnsembleLineError) return undefined;
