@@ -26,6 +26,11 @@ class Story {
     return this;
   }
 
+  rewrite(path: string, data: Uint8Array, times: number): this {
+    for (let version = 1; version <= times; version++) this.#bodies.push({ type: OpCode.setData, path, data, version });
+    return this;
+  }
+
   snapshot(): this {
     this.files.push(snapshotOf(this.database));
     return this;
@@ -256,5 +261,14 @@ describe('Database', () => {
     const database = new Database();
     for (let i = 1; i <= 300; i++) apply(database, createTxn(`/n${i}`));
     expect(database.digestLog.map(({ zxid }) => zxid)).toEqual([128n, 256n]);
+  });
+});
+
+describe('the recent transactions of a recovery', () => {
+  test('end with the last one, and take at most 32 MiB', () => {
+    const { files } = new Story().create('/a').rewrite('/a', Buffer.alloc(1_000_000), 40).log(1, 41);
+    const zxidsWith = (recentMax: number) => recovered(files, { recentMax }).recovered.recent.map(({ zxid }) => zxid);
+    expect(zxidsWith(2)).toEqual([40n, 41n]);
+    expect(zxidsWith(500)).toEqual(Array.from({ length: 33 }, (_, i) => BigInt(9 + i)));
   });
 });

@@ -5,6 +5,7 @@ import { Fifo } from '../fifo.ts';
 import type { Disk, Done } from '../ports.ts';
 import { Stamp } from '../tree/stamp.ts';
 import type { TxnRecord } from '../txn-record.ts';
+import { memoryOf, RECENT_BYTES_KEPT } from '../zab/proposal.ts';
 import { logsInOrder, type Replay, type Replayed, type ReplayStart, repairLogs, replayLogs } from './log-replay.ts';
 import { type Gzip, isUnfinishedSnapshotName, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { readSnapshot, type SnapshotDigest } from './snapshot-reader.ts';
@@ -19,7 +20,7 @@ export interface RecoveryOptions {
   readonly gzip?: Gzip | undefined;
   /** Compare the tree with the digest of the snapshot (`digest.enabled`). */
   readonly checkDigest: boolean;
-  /** How many of the last log entries to return, for synchronizing other servers. Default: none. */
+  /** How many of the last log entries to return, for synchronizing other servers. Their size has a limit too. Default: none. */
   readonly recentMax?: number;
   /** Without a snapshot, believe that the logs are the whole history (`snapshot.trust.empty`). */
   readonly trustEmpty: boolean;
@@ -175,6 +176,7 @@ export interface RecentEntry {
 class RecentEntries {
   readonly #max: number;
   readonly #ranges = new Fifo<ByteRange>();
+  #bytes = 0;
 
   constructor({ recentMax = 0 }: RecoveryOptions) {
     this.#max = recentMax;
@@ -182,7 +184,12 @@ class RecentEntries {
 
   push({ bytes, view, start, length }: ByteRange): void {
     if (this.#max === 0) return;
-    const oldest = this.#ranges.length === this.#max ? this.#ranges.shift() : undefined;
+    this.#bytes += memoryOf(length);
+    let oldest: ByteRange | undefined;
+    while (this.#ranges.length >= this.#max || (this.#bytes > RECENT_BYTES_KEPT && this.#ranges.length > 0)) {
+      oldest = this.#ranges.shift();
+      this.#bytes -= memoryOf(oldest?.length ?? 0);
+    }
     this.#ranges.push((oldest ?? new ByteRange()).set(bytes, view, start, length));
   }
 

@@ -2,10 +2,7 @@ import { counterOf, epochOf, type ServerId, type Zxid } from 'zookeeper-protocol
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Batch } from './batch.ts';
-import type { Proposal } from './proposal.ts';
-
-/** Byte limit for the recent proposals. Apache ZooKeeper has none. */
-const RECENT_BYTES_MAX = 64 * 1024 * 1024;
+import { memoryOf, type Proposal, RECENT_BYTES_KEPT, RECENT_BYTES_MAX } from './proposal.ts';
 
 /** How a learner gets from its history to the leader's. */
 export type Sync =
@@ -29,7 +26,7 @@ export interface HistoryOptions {
  * Invariants: delivered is a prefix of logged. A server delivers only on the word of a leader that a quorum followed,
  * so the database holds nothing that may still be dropped. Apache ZooKeeper's database does during an election
  * (ZOOKEEPER-2845 and its successors). The exception is recovery, which replays the end of the log without knowing
- * whether it was committed.
+ * whether it was committed. A learner does the same with a backlog that is too large for memory.
  */
 export class History {
   /**
@@ -42,6 +39,7 @@ export class History {
   #lastSynced: Zxid;
   /** Logged and not delivered, oldest first. */
   #pending = new Fifo<Batch>();
+  #pendingBytes = 0;
   /**
    * Delivered proposals, oldest first. A gap empties the list (ZOOKEEPER-4925). It includes all that are not yet
    * durable here, so each delivered proposal is in memory or in the log.
@@ -94,10 +92,18 @@ export class History {
     return this.#pending;
   }
 
+  /** The memory that they take. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
   /** The logged transactions from `since` (exclusive) to `until` that are still in memory, oldest first. */
   logged(since: Zxid, until: Zxid): Batch[] {
     const batches = this.#recent.slice(this.#recent.findLastIndex(({ last }) => last <= since) + 1);
-    for (let i = 0; i < this.#pending.length && this.#pending.at(i).first <= until; i++)
+    // Search from the end: a learner that catches up has a long backlog, and asks only for the newest part.
+    let from = this.#pending.length;
+    while (from > 0 && this.#pending.at(from - 1).last > since) from--;
+    for (let i = from; i < this.#pending.length && this.#pending.at(i).first <= until; i++)
       batches.push(this.#pending.at(i));
     return upTo(after(batches, since), until);
   }
@@ -106,16 +112,20 @@ export class History {
     assert(batch.first > this.#lastLogged, 'LOG-1: appended zxids rise');
     this.#lastLogged = batch.last;
     this.#pending.push(batch);
+    this.#pendingBytes += memoryOf(batch.txnBytes, batch.count);
   }
 
   onSynced(zxid: Zxid): void {
     if (zxid > this.#lastSynced && zxid <= this.#lastLogged) this.#lastSynced = zxid;
   }
 
-  /** Removes and returns the pending proposals up to `zxid`. The caller must deliver them now, in order. */
-  deliverUpTo(zxid: Zxid): Batch[] {
+  /**
+   * Removes and returns the pending proposals up to `zxid`. The caller must deliver them now, in order.
+   * @param bytesMax stops after the batch that reaches this much memory. Default: no limit
+   */
+  deliverUpTo(zxid: Zxid, bytesMax = Number.POSITIVE_INFINITY): Batch[] {
     const delivered: Batch[] = [];
-    for (;;) {
+    for (let bytes = 0; bytes < bytesMax; ) {
       const oldest = this.#pending.peek();
       const next = oldest?.upTo(zxid);
       if (next === undefined) return delivered;
@@ -124,14 +134,18 @@ export class History {
       else this.#pending.replaceOldest(rest);
       this.#lastDelivered = next.last;
       delivered.push(next);
+      const memory = memoryOf(next.txnBytes, next.count);
+      bytes += memory;
+      this.#pendingBytes -= memory;
       if (this.#recentMax > 0) this.#keep(next);
     }
+    return delivered;
   }
 
   #keep(batch: Batch): void {
     this.#recent.push(batch);
     this.#recentCount += batch.count;
-    this.#recentBytes += batch.txnBytes;
+    this.#recentBytes += memoryOf(batch.txnBytes, batch.count);
     const { count, bytes } = this.#trimBeyond;
     if (this.#recentCount > count || this.#recentBytes > bytes) this.#trim();
   }
@@ -139,8 +153,12 @@ export class History {
   /** Drops the oldest batches, but only durable ones. */
   #trim(): void {
     let from = this.#recent.length;
-    for (let kept = 0; from > 0 && kept < this.#recentMax; from--) kept += this.#recent[from - 1]?.count ?? 0;
-    if (bytesOf(this.#recent.slice(from)) > RECENT_BYTES_MAX / 2) from = this.#recent.length - 1;
+    for (let count = 0, bytes = 0; from > 0 && count < this.#recentMax; from--) {
+      const batch = this.#recent[from - 1];
+      bytes += memoryOf(batch?.txnBytes ?? 0, batch?.count);
+      if (count > 0 && bytes > RECENT_BYTES_KEPT) break;
+      count += batch?.count ?? 0;
+    }
     const durable = this.#recent.findLastIndex(({ last }) => last <= this.#lastSynced) + 1;
     const dropped = Math.min(from, durable);
     this.#setRecent(this.#recent.slice(dropped), this.#recent[dropped - 1]?.last ?? this.#beforeRecent);
@@ -162,6 +180,7 @@ export class History {
   truncate(zxid: Zxid): void {
     this.deliverUpTo(zxid);
     this.#pending = new Fifo();
+    this.#pendingBytes = 0;
     const recent = upTo(this.#recent, zxid);
     this.#setRecent(recent, recent.length === 0 ? zxid : this.#beforeRecent);
     this.#lastLogged = zxid;
@@ -172,6 +191,7 @@ export class History {
   /** Records that a durable snapshot at `zxid` has replaced the history. */
   replace(zxid: Zxid): void {
     this.#pending = new Fifo();
+    this.#pendingBytes = 0;
     this.#setRecent([], zxid);
     this.#lastLogged = zxid;
     this.#lastDelivered = zxid;
@@ -218,6 +238,7 @@ export class History {
   }
 }
 
-const bytesOf = (batches: readonly Batch[]): number => batches.reduce((sum, { txnBytes }) => sum + txnBytes, 0);
+const bytesOf = (batches: readonly Batch[]): number =>
+  batches.reduce((sum, { txnBytes, count }) => sum + memoryOf(txnBytes, count), 0);
 const upTo = (batches: readonly Batch[], zxid: Zxid): Batch[] => batches.flatMap((batch) => batch.upTo(zxid) ?? []);
 const after = (batches: readonly Batch[], zxid: Zxid): Batch[] => batches.flatMap((batch) => batch.after(zxid) ?? []);

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { toEpoch, toServerId } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
 import { Membership } from '../membership.ts';
+import { Batch } from './batch.ts';
 import type { Output } from './contract.ts';
 import { History } from './history.ts';
 import { Learner } from './learner.ts';
@@ -327,5 +328,59 @@ describe('a follower with a batch', () => {
     history.truncate(zxid(2, kept));
     expect([...history.pending]).toEqual([]);
     expect(history.deliveredSince(zxid(2, 1))?.flatMap((each) => [...each])).toEqual([...batch(2, 2, kept)]);
+  });
+});
+
+describe('a learner with a backlog at UPTODATE', () => {
+  const COUNT = 20;
+  const large = (epoch: number, counter: number) =>
+    Batch.of({ zxid: zxid(epoch, counter), bytes: Buffer.alloc(100_000) });
+  const deliveredIn = (outputs: readonly Output[]) =>
+    outputs.flatMap((output) => (output.kind === 'deliver' ? [output.batch.last] : []));
+
+  function applying() {
+    const started = synchronizing();
+    for (let counter = 6; counter < 6 + COUNT; counter++) started.hear({ kind: 'inform', batch: large(1, counter) });
+    started.hear(NEW_LEADER);
+    started.synced(1, 5 + COUNT);
+    started.learner.onEpochSaved('current');
+    const outputs = started.hear({ kind: 'upToDate' });
+    const tick = () => started.learner.onTick(started.learner.nextDeadline(), () => link(9));
+    return { ...started, outputs, tick };
+  }
+
+  it('applies it in slices, in order, and serves after the last', () => {
+    const { learner, outputs, tick } = applying();
+    const turns = [outputs];
+    while (!learner.isEstablished && turns.length < COUNT) turns.push(tick());
+    expect(turns.map((turn) => deliveredIn(turn).length)).toEqual([3, 3, 3, 3, 3, 3, 2]);
+    expect(deliveredIn(turns.flat())).toEqual(Array.from({ length: COUNT }, (_, i) => zxid(1, 6 + i)));
+    expect(kindsOf(turns.flat()).lastIndexOf('deliver')).toBe(kindsOf(turns.flat()).indexOf('established') - 1);
+  });
+
+  it('answers pings and acknowledges proposals meanwhile, but asks for no lease', () => {
+    const { hear, synced } = applying();
+    expect(hear({ kind: 'ping', zxid: zxid(0, 7) })).toEqual([{ kind: 'pong', link: link(LEADER), zxid: 0n }]);
+    hear({ kind: 'proposal', batch: batch(2, 1) });
+    expect(saidOn(synced(2, 1), LEADER)).toMatchObject([{ kind: 'ack', zxid: zxid(2, 1) }]);
+  });
+
+  it('keeps 128 MiB of it in memory, and applies the oldest part before UPTODATE', () => {
+    const { hear, history } = synchronizing();
+    const bytes = Buffer.alloc(8 * 1024 * 1024);
+    const outputs = Array.from({ length: 18 }, (_, i) =>
+      hear({ kind: 'inform', batch: Batch.of({ zxid: zxid(1, 6 + i), bytes }) }),
+    );
+    expect(deliveredIn(outputs.flat())).toEqual([zxid(1, 6), zxid(1, 7), zxid(1, 8)]);
+    expect(history.pendingBytes).toBeLessThanOrEqual(128 * 1024 * 1024);
+  });
+
+  it('catches up although the leader writes more than a slice in each turn', () => {
+    const { learner, hear, tick } = applying();
+    for (let turn = 0; turn < COUNT; turn++) {
+      for (let i = 1; i <= 5; i++) hear({ kind: 'inform', batch: large(2, 5 * turn + i) });
+      if (!learner.isEstablished) tick();
+    }
+    expect(learner.isEstablished).toBe(true);
   });
 });

@@ -1,4 +1,4 @@
-import { type Epoch, epochOf, makeZxid, type ServerId, toHex, type Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, epochOf, makeZxid, type ServerId, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { assert } from '../invariant.ts';
 import { isReconfigured, type Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
@@ -9,6 +9,7 @@ import type { Epochs, ZabTiming } from './leader.ts';
 import { LearnerLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import { runOf } from './packet-runs.ts';
+import { memoryOf } from './proposal.ts';
 
 export interface LearnerOptions {
   readonly self: ServerId;
@@ -32,6 +33,7 @@ export interface LearnerOptions {
  * - `synchronization`: receives the missing transactions, up to NEWLEADER.
  * - `beginning`: has received NEWLEADER. It syncs the history, then stores the epoch.
  * - `acknowledged`: has acknowledged NEWLEADER, and waits for UPTODATE.
+ * - `applying`: has received UPTODATE, and applies its backlog in slices. Between them it acknowledges and answers pings.
  * - `broadcast`: serves clients.
  * - `ended`: has left this leader.
  */
@@ -45,12 +47,18 @@ type Phase =
   | { readonly kind: 'synchronization' }
   | { readonly kind: 'beginning'; readonly isSaving: boolean }
   | { readonly kind: 'acknowledged' }
+  | { readonly kind: 'applying'; readonly sliceAt: Millis; sliceBytes: number }
   | { readonly kind: 'broadcast' }
   | { readonly kind: 'ended' };
 
 /** Retry interval and time limit for dialling. A newly elected leader may not be listening yet. */
 const DIAL_EVERY_MS = 100;
 const DIAL_MS_MAX = 600;
+
+/** So much of a backlog is applied in one turn: a few milliseconds of work. */
+const SLICE_BYTES = 256 * 1024;
+/** So much may wait for UPTODATE: twice what a leader of ours leaves uncommitted. */
+const BACKLOG_BYTES_MAX = 128 * 1024 * 1024;
 
 /**
  * A follower or observer (ZAB paper, section 5; `Learner.java`, `Follower.java`, `Observer.java`).
@@ -61,7 +69,8 @@ const DIAL_MS_MAX = 600;
  *   4646, 4785).
  * - A proposal and all earlier ones are durable before its ACK. No such ACK precedes that of NEWLEADER (4685).
  * - Nothing is delivered before UPTODATE, which proves that the leader has a quorum. The database therefore never needs
- *   a rollback (2845).
+ *   a rollback (2845). Only the oldest part of a huge backlog is delivered earlier. That leaves the state of a restart,
+ *   which replays the whole log, and a TRUNC recovers from the files.
  */
 export class Learner {
   readonly #self: ServerId;
@@ -154,6 +163,7 @@ export class Learner {
 
   nextDeadline(): Millis {
     if (this.#phase.kind === 'ended') return Number.POSITIVE_INFINITY;
+    if (this.#phase.kind === 'applying') return this.#phase.sliceAt;
     return Math.min(this.#nextDial, this.#heardAt + this.#limit());
   }
 
@@ -165,6 +175,7 @@ export class Learner {
   onTick(now: Millis, nextLink: () => LinkId): Output[] {
     if (this.#phase.kind === 'ended') return [];
     if (now >= this.#heardAt + this.#limit()) return this.#abandon(`the leader was silent for ${this.#limit()} ms`);
+    if (this.#phase.kind === 'applying') return this.#applySlice(this.#phase.sliceBytes, now);
     if (now < this.#nextDial) return [];
     this.#nextDial = Number.POSITIVE_INFINITY;
     this.#link = nextLink();
@@ -218,7 +229,7 @@ export class Learner {
         this.#leaderList = message.configuration;
         return this.#onNewLeader(message.epoch);
       case 'upToDate':
-        return this.#onUpToDate();
+        return this.#onUpToDate(now);
       case 'proposal':
         return this.#onProposal(message.batch);
       case 'commit':
@@ -276,6 +287,8 @@ export class Learner {
 
   #onPing({ zxid, grant }: Extract<QuorumMessage, { kind: 'ping' }>, clockMs: Millis): Output[] {
     if (!this.#isSynced()) return [];
+    // An answer without the round shows only that this server is alive. A lease must follow the exchange of the secret.
+    if (this.#phase.kind === 'applying') return [{ kind: 'pong', link: this.#link, zxid: ZERO_ZXID }];
     this.#lease?.onPing(zxid, grant, clockMs);
     return [{ kind: 'pong', link: this.#link, zxid }];
   }
@@ -329,6 +342,8 @@ export class Learner {
     }
     this.#membership.onLogged(batch);
     this.#history.append(batch);
+    // The backlog shrinks however fast the leader writes.
+    if (this.#phase.kind === 'applying') this.#phase.sliceBytes += memoryOf(batch.txnBytes, batch.count);
     return [{ kind: 'append', batch }];
   }
 
@@ -337,7 +352,8 @@ export class Learner {
     if (zxid > this.#committed) this.#committed = zxid;
     if (designated !== undefined && this.#membership.isDynamic) this.#designated = designated;
     const delivered = this.#deliver();
-    const isActivated = this.isEstablished && this.#membership.onCommitted(this.#committed);
+    const isUpToDate = this.#phase.kind === 'applying' || this.#phase.kind === 'broadcast';
+    const isActivated = isUpToDate && this.#membership.onCommitted(this.#committed);
     return isActivated ? [...delivered, ...(this.#leaveIfReassigned() ?? [])] : delivered;
   }
 
@@ -368,24 +384,34 @@ export class Learner {
     return [{ kind: 'saveEpoch', which: 'current', epoch: this.#epoch }];
   }
 
-  #onUpToDate(): Output[] {
+  #onUpToDate(now: Millis): Output[] {
     if (this.#phase.kind !== 'acknowledged')
       return this.#abandon('unexpected UPTODATE: it must follow NEWLEADER, once');
+    this.#membership.onEstablished(this.#leaderList, this.#committed);
+    return this.#applySlice(SLICE_BYTES, now);
+  }
+
+  /** Delivers the next part of the backlog, and begins to serve after the last. */
+  #applySlice(bytesMax: number, now: Millis): Output[] {
+    const delivered = this.#history.deliverUpTo(this.#committed, bytesMax).map(toDelivery);
+    if (delivered.length > 0 && this.#history.lastDelivered < this.#committed) {
+      this.#phase = { kind: 'applying', sliceAt: now + 1, sliceBytes: SLICE_BYTES };
+      return [...delivered, ...(this.#leaveIfReassigned() ?? [])];
+    }
     this.#phase = { kind: 'broadcast' };
     const again = this.#send({ kind: 'ack', zxid: makeZxid(this.#epoch, 0) });
-    this.#membership.onEstablished(this.#leaderList, this.#committed);
     const established: Output = { kind: 'established', epoch: this.#epoch };
-    return [again, ...this.#deliver(), ...(this.#leaveIfReassigned() ?? [established])];
+    return [again, ...delivered, ...(this.#leaveIfReassigned() ?? [established])];
   }
 
   #deliver(): Output[] {
-    if (this.#phase.kind !== 'broadcast') return [];
-    return this.#history.deliverUpTo(this.#committed).map((batch) => ({ kind: 'deliver', batch }));
+    const bytesMax = this.isEstablished ? Number.POSITIVE_INFINITY : this.#history.pendingBytes - BACKLOG_BYTES_MAX;
+    return this.#history.deliverUpTo(this.#committed, bytesMax).map(toDelivery);
   }
 
   /** Acknowledges each durable proposal separately, as an Apache ZooKeeper leader expects. */
   #acknowledge(): Output[] {
-    if (!this.#isVoter || (this.#phase.kind !== 'acknowledged' && this.#phase.kind !== 'broadcast')) return [];
+    if (!this.#isVoter || !this.#isSynced()) return [];
     const outputs: Output[] = [];
     for (const batch of this.#history.logged(this.#acked, this.#history.lastSynced)) {
       this.#acked = batch.last;
@@ -411,10 +437,13 @@ export class Learner {
 
   /** Whether NEWLEADER is acknowledged. An Apache ZooKeeper leader drops a learner that answers a ping before that. */
   #isSynced(): boolean {
-    return this.#phase.kind === 'acknowledged' || this.#phase.kind === 'broadcast';
+    const { kind } = this.#phase;
+    return kind === 'broadcast' || kind === 'applying' || kind === 'acknowledged';
   }
 
   #send(message: QuorumMessage): Output {
     return send(this.#link, message);
   }
 }
+
+const toDelivery = (batch: Batch): Output => ({ kind: 'deliver', batch });
