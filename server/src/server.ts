@@ -23,6 +23,7 @@ import { RateLimitedLog } from './connection/rate-limited-log.ts';
 import type { Database } from './database.ts';
 import { assert } from './invariant.ts';
 import type { Membership } from './membership.ts';
+import { Cxids } from './pipeline/cxids.ts';
 import { ReadOnlyTimer } from './pipeline/read-only-timer.ts';
 import { Serving, type ServingRole } from './pipeline/serving.ts';
 import {
@@ -126,6 +127,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   readonly #connections: Connections;
   readonly #localSessions: LocalSessions;
   readonly #readOnlyTimer: ReadOnlyTimer;
+  /** Made for the first role. */
+  #cxids: Cxids | undefined;
   readonly connectionMemory: ConnectionMemory;
   readonly #refusals: RateLimitedLog;
   readonly statistics = new ServerStatistics();
@@ -378,6 +381,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     const { hash, random, machine } = this.#options;
     const { database, snapshots } = this.#history;
     showMembers(agreement.peer.membership, database, this.#clock.wallTime());
+    this.#cxids ??= new Cxids(this.#config.serverId, random.next());
     const next = new Serving({
       ...{ role, hash, random, machine, database, snapshots, agreement },
       config: this.#config,
@@ -391,6 +395,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
       watches: this.#watches,
       secretFile: this.#secretFile,
       localSessions: this.#localSessions,
+      cxids: this.#cxids,
       askForTurn: () => this.askForTurn(),
       // A save can fail synchronously, while the role is still being set up.
       onFailure: (error) => this.#clock.soon(() => this.onFailure(error)),

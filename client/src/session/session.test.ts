@@ -605,6 +605,15 @@ describe('leaseEnd', () => {
     expect(session.leaseEnd).toBe(before);
   });
 
+  test('is renewed by a new connection after SESSION_MOVED', () => {
+    const { machine, session } = startConnected();
+    const moved = machine.link;
+    machine.step(() => session.submit(makeRequest().request));
+    machine.link.receive(replied(1, { err: ErrorCode.SESSION_MOVED }));
+    machine.advance(2000);
+    expect(machine.link).not.toBe(moved);
+  });
+
   test('stays while the connection is away, and moves with the next one', () => {
     const { machine, session } = startConnected();
     const before = session.leaseEnd;

@@ -32,7 +32,7 @@ import type { ServerStatistics } from '../admin/server-statistics.ts';
 import type { ConnectionView } from '../admin/server-view.ts';
 import { assert } from '../invariant.ts';
 import type { Millis, Stream, StreamHandler } from '../ports.ts';
-import type { ClientRequest, Origin } from '../request/request.ts';
+import type { ClientRequest, Origin, Stay } from '../request/request.ts';
 import type { AclSettings } from '../tree/permissions.ts';
 import type { Stamp } from '../tree/stamp.ts';
 import type { ConnectionMemory, WriterBorrower } from './connection-memory.ts';
@@ -147,6 +147,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   readonly statistics: ConnectionStatistics;
   #isSuperuser: boolean;
   readonly aclSettings: AclSettings;
+  stay: Stay | undefined;
   /** Set by the first SASL token. A connection has one exchange. */
   sasl: SaslConversation | undefined;
 

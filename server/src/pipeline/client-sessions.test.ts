@@ -199,6 +199,7 @@ describe('a client that comes to a learner with its session', () => {
     const [first, second] = [stage.connect(ownOf(SESSION)), stage.connect(ownOf(SESSION))];
     expect(first.stream.end).toBe('closed');
     stage.sessions.onRevalidated(SESSION, true);
+    expect(second.answer(), 'that was the answer for the first').toBeUndefined();
     stage.sessions.onRevalidated(SESSION, true);
     expect(first.answer()).toBeUndefined();
     expect(second.answer()).toMatchObject({ sessionId: SESSION });

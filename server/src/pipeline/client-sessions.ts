@@ -17,7 +17,7 @@ import type { Database } from '../database.ts';
 import { assert } from '../invariant.ts';
 import { type Clock, type Hash, log, type Millis, type Random, type RunLog } from '../ports.ts';
 import type { SecretExchange } from '../quorum/secret-exchange.ts';
-import type { Ask, Request } from '../request/request.ts';
+import type { Ask, Home, Request, Stay } from '../request/request.ts';
 import { ConnectionThrottle } from '../session/connection-throttle.ts';
 import type { LocalSessionKind, LocalSessions } from '../session/local-sessions.ts';
 import type { SessionClock } from '../session/session-clock.ts';
@@ -25,7 +25,6 @@ import { firstSessionId, isIssuedBy, nextSessionId, withProtection } from '../se
 import { SessionMap } from '../session/session-map.ts';
 import { isPasswordOf, type PasswordKey, passwordOf } from '../session/session-password.ts';
 import { StraySessions } from '../session/stray-sessions.ts';
-import type { LinkId } from '../zab/contract.ts';
 import type { Answers } from './answers.ts';
 import type { ForwardedOrigin } from './forwarded-origin.ts';
 
@@ -54,8 +53,12 @@ export interface ClientSessionsOptions {
   readonly revalidate?: ((sessionId: SessionId, timeoutMs: Millis) => void) | undefined;
 }
 
-/** The server that a client is connected to: this one, or a learner identified by its link. */
-export type Home = 'here' | LinkId;
+interface Revalidation {
+  readonly connection: ClientConnection;
+  readonly timeoutMs: Millis;
+  /** How many answers for earlier connections come first. The leader may not know this timeout when it gives them. */
+  earlier: number;
+}
 
 /**
  * Creates, resumes and ends client sessions (Apache ZooKeeper's `ZooKeeperServer.processConnectRequest`,
@@ -76,9 +79,9 @@ export class ClientSessions {
   /** Connections whose session is being created. */
   readonly #joining = new Map<SessionId, ClientConnection>();
   /** Connections that wait for the leader to validate their session. */
-  readonly #revalidating = new Map<SessionId, { readonly connection: ClientConnection; readonly timeoutMs: Millis }>();
+  readonly #revalidating = new Map<SessionId, Revalidation>();
   /** On which server each session's client was seen last, as far as a leader knows. */
-  readonly #homes = new SessionMap<Home>();
+  readonly #homes = new SessionMap<Stay>();
   /** End times of recent sessions, oldest first. Learners may still forward requests for them. */
   readonly #endedAt = new Map<SessionId, Millis>();
   /**
@@ -147,7 +150,7 @@ export class ClientSessions {
 
   /** Records the server that the client now uses. Its writes through other servers are rejected from now on. */
   setHome(sessionId: SessionId, home: Home): void {
-    this.#homes.set(sessionId, home);
+    if (this.#homes.get(sessionId)?.home !== home) this.#homes.set(sessionId, { home });
   }
 
   /** Whether a connection has this session here, or waits for the leader's consent to resume it. */
@@ -155,12 +158,20 @@ export class ClientSessions {
     return this.#revalidating.has(sessionId) || this.#connections.of(sessionId) !== undefined;
   }
 
-  /** Whether the session's client has moved away from `home`. */
-  hasMoved(sessionId: SessionId, home: Home): boolean {
-    const known = this.#homes.get(sessionId);
-    // After a leader change, the first server to submit a write owns the session.
-    if (known === undefined && this.#tracker.has(sessionId)) this.#homes.set(sessionId, home);
-    return known !== undefined && known !== home;
+  /** Where the session is now. After a leader change, the first server that asks owns it. */
+  stayOf(sessionId: SessionId, asker: Home): Stay | undefined {
+    if (!this.#homes.has(sessionId) && this.#tracker.has(sessionId)) this.setHome(sessionId, asker);
+    return this.#homes.get(sessionId);
+  }
+
+  /**
+   * Whether the session is not at `home`, or was away after a request arrived. Otherwise that request could take effect
+   * after an earlier one of its connection was refused.
+   * @param since the stay at that time
+   */
+  hasMoved(sessionId: SessionId, home: Home, since?: Stay): boolean {
+    const stay = this.stayOf(sessionId, home) ?? since;
+    return stay !== undefined && (stay.home !== home || stay !== (since ?? stay));
   }
 
   /** By deadline, earliest first. */
@@ -364,17 +375,22 @@ export class ClientSessions {
       return this.#resume(connection, sessionId, timeoutMs);
     }
     if (revalidate === undefined) return this.#continue(connection, sessionId, timeoutMs, this.isOpen(sessionId));
-    this.#revalidating.get(sessionId)?.connection.close('another connection has asked for its session');
+    const former = this.#revalidating.get(sessionId);
+    former?.connection.close('another connection has asked for its session');
     // The leader would accept a late write of the old connection that follows the revalidation.
     this.#closeFormer(sessionId);
-    this.#revalidating.set(sessionId, { connection, timeoutMs });
+    this.#revalidating.set(sessionId, {
+      connection,
+      timeoutMs,
+      earlier: former === undefined ? 0 : former.earlier + 1,
+    });
     revalidate(sessionId, timeoutMs);
   }
 
   /** The leader has answered whether there is such a session. */
   onRevalidated(sessionId: SessionId, isValid: boolean): void {
     const asked = this.#revalidating.get(sessionId);
-    if (asked === undefined) return;
+    if (asked === undefined || asked.earlier-- > 0) return;
     this.#revalidating.delete(sessionId);
     if (!asked.connection.isClosed) this.#continue(asked.connection, sessionId, asked.timeoutMs, isValid);
   }
@@ -424,6 +440,7 @@ export class ClientSessions {
   #join(connection: ClientConnection, sessionId: SessionId, timeoutMs: number): void {
     this.#connections.serve(sessionId, connection);
     this.setHome(sessionId, 'here');
+    connection.stay = this.#homes.get(sessionId);
     const password = passwordOf(sessionId, this.#key);
     connection.establish({ sessionId, timeoutMs, password, isReadOnly: this.#isReadOnly });
   }

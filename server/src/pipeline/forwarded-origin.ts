@@ -1,5 +1,5 @@
 import type { Id } from 'zookeeper-protocol-ts';
-import type { Origin } from '../request/request.ts';
+import type { Origin, Stay } from '../request/request.ts';
 import type { AclSettings } from '../tree/permissions.ts';
 import type { LinkId } from '../zab/contract.ts';
 
@@ -10,8 +10,7 @@ export class ForwardedOrigin implements Origin {
   readonly identities: readonly Id[];
   readonly isSuperuser: boolean;
   readonly aclSettings: AclSettings;
-  /** The session was on another server when the request arrived. It may be back before the request is prepared. */
-  hadMoved = false;
+  stay: Stay | undefined;
 
   constructor(link: LinkId, identities: readonly Id[], config: AclSettings & { readonly skipAcl: boolean }) {
     this.link = link;

@@ -1,5 +1,5 @@
 import {
-  type ErrorCode,
+  ErrorCode,
   JuteReader,
   JuteWriter,
   OpCode,
@@ -35,6 +35,7 @@ import { type LocalRules, localRouteOf } from './local-route.ts';
 import type { Maintenance } from './maintenance.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
 import type { WriteAudit } from './write-audit.ts';
+import { WriteWindow } from './write-window.ts';
 import type { Writes } from './writes.ts';
 
 export interface PipelineOptions {
@@ -80,7 +81,7 @@ export class Pipeline implements BatchConsumer {
   readonly #database: Database;
   readonly #writes: PipelineWrites;
   readonly #tellSynced: (client: ForwardedOrigin) => void;
-  readonly #queuedBytes: () => number;
+  readonly #window: WriteWindow<PipelineRequest>;
   readonly #flushProposals: () => void;
   readonly #leaseEnd: () => Millis;
   readonly #moveSession: PipelineOptions['moveSession'];
@@ -109,11 +110,12 @@ export class Pipeline implements BatchConsumer {
    * expired.
    */
   readonly #held = new Fifo<PipelineRequest>();
+  /** The size of the requests in `#inbox` and `#held`. */
+  #waitingBytes = 0;
   /** Requests whose outcome was decided at admission, each with the function that answers it in session order. */
   readonly #decided = new Map<ClientRequest<ClientConnection>, () => void>();
   /** Connections with a dropped request. Their later requests must not run. Cleared when the inbox drains. */
   readonly #dropped = new Set<ClientConnection>();
-  #stopped = false;
 
   constructor(options: PipelineOptions) {
     this.#config = options.config;
@@ -122,7 +124,8 @@ export class Pipeline implements BatchConsumer {
     this.#database = options.database;
     this.#writes = options.writes;
     this.#tellSynced = options.tellSynced;
-    this.#queuedBytes = options.queuedBytes;
+    const { logQueuedBytesMax } = options.config;
+    this.#window = new WriteWindow({ writes: options.writes, logQueuedBytesMax, logQueuedBytes: options.queuedBytes });
     this.#flushProposals = options.flushProposals;
     this.#leaseEnd = options.leaseEnd;
     this.#moveSession = options.moveSession;
@@ -145,27 +148,42 @@ export class Pipeline implements BatchConsumer {
     return this.#requests.outstanding;
   }
 
-  /** Whether outstanding requests exceed `globalOutstandingLimit`, or the log's backlog exceeds its limit. */
+  /** Whether the unanswered requests are too many or too large, or further writes have to wait. */
   get isOverloaded(): boolean {
     const { globalOutstandingLimit, logQueuedBytesMax } = this.#config;
     if (this.#held.length + this.#inbox.length + this.#requests.outstanding > globalOutstandingLimit) return true;
-    return this.#queuedBytes() > logQueuedBytesMax;
+    return this.#requestBytes > logQueuedBytesMax || this.#window.isFull;
+  }
+
+  get #requestBytes(): number {
+    return this.#waitingBytes + this.#requests.bytes;
   }
 
   /** Whether a turn could admit a request. Throttled requests wait until others complete. */
   get wantsTurn(): boolean {
+    if (this.#window.mayRelease) return true;
     if (this.#held.length > 0 && this.#leaseEnd() > this.#admitsUntil) return true;
     return this.#inbox.length > 0 && !this.#throttle.isFull(this.#requests.outstanding);
   }
 
   /** Queues a request. The next turn admits it if the lease covers it. */
   add(request: PipelineRequest): void {
+    const bytes = request.body.remaining;
+    if (bytes > SMALL_BYTES_MAX && isFromClient(request) && this.#isOutOfMemory)
+      return request.origin.close(`a request of ${bytes} bytes: too many bytes wait for an answer (inboundBytesMax)`);
+    this.#waitingBytes += bytes;
     if (request.arrivedAt < this.#admitsUntil || !isFromClient(request)) {
       this.#inbox.push(request);
       return;
     }
     this.#held.push(request);
     this.#sessions.touch(request.sessionId, request.arrivedAt);
+  }
+
+  /** An overloaded server still takes one request of each connection. This is the limit for all of those. */
+  get #isOutOfMemory(): boolean {
+    const { logQueuedBytesMax, inboundBytesMax } = this.#config;
+    return this.#requestBytes > logQueuedBytesMax + 4 * inboundBytesMax;
   }
 
   onAsked(link: LinkId, requests: readonly ForwardedRequest[]): void {
@@ -177,10 +195,11 @@ export class Pipeline implements BatchConsumer {
       if (client?.identities !== identities || sessionId !== session) {
         session = sessionId;
         client = new ForwardedOrigin(link, identities, this.#config);
-        client.hadMoved = this.#sessions.hasMoved(sessionId, link);
+        client.stay = this.#sessions.stayOf(sessionId, link);
       }
       // createSession and closeSession count as requests of a server, so they have no origin.
       const isOwn = type === OpCode.createSession || type === OpCode.closeSession;
+      this.#waitingBytes += body.remaining;
       this.#inbox.push({ origin: isOwn ? undefined : client, sessionId, xid, type, body, arrivedAt });
     }
   }
@@ -199,6 +218,7 @@ export class Pipeline implements BatchConsumer {
 
   /** Admits the queued requests, as far as the throttle allows. */
   turn(): void {
+    this.#window.release();
     this.#releaseHeld();
     const inbox = this.#inbox;
     this.#inbox = [];
@@ -208,13 +228,14 @@ export class Pipeline implements BatchConsumer {
       if (this.#throttle.isFull(this.#requests.outstanding)) break;
       // Let the disk write the first half while the second is prepared. Otherwise disk and CPU would alternate.
       if (taken === inbox.length >> 1 && taken >= HALF_MIN) {
-        this.#flushWrites();
+        this.#window.flush();
         this.#flushProposals();
       }
       taken++;
+      this.#waitingBytes -= request.body.remaining;
       if (!this.#dropIfStale(request, now)) this.#admit(request, now);
     }
-    this.#flushWrites();
+    this.#window.flush();
     if (taken < inbox.length) {
       this.#metrics.counters.request_throttle_wait_count++;
       this.#inbox = [...inbox.slice(taken), ...this.#inbox];
@@ -223,6 +244,7 @@ export class Pipeline implements BatchConsumer {
 
   /** Deferred requests go first: later ones of the same connection may be in the inbox. */
   resume(requests: readonly PipelineRequest[]): void {
+    for (const { body } of requests) this.#waitingBytes += body.remaining;
     this.#inbox = [...requests, ...this.#inbox];
   }
 
@@ -240,7 +262,7 @@ export class Pipeline implements BatchConsumer {
 
   /** Stops submitting writes and syncs, even in the middle of a turn. */
   stop(): void {
-    this.#stopped = true;
+    this.#window.stop();
   }
 
   // --- before the proposal ---
@@ -270,7 +292,7 @@ export class Pipeline implements BatchConsumer {
   #admit(request: PipelineRequest, now: Millis): void {
     const { sessionId, type } = request;
     if (!isFromClient(request)) {
-      if (type === OpCode.sync) this.#sync(request);
+      if (type === OpCode.sync) this.#window.sync(request);
       else this.#submit(request);
       return;
     }
@@ -290,9 +312,9 @@ export class Pipeline implements BatchConsumer {
     else if (route !== 'usual') return this.#reject(request, route.refused);
     // Requests after closeSession take the write path, so that they are rejected in order.
     const isWrite = requestKindOf(type) === 'write' || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
-    const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync);
+    const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync, request.body.remaining);
     if (isWrite) this.#submit(request);
-    else if (type === OpCode.sync) this.#sync(request);
+    else if (type === OpCode.sync) this.#window.sync(request);
     else if (mayRun) this.#execute(request);
     else request.origin.expectReply(listBytesOf(request, this.#database.tree));
   }
@@ -316,7 +338,7 @@ export class Pipeline implements BatchConsumer {
 
   #answerInOrder(request: ClientRequest<ClientConnection>, answer: () => void): void {
     this.#decided.set(request, answer);
-    if (this.#requests.accept(request.sessionId, request, false)) this.#execute(request);
+    if (this.#requests.accept(request.sessionId, request, false, request.body.remaining)) this.#execute(request);
   }
 
   /** Makes a local session global. Its createSession skips the inbox, to precede the write that needs it. */
@@ -327,15 +349,7 @@ export class Pipeline implements BatchConsumer {
 
   #submit(request: PipelineRequest): void {
     if (isFromClient(request)) this.#audit?.onSubmitted(request, request.origin);
-    if (!this.#stopped) this.#writes.submit(request);
-  }
-
-  #sync(request: PipelineRequest): void {
-    if (!this.#stopped) this.#writes.sync(request);
-  }
-
-  #flushWrites(): void {
-    if (!this.#stopped) this.#writes.flush();
+    this.#window.submit(request);
   }
 
   onAppended(batch: Batch): void {
@@ -366,7 +380,9 @@ export class Pipeline implements BatchConsumer {
     if (type === OpCode.closeSession) {
       this.#closeSession(record.sessionId, request);
     } else if (request !== undefined && isFromClient(request)) {
-      this.#answers.answerWrite(request, record.body, report);
+      // Only a new connection brings the session back here. This one could never write again.
+      if (hasMoved(report)) request.origin.close(`session ${toHex(request.sessionId)} has moved to another server`);
+      else this.#answers.answerWrite(request, record.body, report);
       this.#complete(request);
     }
     if (type === OpCode.createSession) this.#sessions.onCreated(record.decode(), request);
@@ -414,6 +430,13 @@ export type PipelineWrites = Writes<PipelineRequest>;
 
 /** The first half of a turn gets its own log sync if it has at least this many requests. */
 const HALF_MIN = 16;
+
+/** A connection holds so much anyway, when it has read one chunk. */
+const SMALL_BYTES_MAX = 64 * 1024;
+
+/** Apache's leader reports it for a multi in one of the parts. */
+const hasMoved = ({ error, results }: ApplyReport): boolean =>
+  error === ErrorCode.SESSION_MOVED || results.some((part) => part.error === ErrorCode.SESSION_MOVED);
 
 const isFromClient = (request: PipelineRequest): request is ClientRequest<ClientConnection> =>
   request.origin !== undefined && !(request.origin instanceof ForwardedOrigin);

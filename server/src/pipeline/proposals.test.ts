@@ -270,6 +270,21 @@ describe('a write through a learner', () => {
     expect(b).toMatchObject({ path: '/b' });
   });
 
+  it('has moved if the client was away while it waited, because an earlier one may have been refused', () => {
+    const { stage, sessionId, proposals, take } = leading();
+    stage.sessions.setHome(sessionId, B);
+    const origin = Object.assign(from(B), { stay: stage.sessions.stayOf(sessionId, B) });
+    stage.sessions.setHome(sessionId, B);
+    proposals.submit(creating('/a', { sessionId, origin }));
+    stage.sessions.setHome(sessionId, C);
+    stage.sessions.setHome(sessionId, B);
+    proposals.submit(creating('/b', { sessionId, origin }));
+    expect(take().map((proposal) => read(proposal).body)).toMatchObject([
+      { path: '/a' },
+      { err: ErrorCode.SESSION_MOVED },
+    ]);
+  });
+
   it('has moved as well when the client has come to the leader itself, or has left it', () => {
     const { stage, sessionId, proposals, take } = leading();
     proposals.submit(creating('/a', { sessionId, origin: from(B) }));

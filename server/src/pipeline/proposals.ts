@@ -24,13 +24,13 @@ import { OutstandingChanges } from '../request/outstanding-changes.ts';
 import { prepare } from '../request/prepare.ts';
 import { prepareEphemeralsDelete } from '../request/prepare-delete.ts';
 import { prepareTree, type SavedZnode } from '../request/prepare-tree.ts';
-import type { Request } from '../request/request.ts';
+import type { Home, Request } from '../request/request.ts';
 import { excessEphemerals, SESSION_ENDS } from '../session/session-end.ts';
 import { isIssuedBy } from '../session/session-id.ts';
 import { Stamp } from '../tree/stamp.ts';
 import type { TxnRecord } from '../txn-record.ts';
 import { BatchWriter } from '../zab/batch.ts';
-import type { ClientSessions, Home } from './client-sessions.ts';
+import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { createsEphemeral } from './local-route.ts';
 import type { Writes } from './writes.ts';
@@ -50,6 +50,7 @@ export interface ProposalsOptions {
 
 /** The write path of a leader or standalone server. It proposes a turn's writes as one batch of transactions. */
 export class Proposals<R extends Request> implements Writes<R> {
+  pendingBytes = 0;
   readonly #options: ProposalsOptions;
   readonly #changes: OutstandingChanges;
   readonly #batch = new BatchWriter();
@@ -94,8 +95,7 @@ export class Proposals<R extends Request> implements Writes<R> {
     const isLocal = origin !== undefined && this.#isLocal(sessionId, home);
     // No transaction would ever delete that znode.
     if (isLocal && createsEphemeral(request)) return this.#refuse(request, ErrorCode.EPHEMERAL_ON_LOCAL_SESSION);
-    const hadMoved = origin instanceof ForwardedOrigin && origin.hadMoved;
-    if (hadMoved || (origin !== undefined && sessions.hasMoved(sessionId, home)))
+    if (origin !== undefined && sessions.hasMoved(sessionId, home, origin.stay))
       return this.#refuse(request, ErrorCode.SESSION_MOVED);
     if (type === OpCode.closeSession && !this.#beginClosing(sessionId)) return;
     // The ephemeral that caused an upgrade follows before this commits.
@@ -171,7 +171,9 @@ export class Proposals<R extends Request> implements Writes<R> {
 
   /** @param start where the body starts. @throws TxnTooLargeError before anything is proposed */
   #close(txn: JuteWriter, start: number, type: OpCode, request: R | undefined): void {
-    if (HEADER_BYTES + txn.length - start > this.#options.txnBytesMax) throw new TxnTooLargeError();
+    const bytes = HEADER_BYTES + txn.length - start;
+    if (bytes > this.#options.txnBytesMax) throw new TxnTooLargeError();
+    this.pendingBytes += bytes;
     txn.patchInt(start - 4, type);
     const batch = this.#batch;
     this.#counters.push(this.#first.counter + batch.count);
@@ -234,7 +236,8 @@ export class Proposals<R extends Request> implements Writes<R> {
     return request;
   }
 
-  onApplied({ stamp }: TxnRecord): R | undefined {
+  onApplied({ stamp, range }: TxnRecord): R | undefined {
+    this.pendingBytes -= range.length;
     const mark = this.#marks.shift();
     assert(
       mark !== undefined && this.#counters.shift() === stamp.counter,

@@ -34,6 +34,7 @@ import { proposalBytesMax } from '../zab/proposal.ts';
 import { Answers } from './answers.ts';
 import { ClientAuthentication } from './client-authentication.ts';
 import { ClientSessions, type ClientSessionsOptions } from './client-sessions.ts';
+import type { Cxids } from './cxids.ts';
 import { Forwarding } from './forwarding.ts';
 import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
@@ -64,6 +65,7 @@ export interface ServingOptions {
   readonly watches: WatchTable<ClientConnection>;
   readonly secretFile: SecretFile;
   readonly localSessions: LocalSessions;
+  readonly cxids: Cxids;
   readonly askForTurn: () => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -126,7 +128,7 @@ export class Serving {
           txnBytesMax: txnBytesMaxOf(role, config),
           reconfigure: reconfigureOf(options),
         })
-      : new Forwarding(agreement);
+      : new Forwarding(agreement, options.cxids);
     this.maintenance = new Maintenance({
       ...{ config, clock, random, metrics, database, snapshots },
       rollLog: () => agreement.log.roll(),

@@ -3,6 +3,8 @@ import type { TxnRecord } from '../txn-record.ts';
 
 /** The write path of a role: `Proposals` on a leader or standalone server, `Forwarding` on a learner. */
 export interface Writes<R extends Request> {
+  /** The size of the writes that were submitted and are not applied yet. */
+  readonly pendingBytes: number;
   /** Adds a write to the open batch. */
   submit(request: R): void;
   /** Passes the open batch to agreement. */

@@ -42,6 +42,7 @@ export class QuorumStream implements StreamHandler {
   readonly #stream: Stream;
   readonly #sender: Sender;
   readonly #packets: QuorumPacketReader;
+  readonly #queuedBytesMax: number;
   readonly #writer = new JuteWriter(64 * 1024);
   /** A snapshot is being received. */
   #snapshot: { readonly stream: SnapshotStream; readonly sink: SnapshotSink } | undefined;
@@ -62,8 +63,10 @@ export class QuorumStream implements StreamHandler {
     this.#owner = owner;
     this.#stream = stream;
     this.#sender = sender;
+    const bytesMax = proposalBytesMax(owner.frameBytesMax);
+    this.#queuedBytesMax = Math.max(QUEUED_BYTES_MAX, 4 * bytesMax);
     this.#packets = new QuorumPacketReader({
-      bytesMax: sender === 'leader' ? LEADER_BYTES_MAX : proposalBytesMax(owner.frameBytesMax),
+      bytesMax: sender === 'leader' ? Math.max(LEADER_BYTES_MAX, bytesMax) : bytesMax,
     });
   }
 
@@ -145,7 +148,7 @@ export class QuorumStream implements StreamHandler {
   flush(): void {
     if (this.#isClosed || this.#writer.length === 0) return;
     this.#stream.write(this.#writer.take());
-    if (this.#stream.queuedBytes <= QUEUED_BYTES_MAX) return;
+    if (this.#stream.queuedBytes <= this.#queuedBytesMax) return;
     this.#stream.destroy();
     this.#end(`it does not read: ${this.#stream.queuedBytes} bytes wait for it`);
   }
@@ -246,5 +249,8 @@ const EMPTY = Buffer.alloc(0);
 const LEADER_BYTES_MAX = 256 * 1024 * 1024;
 /** Limit for history bytes queued in this process. The kernel buffers at least as much again. */
 const HISTORY_BYTES_QUEUED_MAX = 128 * 1024;
-/** A peer with more unread bytes is disconnected, so that it can't exhaust the leader's memory. */
+/**
+ * A peer with more unread bytes is disconnected, so that it can't exhaust the leader's memory. `WriteWindow` keeps a
+ * quorum far below it. Four of the largest transactions always fit.
+ */
 const QUEUED_BYTES_MAX = 256 * 1024 * 1024;

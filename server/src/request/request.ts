@@ -2,7 +2,18 @@ import type { JuteReader, JuteWriter, OpCode, SessionId, Xid } from 'zookeeper-p
 import type { Principal } from '../tree/permissions.ts';
 
 /** The sender of a request: a connection with its identities, which include its address. */
-export type Origin = Principal;
+export interface Origin extends Principal {
+  /** The session's stay when the sender's requests arrived, if it had one. */
+  readonly stay?: Stay | undefined;
+}
+
+/** The server that a client is connected to: this one, or a learner identified by the number of its link. */
+export type Home = 'here' | number;
+
+/** The time that a session spends on one server. A session that comes back gets a new object. */
+export interface Stay {
+  readonly home: Home;
+}
 
 /** A request from a client or from the server itself. */
 export interface Request<O extends Origin = Origin> {

@@ -13,19 +13,22 @@ export class SessionRequests<R> {
 
   /** How many requests are waiting, in all sessions. */
   outstanding = 0;
+  /** Their size. */
+  bytes = 0;
 
   /**
    * Adds the next request of a session.
    * @param waits true for a write or a sync, which {@link complete} finishes later
    * @returns whether the request may run now; always true if `waits` is set
    */
-  accept(session: SessionId, request: R, waits: boolean): boolean {
+  accept(session: SessionId, request: R, waits: boolean, bytes = 0): boolean {
     const line = this.#lines.get(session);
     if (line === undefined && !waits) return true;
-    const link = new Link(request, waits);
+    const link = new Link(request, waits, bytes);
     if (line === undefined) this.#lines.set(session, new Line(link));
     else line.last = line.last.next = link;
     this.outstanding++;
+    this.bytes += bytes;
     return waits;
   }
 
@@ -37,10 +40,12 @@ export class SessionRequests<R> {
     const line = this.#lines.get(session);
     assert(line?.first.request === request, 'REQ-1: answers are in the order of the requests');
     let ready: R[] | undefined;
+    this.bytes -= line.first.bytes;
     let next = line.first.cut();
     for (; next?.waits === false; next = next.cut()) {
       ready ??= [];
       ready.push(next.request);
+      this.bytes -= next.bytes;
     }
     this.outstanding -= 1 + (ready?.length ?? 0);
     if (next === undefined) this.#lines.delete(session);
@@ -63,11 +68,13 @@ class Line<R> {
 class Link<R> {
   readonly request: R;
   readonly waits: boolean;
+  readonly bytes: number;
   next: Link<R> | undefined;
 
-  constructor(request: R, waits: boolean) {
+  constructor(request: R, waits: boolean, bytes: number) {
     this.request = request;
     this.waits = waits;
+    this.bytes = bytes;
   }
 
   /** Returns the next link and forgets it. A dead link in the old generation would keep all later ones alive. */

@@ -114,6 +114,37 @@ describe('the log', () => {
   });
 });
 
+describe('unanswered requests', () => {
+  it('are limited in bytes also if they are reads behind a write', () => {
+    const machine = new MemoryMachine({ logQueuedBytesMax: 4 * MIB });
+    const client = machine.join();
+    machine.holdDisk();
+    create(client, '/a');
+    for (let i = 0; i < 64; i++) get(client, `/${'x'.repeat(512 * 1024)}`);
+    machine.run();
+    expect(client.stream.unreadBytes).toBeGreaterThan(54 * 512 * 1024);
+    machine.releaseDisk();
+    machine.run();
+    expect(xids(client.replies)).toEqual(upTo(65));
+  });
+
+  it('close the connections that bring one large request each, beyond the last limit', () => {
+    const machine = new MemoryMachine({ logQueuedBytesMax: MIB, inboundBytesMax: MIB });
+    const [clients, modest] = [upTo(10).map(() => machine.join()), machine.join()];
+    machine.holdDisk();
+    for (const [i, client] of clients.entries()) {
+      create(client, `/n${i}`, 1_000_000);
+      machine.run();
+    }
+    create(modest, '/small');
+    machine.releaseDisk();
+    machine.run();
+    expect(clients.map(({ isClosed }) => isClosed)).toEqual(upTo(10).map((number) => number > 6));
+    expect(machine.lines.join()).toContain('too many bytes wait for an answer (inboundBytesMax)');
+    expect([...clients, modest].flatMap(({ replies }) => codes(replies))).toEqual(Array(7).fill(ErrorCode.OK));
+  });
+});
+
 describe('a client that does not read', () => {
   const machineWithBigZnode = (config = {}): { machine: MemoryMachine; neighbour: MemoryClient } => {
     const machine = new MemoryMachine(config);

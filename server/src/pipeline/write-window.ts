@@ -1,0 +1,74 @@
+import { Fifo } from '../fifo.ts';
+import type { Request } from '../request/request.ts';
+import type { Writes } from './writes.ts';
+
+/** A quarter of what may wait on a stream between servers, so that a quorum is never dropped for being slow. */
+const WINDOW_BYTES_MAX = 64 * 1024 * 1024;
+
+export interface WriteWindowOptions<R extends Request> {
+  readonly writes: Writes<R>;
+  readonly logQueuedBytesMax: number;
+  /** Bytes of log that are not durable yet. */
+  readonly logQueuedBytes: () => number;
+}
+
+/**
+ * Limits the bytes of writes that wait for a quorum, or for this server's disk. Further writes wait here, from
+ * whichever client or learner they come. Reads of other sessions and pings go on meanwhile.
+ *
+ * Invariant: writes and syncs leave in the order of their arrival. The last one that fits may exceed the limit.
+ */
+export class WriteWindow<R extends Request> {
+  readonly #writes: Writes<R>;
+  readonly #pendingBytesMax: number;
+  readonly #logQueuedBytesMax: number;
+  readonly #logQueuedBytes: () => number;
+  readonly #waiting = new Fifo<{ readonly request: R; readonly isSync: boolean }>();
+  #isStopped = false;
+
+  constructor({ writes, logQueuedBytesMax, logQueuedBytes }: WriteWindowOptions<R>) {
+    this.#writes = writes;
+    this.#pendingBytesMax = Math.min(logQueuedBytesMax, WINDOW_BYTES_MAX);
+    this.#logQueuedBytesMax = logQueuedBytesMax;
+    this.#logQueuedBytes = logQueuedBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#writes.pendingBytes > this.#pendingBytesMax || this.#logQueuedBytes() > this.#logQueuedBytesMax;
+  }
+
+  /** Whether {@link release} would pass something on. */
+  get mayRelease(): boolean {
+    return this.#waiting.length > 0 && !this.#isStopped && !this.isFull;
+  }
+
+  submit(request: R): void {
+    if (this.#isStopped) return;
+    if (this.#waiting.length > 0 || this.isFull) this.#waiting.push({ request, isSync: false });
+    else this.#writes.submit(request);
+  }
+
+  sync(request: R): void {
+    if (this.#isStopped) return;
+    if (this.#waiting.length > 0 || this.isFull) this.#waiting.push({ request, isSync: true });
+    else this.#writes.sync(request);
+  }
+
+  /** Passes on the waiting requests that fit now. */
+  release(): void {
+    while (this.mayRelease) {
+      const next = this.#waiting.shift();
+      if (next?.isSync) this.#writes.sync(next.request);
+      else if (next !== undefined) this.#writes.submit(next.request);
+    }
+  }
+
+  flush(): void {
+    if (!this.#isStopped) this.#writes.flush();
+  }
+
+  /** Passes nothing on any more, even in the middle of a turn. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+}
