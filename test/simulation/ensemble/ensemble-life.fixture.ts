@@ -17,9 +17,12 @@ import type { Observation } from '../../support/simulator/observation.ts';
 import { SeededRandom } from '../../support/simulator/random.ts';
 import { drawStory, type Story } from '../../support/simulator/stories.ts';
 import { SystemError } from '../../support/simulator/system-error.ts';
-import { operationsPerTurn, Records, WorkloadClient } from '../../support/simulator/workload.ts';
+import { operationsPerTurn, WorkloadClient } from '../../support/simulator/workload/client.ts';
+import { drawHabits, drawValueBytesMax } from '../../support/simulator/workload/habits.ts';
+import { Records } from '../../support/simulator/workload/records.ts';
 import { World } from '../../support/simulator/world.ts';
 import { MembershipChanges, SERVERS } from './ensemble-changes.fixture.ts';
+import { drawUnusualSettings } from './ensemble-settings.fixture.ts';
 
 /** How long a life is, and how much is asked for in it. */
 export interface LifeProfile {
@@ -80,6 +83,7 @@ const RESTED_AFTER_SLOWLY_MS = 2000;
 const ENDED_WITHIN_MS = 40_000;
 const CLOCK_RATE_PPM = 50_000;
 const BEFORE_FAULTS_MS = 1500;
+const SMALL_BYTES_MAX = 2000;
 const STORY_LINES = 2000;
 
 /** @returns how often each situation was met */
@@ -114,7 +118,11 @@ class EnsembleLife {
   constructor(seed: number, profile: LifeProfile) {
     this.#profile = profile;
     this.#random = new SeededRandom(seed, 'configuration');
-    this.#lossRate = this.#random.next() < 0.3 ? 0.02 : 0;
+    const unusual = new SeededRandom(seed, 'unusual');
+    const valueBytesMax = drawValueBytesMax(unusual);
+    const isLarge = valueBytesMax > SMALL_BYTES_MAX;
+    // With losses, the simulated network moves 64 KiB in 5 ms on average: too slow for large values and these timeouts.
+    this.#lossRate = this.#random.next() < 0.3 && !isLarge ? 0.02 : 0;
     // Bytes in single pieces cost the most time, and show nothing that depends on much else.
     const chop = this.#pick(['mixed', 'merge', 'whole'] as const);
     this.#disk = this.#random.next() < 0.25 ? SLOW_DISK : {};
@@ -122,7 +130,7 @@ class EnsembleLife {
       seed,
       trace: process.env.SIM_TRACE !== undefined,
       observe: (observation) => this.#observe(observation),
-      network: { lossRate: this.#lossRate, chop },
+      network: { lossRate: this.#lossRate, chop: valueBytesMax > 0 && chop === 'mixed' ? 'merge' : chop },
       disk: this.#disk,
     });
     const story = drawStory(this.#random, process.env.SIM_STORY);
@@ -154,6 +162,7 @@ class EnsembleLife {
         `logQueuedBytesMax=${this.#pick([100, 67_108_864, 67_108_864])}`,
         `snapshotSizeFactor=${this.#pick([-1, 0, 0, 0.33])}`,
         ...this.#pick([[], ['autopurge.purgeInterval=500ms', 'autopurge.snapRetainCount=3']]),
+        ...drawUnusualSettings(unusual),
       ],
       clocks: Array.from({ length: 7 }, () => ({
         originMs: this.#random.next() * 1e6,
@@ -186,6 +195,7 @@ class EnsembleLife {
         ...{ records: this.#records, seed, sessionTimeoutMs, window, thinkMs },
         servers: this.#ensemble.names,
         moveRate: story.moveRate ?? this.#pick([0.003, 0.003, 0.05]),
+        habits: drawHabits(unusual, valueBytesMax),
       });
     });
   }
@@ -301,6 +311,9 @@ class EnsembleLife {
     const clients = this.#clients;
     const areIdle = () => clients.every(({ isIdle }) => isIdle);
     for (const client of clients) client.rest();
+    await this.world
+      .runUntil(() => clients.every(({ couldWrite }) => couldWrite), { withinMs: ENDED_WITHIN_MS })
+      .catch((cause) => Promise.reject(new Error('LIVENESS: every client can write to a healthy ensemble', { cause })));
     await this.world.runUntil(areIdle, { withinMs: ENDED_WITHIN_MS });
     clients[0]?.setSome();
     await this.world.runUntil(areIdle, { withinMs: ENDED_WITHIN_MS });
@@ -325,7 +338,8 @@ class EnsembleLife {
 
   #marks(): ReadonlyMap<string, number> {
     const faults = this.#faults?.marks ?? new Map<string, number>();
-    for (const [mark, count] of [...this.#history.marks, ...faults]) this.#seen.mark(mark, count);
+    for (const [mark, count] of [...this.#history.marks, ...faults, ...this.#records.marks])
+      this.#seen.mark(mark, count);
     if (this.#records.expired.length > 0) this.#seen.mark('session expired', this.#records.expired.length);
     const struck = [...faults].filter(([mark]) => /^(fault|moment): /.test(mark));
     this.#seen.mark('simulated seconds', this.world.nowMs / 1000);

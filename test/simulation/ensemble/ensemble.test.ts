@@ -36,6 +36,7 @@ describe('an ensemble of whole servers', () => {
         ],
         ...['unknown, done', 'unknown, not done', 'watch told', 'watch told after a reconnect'],
         ...['creation told', 'creation told after a reconnect'],
+        ...['xids from 1', 'abandoned connect', 'doubled connect', 'pipeline left behind', 'value above 512 KiB'],
         ...ENSEMBLE_MARKS,
         ...FAULT_KINDS.map((kind) => `fault: ${kind}`),
         ...MOMENT_NAMES.map((moment) => `moment: ${moment}`),

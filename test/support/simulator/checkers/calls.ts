@@ -1,14 +1,16 @@
 /**
  * Checks the clients' replies and events against the complete history and its model. The zxid of each reply gives its
- * position in the history, so no search is needed:
+ * position in the history, so no search is needed. A write is known by the tag of its value, never by its xid:
  *
  * - B1 an acknowledged write is in the history, at that zxid; B2 it follows all writes that were acknowledged before it
  *   was sent;
- * - B3 its result matches the history; B4 no request is in it twice; B8 a multi is there as a whole, or not at all;
+ * - B3 its result matches the history, and a refusal has its reason; B4 no request is in it twice, and no transaction
+ *   answers two; B8 a multi is there as a whole, or not at all;
  * - B5 a read shows exactly the state at its zxid; B7 after a sync, it shows all writes that were acknowledged before
  *   the sync was sent;
- * - B6 the zxids of a session never fall, on any server, and its writes are in the order in which they were sent;
+ * - B6 the zxids of a client's session never fall, on any server, and its writes are in the order in which they were sent;
  * - B9 the name of a sequential znode has the number of creates below its parent before it;
+ * - C5 no reply says that the session has moved, because the server closes such a connection;
  * - C1 ephemerals live as long as their sessions (in the model); D1 D2 a watch fires once, before any reply that shows
  *   the change;
  * - D3 a watch that is set again on another connection reports at once what has changed meanwhile, and nothing else;
@@ -19,18 +21,18 @@ import {
   ErrorCode,
   EventType,
   OpCode,
-  type SessionId,
   type Txn,
+  type TxnBody,
   toHex,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import type { Attachment, Call, Item, Outcome, Records, Watch } from '../workload.ts';
-import { isWrite, watchLeftBy } from '../workload.ts';
+import type { Attachment, Call, Item, Outcome, Records, Request, Watch } from '../workload/records.ts';
+import { isWrite, watchLeftBy } from '../workload/records.ts';
 import type { HistoryChecker } from './history.ts';
 import type { HistoryModel } from './model.ts';
 
 /** Errors that create no transaction. */
-const WITHOUT_TXN: readonly number[] = [ErrorCode.SESSION_MOVED, ErrorCode.SESSION_EXPIRED, ErrorCode.THROTTLED_OP];
+const WITHOUT_TXN: readonly number[] = [ErrorCode.SESSION_EXPIRED, ErrorCode.THROTTLED_OP];
 
 type Reply = Extract<Outcome, { readonly kind: 'replied' }>;
 /** A watch that has not fired, and the zxid at which it must fire, if any. */
@@ -41,9 +43,11 @@ export class CallChecker {
   readonly marks = new Map<string, number>();
   readonly #history: HistoryChecker;
   readonly #model: HistoryModel;
-  readonly #lastZxid = new Map<SessionId, Zxid>();
-  readonly #syncFloor = new Map<SessionId, Zxid>();
+  readonly #lastZxid = new Map<string, Zxid>();
+  readonly #syncFloor = new Map<string, Zxid>();
+  /** The successful writes, by the tags of their values. */
   readonly #written = new Map<string, Txn>();
+  readonly #answered = new Set<Zxid>();
 
   constructor(history: HistoryChecker, model: HistoryModel) {
     this.#history = history;
@@ -56,6 +60,8 @@ export class CallChecker {
       if (call.outcome.kind === 'pending') throw new Error(`E2: ${describe(call)} has no end`);
       if (call.outcome.kind === 'unknown' && isWrite(call.request)) this.#checkUnknown(call);
     }
+    this.#checkOrder(calls);
+    this.#checkDeletes(calls);
     for (const attachment of attachments) {
       for (const item of attachment.items) {
         if (item.kind !== 'reply' || item.call.outcome.kind !== 'replied') continue;
@@ -66,33 +72,61 @@ export class CallChecker {
   }
 
   #indexWrites(): void {
-    const lastXid = new Map<SessionId, number>();
     for (const txn of this.#history.txns) {
-      const { sessionId, cxid, zxid, type } = txn.header;
-      if (cxid === 0 || type === OpCode.createSession || type === OpCode.closeSession) continue;
-      const key = `${sessionId} ${cxid}`;
-      const other = this.#written.get(key);
+      const tag = tagIn(txn.body);
+      if (tag === undefined) continue;
+      const other = this.#written.get(tag);
       if (other !== undefined)
-        throw new Error(`B4: ${toHex(other.header.zxid)} and ${toHex(zxid)} are the same request ${key}`);
-      this.#written.set(key, txn);
-      // A late request from the session's previous server is refused, but still gets an error transaction.
-      // After the session's end, a refused multi is a multi of errors.
-      const parts = txn.body.type === OpCode.multi ? txn.body.txns : [txn.body];
-      if (parts.some((part) => part.type === OpCode.error)) continue;
-      if (cxid < (lastXid.get(sessionId) ?? 0)) throw new Error(`B6: request ${key} comes behind a later one`);
-      lastXid.set(sessionId, cxid);
+        throw new Error(`B4: ${toHex(other.header.zxid)} and ${toHex(txn.header.zxid)} are the same request ${tag}`);
+      this.#written.set(tag, txn);
     }
   }
 
+  /** Where the call has taken effect, if it has a value and was not refused. */
+  #zxidOf({ request }: Call): Zxid | undefined {
+    return 'data' in request ? this.#written.get(tagOf(request.data))?.header.zxid : undefined;
+  }
+
+  #checkOrder(calls: readonly Call[]): void {
+    const last = new Map<string, Zxid>();
+    for (const call of calls) {
+      const { request, outcome } = call;
+      const isDeleted = request.kind === 'delete' && outcome.kind === 'replied' && outcome.err === 0;
+      const zxid = isDeleted ? outcome.zxid : this.#zxidOf(call);
+      if (zxid === undefined) continue;
+      if (zxid < (last.get(orderOf(call)) ?? 0n)) throw new Error(`B6: ${describe(call)} overtakes an earlier write`);
+      last.set(orderOf(call), zxid);
+    }
+  }
+
+  /** A delete has no value, so they are counted: each needs a call that was not refused. */
+  #checkDeletes(calls: readonly Call[]): void {
+    const left = new Map<string, number>();
+    const add = (key: string, count: number) => left.set(key, (left.get(key) ?? 0) + count);
+    for (const { request, session, outcome } of calls) {
+      const isRefused = outcome.kind === 'replied' && outcome.err !== 0;
+      if (request.kind === 'delete' && !isRefused) add(`${session} ${request.path}`, 1);
+    }
+    for (const { header, body } of this.#history.txns)
+      if (body.type === OpCode.delete && header.cxid !== 0) add(`${header.sessionId} ${body.path}`, -1);
+    for (const [key, count] of left) if (count < 0) throw new Error(`B4: ${key} is deleted more often than asked for`);
+  }
+
   #checkUnknown(call: Call): void {
-    const zxid = this.#written.get(`${call.session} ${call.xid}`)?.header.zxid;
+    if (!('data' in call.request)) return;
+    const zxid = this.#zxidOf(call);
     this.#mark(zxid === undefined ? 'unknown, not done' : 'unknown, done');
     if (zxid !== undefined && zxid <= call.floor)
       throw new Error(`B2: ${describe(call)} is at ${toHex(zxid)}, and ${toHex(call.floor)} was acknowledged before`);
   }
 
   #checkReply(call: Call, reply: Reply): void {
-    const { request, session } = call;
+    const { request } = call;
+    const session = orderOf(call);
+    if (reply.err === ErrorCode.SESSION_MOVED)
+      throw new Error(`C5: ${describe(call)} on a connection that can't write`);
+    const isRefused = reply.err !== 0 || reply.answer.isRefused === true;
+    if (isRefused && this.#zxidOf(call) !== undefined) throw new Error(`B3: ${describe(call)} has happened`);
     if (WITHOUT_TXN.includes(reply.err)) return this.#mark('refused without a zxid');
     const last = this.#lastZxid.get(session) ?? 0n;
     if (reply.zxid < last) throw new Error(`B6: ${describe(call)} after a reply at ${toHex(last)}`);
@@ -118,16 +152,21 @@ export class CallChecker {
 
   #checkWrite(call: Call, { zxid, err, answer }: Reply): void {
     const txn = this.#history.find(zxid);
-    if (txn === undefined || txn.header.sessionId !== call.session || txn.header.cxid !== call.xid)
+    if (txn === undefined || txn.header.sessionId !== call.session)
       throw new Error(`B1: ${describe(call)} is not in the history`);
+    if (this.#answered.has(zxid)) throw new Error(`B4: ${describe(call)} has the answer of another request`);
+    this.#answered.add(zxid);
     if (zxid <= call.floor) throw new Error(`B2: ${describe(call)}, ${toHex(call.floor)} was acknowledged before`);
     const { body } = txn;
     if (body.type === OpCode.error) {
       if (body.err !== err) throw new Error(`B3: ${describe(call)} is error ${body.err} in the history`);
+      if (err !== this.#refusalOf(call.request, zxid)) throw new Error(`B3: ${describe(call)} has no such reason`);
       return;
     }
+    const isRefused = isRefusal(body);
+    if (!isRefused && !isFor(call.request, body))
+      throw new Error(`B1: ${describe(call)} has the answer of another request`);
     if (body.type === OpCode.multi) {
-      const isRefused = body.txns.some(({ type }) => type === OpCode.error);
       if (isRefused !== (answer.isRefused ?? true)) throw new Error(`B8: ${describe(call)}`);
       return;
     }
@@ -141,6 +180,16 @@ export class CallChecker {
     }
     if (body.type === OpCode.setData && answer.stat?.version !== body.version)
       throw new Error(`B3: ${describe(call)} has made version ${body.version}`);
+  }
+
+  /** The error that the state at this zxid has for a single write. */
+  #refusalOf(request: Request, zxid: Zxid): number {
+    if (!('path' in request)) return ErrorCode.OK;
+    const state = this.#model.at(request.path, zxid);
+    if (request.kind === 'create') return state === undefined ? ErrorCode.OK : ErrorCode.NODE_EXISTS;
+    if (state === undefined) return ErrorCode.NO_NODE;
+    const isOutdated = request.kind === 'set' && request.version !== -1 && request.version !== state.version;
+    return isOutdated ? ErrorCode.BAD_VERSION : ErrorCode.OK;
   }
 
   #checkRead(call: Call, { zxid, err, answer }: Reply): void {
@@ -240,12 +289,36 @@ export class CallChecker {
   }
 }
 
+/** The calls that must keep their order share this. */
+const orderOf = ({ client, session }: Call): string => `${client} ${session}`;
+
+const TAG_BYTES_MAX = 32;
+const tagOf = (value: string): string => value.slice(0, TAG_BYTES_MAX).trimEnd();
+
+const isRefusal = (body: TxnBody): boolean =>
+  body.type === OpCode.multi ? body.txns.some(isRefusal) : body.type === OpCode.error;
+
+/** The tag of the value that a transaction has stored. The parts of a multi share one. */
+function tagIn(body: TxnBody): string | undefined {
+  const part = body.type === OpCode.multi && !isRefusal(body) ? body.txns[0] : body;
+  if (part === undefined || part.type === OpCode.reconfig || !('data' in part) || !part.data?.length) return undefined;
+  return tagOf(Buffer.from(part.data.subarray(0, TAG_BYTES_MAX)).toString());
+}
+
+function isFor(request: Request, body: TxnBody): boolean {
+  if (request.kind === 'delete') return body.type === OpCode.delete && body.path === request.path;
+  return 'data' in request && (tagIn(body) ?? '') === tagOf(request.data);
+}
+
 const isSequential = (request: Call['request']): request is Extract<Call['request'], { readonly kind: 'create' }> =>
   request.kind === 'create' &&
   (request.mode === CreateMode.EPHEMERAL_SEQUENTIAL || request.mode === CreateMode.PERSISTENT_SEQUENTIAL);
 
 const show = (value: unknown): string =>
-  JSON.stringify(value, (_, each: unknown) => (typeof each === 'bigint' ? toHex(each) : each));
+  JSON.stringify(value, (key, each: unknown) => {
+    if (key === 'data' && typeof each === 'string') return tagOf(each);
+    return typeof each === 'bigint' ? toHex(each) : each;
+  });
 
 const describe = ({ request, session, xid, outcome }: Call): string =>
   `${show(request)}, request ${xid} of session ${toHex(session)}, ${show(outcome)}`;

@@ -93,7 +93,7 @@ class Medium {
     const newest = this.#disk.durableFile(this.#newestLog);
     if (newest !== undefined && this.#lookThrough(this.#newestLog, newest).has(zxid)) return true;
     for (const { kind, name, file, first } of this.#files()) {
-      if (kind === 'snapshot' && first >= zxid && isWhole(file)) return true;
+      if (kind === 'snapshot' && first >= zxid && isWhole(name, file)) return true;
       if (kind === 'snapshot' || first > zxid || !this.#lookThrough(name, file).has(zxid)) continue;
       this.#newestLog = name;
       return true;
@@ -107,7 +107,7 @@ class Medium {
     let covered = 0n;
     for (const { kind, name, file, first } of this.#files()) {
       if (kind === 'log') for (const zxid of this.#lookThrough(name, file)) logged.add(zxid);
-      else if (first > covered && isWhole(file)) covered = first;
+      else if (first > covered && isWhole(name, file)) covered = first;
     }
     return txns.every(({ header: { zxid } }) => zxid <= covered || logged.has(zxid));
   }
@@ -119,7 +119,7 @@ class Medium {
     readonly first: bigint;
   }> {
     for (const name of this.#disk.durableNames()) {
-      const [, kind, hex] = /^(log|snapshot)\.([0-9a-f]+)$/.exec(name) ?? [];
+      const [, kind, hex] = /^(log|snapshot)\.([0-9a-f]+)(?:\.snappy)?$/.exec(name) ?? [];
       const file = this.#disk.durableFile(name);
       if (kind !== undefined && file !== undefined) yield { kind, name, file, first: BigInt(`0x${hex}`) };
     }
@@ -145,8 +145,9 @@ class Medium {
   }
 }
 
-/** Its last section was written to its end. */
-const isWhole = (file: DurableFile): boolean =>
+/** Its last section was written to its end. A compressed snapshot is taken on trust: other runs check the writer. */
+const isWhole = (name: string, file: DurableFile): boolean =>
+  name.endsWith('.snappy') ||
   Buffer.compare(file.read(file.size - SNAPSHOT_END.length, SNAPSHOT_END.length), SNAPSHOT_END) === 0;
 
 // storage.md: a header, then for each transaction checksum long, record buffer, "B"; a snapshot ends with the string

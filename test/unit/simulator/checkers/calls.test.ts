@@ -14,8 +14,8 @@ import {
 import { CallChecker } from '../../../support/simulator/checkers/calls.ts';
 import type { HistoryChecker } from '../../../support/simulator/checkers/history.ts';
 import { HistoryModel } from '../../../support/simulator/checkers/model.ts';
-import type { Answer, Call, Item, Request } from '../../../support/simulator/workload.ts';
-import { Records } from '../../../support/simulator/workload.ts';
+import type { Answer, Call, Item, Request } from '../../../support/simulator/workload/records.ts';
+import { Records } from '../../../support/simulator/workload/records.ts';
 
 const [SESSION, OTHER] = [toSessionId(1n), toSessionId(2n)];
 
@@ -40,9 +40,10 @@ const closed = (...paths: string[]): TxnBody => ({ type: OpCode.closeSession, pa
 const GET = (path: string, watch = false): Request => ({ kind: 'get', path, watch });
 const EXISTS = (path: string, watch = false): Request => ({ kind: 'exists', path, watch });
 const SYNC: Request = { kind: 'sync' };
-const CREATE = (path: string, mode: CreateMode = CreateMode.PERSISTENT): Request => ({
-  ...{ kind: 'create', path, data: '', mode },
+const CREATE = (path: string, mode: CreateMode = CreateMode.PERSISTENT, data = ''): Request => ({
+  ...{ kind: 'create', path, data, mode },
 });
+const SET = (path: string, data: string, version = -1): Request => ({ kind: 'set', path, data, version });
 const stat = (fields: Partial<Stat>): Stat => ({
   ...{ czxid: toZxid(0n), mzxid: toZxid(0n), ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 },
   ...{ ephemeralOwner: toSessionId(0n), dataLength: 0, numChildren: 0, pzxid: toZxid(0n) },
@@ -65,9 +66,13 @@ interface Replied {
 const replied = (request: Request, { zxid, xid = 0, err = 0, answer = {}, floor = 0n }: Replied): Item => ({
   kind: 'reply',
   call: {
-    ...{ request, session: SESSION, xid: toXid(xid), floor: toZxid(floor) },
+    ...{ request, client: 'c1', session: SESSION, xid: toXid(xid), floor: toZxid(floor) },
     outcome: { kind: 'replied', zxid: toZxid(zxid), err, answer },
   },
+});
+const unknown = (request: Request, { floor = 0n, client = 'c1' } = {}): Item => ({
+  kind: 'reply',
+  call: { request, client, session: SESSION, xid: toXid(1), floor: toZxid(floor), outcome: { kind: 'unknown' } },
 });
 const event = (path: string, type: number = EventType.NodeDataChanged): Item => ({ kind: 'event', path, type });
 const rewatched = (zxid: bigint): Item => ({ kind: 'rewatched', zxid: toZxid(zxid) });
@@ -116,18 +121,33 @@ describe('calls', () => {
       replied(CREATE('/a'), { xid: 1, zxid: 2n, answer: { path: '/a' }, ...changes }),
     ];
     expect(checking(txns, create({ zxid: 3n }))).toThrow('B1');
-    expect(checking(txns, create({ xid: 2 }))).toThrow('B1');
     expect(checking(txns, create({ floor: 2n }))).toThrow('B2');
     expect(checking(txns, create({ answer: { path: '/b' } }))).toThrow('B3');
     expect(checking(txns, create({ err: ErrorCode.NODE_EXISTS }))).toThrow('B3');
-    expect(checking(txnsOf(opened, [1, created('/a', 1)], [1, set('/a', 1)]), [])).toThrow('B4');
+    expect(checking(txnsOf(opened, created('/a', 1, { data: 'x' }), set('/a', 1, 'x')), [])).toThrow('B4');
+    expect(checking(txns, [...create({}), ...create({})])).toThrow('B4');
+    expect(checking(txnsOf(opened, created('/a', 1), [1, deleted('/a')]), [])).toThrow('B4');
+  });
+
+  it('B1 B3: a write gets its own answer, also if another has the same xid', () => {
+    const refusal: TxnBody = { type: OpCode.error, err: ErrorCode.BAD_VERSION };
+    const txns = txnsOf(opened, created('/a', 1), [1, set('/a', 1, 'first')], [1, refusal]);
+    const refused = { xid: 1, zxid: 4n, err: ErrorCode.BAD_VERSION };
+    const ok = { xid: 1, zxid: 3n, answer: { stat: stat({ version: 1 }) } };
+    expect(checking(txns, [replied(SET('/a', 'second', 0), refused)])).not.toThrow();
+    expect(checking(txns, [replied(SET('/a', 'second', 0), ok)])).toThrow('B1');
+    expect(checking(txns, [replied({ kind: 'delete', path: '/a' }, ok)])).toThrow('B1');
+    expect(checking(txns, [replied(SET('/a', 'second', 1), refused)])).toThrow('no such reason');
+    expect(checking(txns, [replied(SET('/a', 'first', 0), refused)])).toThrow('has happened');
+  });
+
+  it('C5: no reply says that the session has moved', () => {
+    expect(checking(LIFE, [replied(SET('/a', 'x'), { zxid: 5n, err: ErrorCode.SESSION_MOVED })])).toThrow('C5');
   });
 
   it('B2: what nobody was answered is behind what was acknowledged before, too', () => {
-    const unknown: Call = {
-      ...{ request: CREATE('/a'), session: SESSION, xid: toXid(1), floor: toZxid(2n), outcome: { kind: 'unknown' } },
-    };
-    expect(checking(txnsOf(opened, [1, created('/a', 1)]), [{ kind: 'reply', call: unknown }])).toThrow('B2');
+    const txns = txnsOf(opened, created('/a', 1), set('/a', 1, 'x'));
+    expect(checking(txns, [unknown(SET('/a', 'x'), { floor: 3n })])).toThrow('B2');
   });
 
   it('B5 B6 B7: a read shows the state at its zxid, which never falls, and is not older than a sync', () => {
@@ -139,14 +159,17 @@ describe('calls', () => {
     const back = [3n, 2n].map((zxid) => replied(GET('/b'), { zxid, err: ErrorCode.NO_NODE }));
     expect(checking(LIFE, back)).toThrow('B6');
     expect(checking(LIFE, [replied(SYNC, { zxid: 3n, floor: 4n })])).toThrow('B7');
-    expect(checking(txnsOf(opened, [2, created('/a', 1)], [1, set('/a', 1)]), [])).toThrow('B6');
   });
 
-  it('B6: only a refused multi may come late', () => {
-    const late = (part: TxnBody) =>
-      checking(txnsOf(opened, [2, created('/a', 1)], [1, { type: OpCode.multi, txns: [part] }]), []);
-    expect(late({ type: OpCode.error, err: ErrorCode.SESSION_EXPIRED })).not.toThrow();
-    expect(late(set('/a', 1))).toThrow('B6');
+  it("B6: a client's write may come late only if it is refused", () => {
+    const late = (parts: TxnBody[], client = 'c1') =>
+      checking(txnsOf(opened, created('/a', 1), set('/a', 1, 'new'), { type: OpCode.multi, txns: parts }), [
+        unknown({ kind: 'multi', paths: ['/a', '/a'], data: 'old' }, { client }),
+        unknown(SET('/a', 'new')),
+      ]);
+    expect(late([set('/a', 2, 'old'), { type: OpCode.error, err: ErrorCode.SESSION_EXPIRED }])).not.toThrow();
+    expect(late([set('/a', 2, 'old')])).toThrow('B6');
+    expect(late([set('/a', 2, 'old')], 'c1.1')).not.toThrow();
   });
 
   it('B8: a multi is there as a whole', () => {
@@ -190,6 +213,7 @@ describe('calls', () => {
   it('E2: all have an end', () => {
     const pending: Call = {
       request: SYNC,
+      client: 'c1',
       session: OTHER,
       xid: toXid(1),
       floor: toZxid(0n),

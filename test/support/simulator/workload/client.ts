@@ -1,7 +1,7 @@
 /**
  * Clients of an ensemble that speak the real protocol and record their requests, replies and events for the checkers. A
  * client has one session at a time, moves it between servers, abandons it now and then, and has several requests under
- * way.
+ * way. Its {@link Habits} add what other libraries do.
  */
 import {
   CreateMode,
@@ -12,101 +12,30 @@ import {
   JuteReader,
   JuteWriter,
   NO_SESSION,
-  OPEN_ACL,
-  OpCode,
-  type Operation,
   operations,
   replyHeader,
   type SessionId,
   SpecialXid,
-  type Stat,
   toXid,
   watcherEvent,
-  type Xid,
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import type { Process } from './process.ts';
-import { SeededRandom } from './random.ts';
-
-export type Request =
-  | { readonly kind: 'create'; readonly path: string; readonly data: string; readonly mode: CreateMode }
-  | { readonly kind: 'delete'; readonly path: string }
-  | { readonly kind: 'set'; readonly path: string; readonly data: string; readonly version: number }
-  /** Sets two znodes, or none. */
-  | { readonly kind: 'multi'; readonly paths: readonly [string, string]; readonly data: string }
-  | { readonly kind: 'get' | 'exists'; readonly path: string; readonly watch: boolean }
-  | { readonly kind: 'children'; readonly path: string }
-  | { readonly kind: 'sync' }
-  | { readonly kind: 'close' };
-
-/** The fields of a reply that the checkers use. */
-export interface Answer {
-  readonly path?: string;
-  readonly data?: string;
-  readonly stat?: Stat;
-  readonly children?: readonly string[];
-  readonly isRefused?: boolean;
-}
-
-export type Outcome =
-  | { readonly kind: 'pending' }
-  | { readonly kind: 'replied'; readonly zxid: Zxid; readonly err: number; readonly answer: Answer }
-  /** The connection ended, so the request may or may not have been applied. */
-  | { readonly kind: 'unknown' };
-
-export interface Call {
-  readonly request: Request;
-  readonly session: SessionId;
-  readonly xid: Xid;
-  /** The highest zxid of a write that was acknowledged to any client before this call. */
-  readonly floor: Zxid;
-  outcome: Outcome;
-}
-
-/** A one-shot watch of a znode's data and existence, and whether the znode existed when the watch was set. */
-export interface Watch {
-  readonly path: string;
-  readonly wasThere: boolean;
-}
-
-/** The replies and events of one connection, in order. */
-export interface Attachment {
-  readonly session: SessionId;
-  /** The watches restored from the previous connection, and the last zxid that the client had seen. */
-  readonly carried: { readonly watches: readonly Watch[]; readonly since: Zxid };
-  readonly items: Item[];
-}
-
-export type Item =
-  | { readonly kind: 'reply'; readonly call: Call }
-  | { readonly kind: 'event'; readonly path: string; readonly type: number }
-  /** The carried watches are set. */
-  | { readonly kind: 'rewatched'; readonly zxid: Zxid }
-  /** All clients have been idle for a long time, and the history ends at this zxid. */
-  | { readonly kind: 'rested'; readonly zxid: Zxid };
-
-/** What all clients have seen. */
-export class Records {
-  readonly calls: Call[] = [];
-  readonly attachments: Attachment[] = [];
-  /** Sessions that a server said are gone. */
-  readonly expired: SessionId[] = [];
-  maxAcked: Zxid = ZERO_ZXID;
-}
+import type { Process } from '../process.ts';
+import { SeededRandom } from '../random.ts';
+import type { Habits } from './habits.ts';
+import { type Attachment, type Call, isWrite, type Records, type Request, type Watch, watchLeftBy } from './records.ts';
+import { frameOf, frameOfRequest, readAnswer } from './wire.ts';
 
 const PATHS = 10;
-const WRITES: readonly Request['kind'][] = ['create', 'delete', 'set', 'multi'];
-
-export const isWrite = ({ kind }: Request): boolean => WRITES.includes(kind);
-
-/** Returns the watch that a read has set. `exists` also sets one on a missing znode. */
-export function watchLeftBy(request: Request, err: number): Watch | undefined {
-  if ((request.kind !== 'get' && request.kind !== 'exists') || !request.watch) return undefined;
-  const { path } = request;
-  if (err === ErrorCode.OK) return { path, wasThere: true };
-  return err === ErrorCode.NO_NODE && request.kind === 'exists' ? { path, wasThere: false } : undefined;
-}
+/** The share of requests that are writes. */
+const WRITES_BELOW = 0.55;
+/** A write that changes nothing, and so fires no watch. */
+const PROBE: Request = { kind: 'delete', path: '/missing' };
+/** A burst has up to this many writes. */
+const BURST_MAX = 60;
+/** A client sends only small values once it has sent this many bytes, so that a run stays short. */
+const VALUES_BYTES_MAX = 6 * 1024 * 1024;
 
 /** The probability of another request in the same turn. */
 const GO_ON_RATE = 0.8;
@@ -126,6 +55,24 @@ export interface WorkloadClientOptions {
   readonly moveRate: number;
   /** The longest pause between two requests. */
   readonly thinkMs: number;
+  readonly habits: Habits;
+}
+
+interface Session {
+  readonly id: SessionId;
+  readonly password: Uint8Array;
+}
+
+/**
+ * A second connection of a session, as a client leaves it behind or as a forked process opens it. It is never renewed.
+ */
+interface Twin {
+  readonly name: string;
+  readonly session: Session;
+  readonly lastZxid: Zxid;
+  readonly xid: number;
+  /** It gives up as soon as it has sent its connect request. Otherwise it writes for a moment. */
+  readonly givesUp: boolean;
 }
 
 type Status =
@@ -137,12 +84,15 @@ type Status =
 export class WorkloadClient {
   readonly #process: Process;
   readonly #options: WorkloadClientOptions;
+  readonly #name: string;
+  readonly #twin: Twin | undefined;
   readonly #random: SeededRandom;
+  readonly #habitsRandom: SeededRandom;
   #status: Status = { kind: 'away' };
   #connection: { write(bytes: Uint8Array): void; close(): void } | undefined;
   /** Counts connections, so that nothing of an earlier one reaches a later one. */
   #connections = 0;
-  #session: { readonly id: SessionId; readonly password: Uint8Array } | undefined;
+  #session: Session | undefined;
   #lastZxid: Zxid = ZERO_ZXID;
   #xid = 0;
   #heardAt = 0;
@@ -153,13 +103,26 @@ export class WorkloadClient {
   #isResting = false;
   /** When `rest` was called. */
   #restsSince = 0;
+  /** A write got its answer since then. */
+  #couldWrite = false;
   #isStopping = false;
   #values = 0;
+  #valuesBytes = 0;
+  #twins = 0;
 
-  constructor(process: Process, options: WorkloadClientOptions) {
+  constructor(process: Process, options: WorkloadClientOptions, twin?: Twin) {
     this.#process = process;
     this.#options = options;
-    this.#random = new SeededRandom(options.seed, `${process.name}/workload`);
+    this.#twin = twin;
+    this.#name = twin?.name ?? process.name;
+    this.#random = new SeededRandom(options.seed, `${this.#name}/workload`);
+    this.#habitsRandom = new SeededRandom(options.seed, `${this.#name}/habits`);
+    if (twin !== undefined) {
+      [this.#session, this.#lastZxid, this.#xid] = [twin.session, twin.lastZxid, twin.xid];
+      this.#connect();
+      process.clock.after(20 + this.#below(300), () => this.#leave());
+      return;
+    }
     process.clock.after(this.#below(50), () => this.#connect());
     this.#beat();
     this.#work();
@@ -170,7 +133,7 @@ export class WorkloadClient {
     this.#isStopping = true;
   }
 
-  /** Finishes open requests and sends no new ones, but keeps the session. */
+  /** Finishes open requests, proves that it can write, and then sends no more. It keeps the session. */
   rest(): void {
     this.#isResting = true;
     this.#restsSince = this.#process.clock.now();
@@ -178,10 +141,12 @@ export class WorkloadClient {
 
   /** Writes to half of the watched paths. The other half's watches stay, so that they can still be checked. */
   setSome(): void {
-    for (let i = 0; i < PATHS; i += 2) {
-      const data = `${this.#process.name}-${++this.#values}`;
-      this.#call({ kind: 'set', path: `/n${i}`, data, version: -1 });
-    }
+    for (let i = 0; i < PATHS; i += 2) this.#call({ kind: 'set', path: `/n${i}`, data: this.#value(0), version: -1 });
+  }
+
+  /** Whether a write was executed since `rest`. */
+  get couldWrite(): boolean {
+    return this.#couldWrite;
   }
 
   /** Whether the client is connected, has no open request, and has received bytes since `rest`. */
@@ -215,7 +180,7 @@ export class WorkloadClient {
       if (number === this.#connections) run();
     };
     const host = this.#pick(this.#options.servers);
-    this.#status = { kind: 'connecting', frames: new FrameReader({ frameBytesMax: 1024 * 1024 }) };
+    this.#status = { kind: 'connecting', frames: new FrameReader({ frameBytesMax: 2 * 1024 * 1024 }) };
     this.#heardAt = this.#process.clock.now();
     this.#connection = this.#process.network.connect(
       { host, port: 2181 },
@@ -243,6 +208,7 @@ export class WorkloadClient {
     });
     writer.endFrame(frame);
     this.#connection?.write(writer.take());
+    if (this.#twin?.givesUp) this.#leave();
   }
 
   #onClosed(): void {
@@ -253,7 +219,7 @@ export class WorkloadClient {
       call.outcome = { kind: 'unknown' };
       if (call.request.kind === 'close') this.#forgetSession();
     }
-    if (this.#isStopping && this.#session === undefined) {
+    if (this.#twin !== undefined || (this.#isStopping && this.#session === undefined)) {
       this.#status = { kind: 'ended' };
       return;
     }
@@ -301,11 +267,17 @@ export class WorkloadClient {
     const attachment: Attachment = { session: id, carried, items: [] };
     this.#options.records.attachments.push(attachment);
     this.#status = { kind: 'attached', frames, attachment };
-    if (watches.length === 0) return;
+    if (this.#options.habits.restartsXids) this.#xid = 0;
+    if (watches.length > 0) this.#watchAgain(carried);
+    if (this.#twin !== undefined) this.#writeSome(1 + this.#below(4));
+    else if (!this.#isResting && !this.#isStopping) this.#followHabits({ isNew: true });
+  }
+
+  #watchAgain({ watches, since }: Attachment['carried']): void {
     const pathsOf = (those: boolean) => watches.filter(({ wasThere }) => wasThere === those).map(({ path }) => path);
     const [dataWatches, existWatches] = [pathsOf(true), pathsOf(false)];
-    const wanted = { relativeZxid: carried.since, dataWatches, existWatches, childWatches: [] };
-    this.#write(operations.setWatches, wanted, SpecialXid.setWatches);
+    const wanted = { relativeZxid: since, dataWatches, existWatches, childWatches: [] };
+    this.#connection?.write(frameOf(operations.setWatches, wanted, SpecialXid.setWatches));
   }
 
   #forgetSession(): void {
@@ -335,6 +307,7 @@ export class WorkloadClient {
     if (zxid > this.#lastZxid) this.#lastZxid = zxid;
     if (err === 0 && isWrite(call.request) && zxid > this.#options.records.maxAcked)
       this.#options.records.maxAcked = zxid;
+    if (call.request === PROBE && err === ErrorCode.NO_NODE) this.#couldWrite = true;
     const watch = watchLeftBy(call.request, err);
     if (watch !== undefined && !this.#watched.has(watch.path)) this.#watched.set(watch.path, watch);
     if (call.request.kind === 'close') {
@@ -350,7 +323,7 @@ export class WorkloadClient {
     this.#process.clock.after(sessionTimeoutMs / 3, () => this.#beat());
     if (this.#status.kind === 'away') return;
     if (this.#process.clock.now() - this.#heardAt > (sessionTimeoutMs * 2) / 3) return this.#leave();
-    if (this.#status.kind === 'attached') this.#write(operations.ping, undefined, SpecialXid.ping);
+    if (this.#status.kind === 'attached') this.#connection?.write(frameOf(operations.ping, undefined, SpecialXid.ping));
   }
 
   // --- requests -----------------------------------------------------------------------------------------------------
@@ -363,23 +336,70 @@ export class WorkloadClient {
       if (this.#sent.length === 0) this.#call({ kind: 'close' });
       return;
     }
-    if (this.#isResting) return;
+    if (this.#isResting) {
+      if (!this.#couldWrite && this.#sent.length === 0) this.#call(PROBE);
+      return;
+    }
     if (this.#random.next() < this.#options.moveRate) return this.#move();
+    this.#followHabits({ isNew: false });
     while (this.#sent.length < this.#options.window && this.#random.next() < GO_ON_RATE) this.#call(this.#choose());
   }
 
-  #choose(): Request {
+  #followHabits({ isNew }: { readonly isNew: boolean }): void {
+    const { burstRate, twinRate, restartsXids } = this.#options.habits;
+    const random = this.#habitsRandom;
+    const session = this.#session;
+    if (session !== undefined && random.next() < twinRate) {
+      const twin = { name: `${this.#name}.${++this.#twins}`, session, lastZxid: this.#lastZxid, xid: this.#xid };
+      const givesUp = random.next() < 0.5;
+      new WorkloadClient(this.#process, this.#options, { ...twin, givesUp });
+      this.#options.records.mark(givesUp ? 'abandoned connect' : 'doubled connect');
+      if (!givesUp) this.#soon(8, () => this.#writeSome(2));
+    }
+    if (random.next() < burstRate) {
+      this.#writeSome(1 + Math.floor(random.next() * BURST_MAX));
+      this.#options.records.mark('pipeline left behind');
+      this.#soon(3, () => this.#move());
+    } else if (isNew && restartsXids) {
+      // It repeats the xids that the last connection may have left behind.
+      this.#writeSome(1);
+      this.#options.records.mark('xids from 1');
+    }
+  }
+
+  /** Calls `run` within so many ms, unless the connection has ended or the session is closing. */
+  #soon(withinMs: number, run: () => void): void {
+    const number = this.#connections;
+    this.#process.clock.after(this.#habitsRandom.next() * withinMs, () => {
+      if (number === this.#connections && !this.#sent.some(({ request }) => request.kind === 'close')) run();
+    });
+  }
+
+  #writeSome(count: number): void {
+    for (let i = 0; i < count; i++) this.#call(this.#choose(this.#random.next() * WRITES_BELOW));
+  }
+
+  /** A value starts with a tag that no other has. The checkers find a write in the history by that tag. */
+  #value(bytesMax: number): string {
+    const tag = `${this.#name}-${++this.#values}`;
+    if (bytesMax === 0 || this.#twin !== undefined || this.#valuesBytes > VALUES_BYTES_MAX) return tag;
+    const bytes = Math.floor(Math.min(bytesMax, (2 * bytesMax) ** this.#habitsRandom.next()));
+    this.#valuesBytes += bytes;
+    if (bytes > 512 * 1024) this.#options.records.mark('value above 512 KiB');
+    return tag.padEnd(bytes);
+  }
+
+  #choose(drawn = this.#random.next()): Request {
     const path = `/n${this.#below(PATHS)}`;
-    const data = `${this.#process.name}-${++this.#values}`;
-    const drawn = this.#random.next();
+    const value = (copies = 1) => this.#value(this.#options.habits.valueBytesMax / copies);
     if (drawn < 0.2) {
       const mode = this.#pick([CreateMode.PERSISTENT, CreateMode.PERSISTENT, CreateMode.EPHEMERAL]);
-      return { kind: 'create', path, data, mode };
+      return { kind: 'create', path, data: value(), mode };
     }
-    if (drawn < 0.24) return { kind: 'create', path: '/q-', data, mode: CreateMode.EPHEMERAL_SEQUENTIAL };
+    if (drawn < 0.24) return { kind: 'create', path: '/q-', data: value(), mode: CreateMode.EPHEMERAL_SEQUENTIAL };
     if (drawn < 0.34) return { kind: 'delete', path };
-    if (drawn < 0.5) return { kind: 'set', path, data, version: this.#pick([-1, -1, 0, 1]) };
-    if (drawn < 0.55) return { kind: 'multi', paths: [path, `/n${this.#below(PATHS)}`], data };
+    if (drawn < 0.5) return { kind: 'set', path, data: value(), version: this.#pick([-1, -1, 0, 1]) };
+    if (drawn < WRITES_BELOW) return { kind: 'multi', paths: [path, `/n${this.#below(PATHS)}`], data: value(2) };
     if (drawn < 0.8) return { kind: drawn < 0.7 ? 'get' : 'exists', path, watch: this.#random.next() < 0.4 };
     if (drawn < 0.92) return { kind: 'children', path: '/' };
     if (drawn < 0.985) return { kind: 'sync' };
@@ -391,73 +411,12 @@ export class WorkloadClient {
     const { records } = this.#options;
     const xid = toXid(++this.#xid);
     const call: Call = {
-      ...{ request, session: this.#session.id, xid },
+      ...{ request, client: this.#name, session: this.#session.id, xid },
       floor: records.maxAcked,
       outcome: { kind: 'pending' },
     };
     records.calls.push(call);
     this.#sent.push(call);
-    this.#send(request, xid);
-  }
-
-  #send(request: Request, xid: Xid): void {
-    switch (request.kind) {
-      case 'create': {
-        const { path, data, mode } = request;
-        return this.#write(operations.create, { path, data: Buffer.from(data), acl: OPEN_ACL, flags: mode }, xid);
-      }
-      case 'delete':
-        return this.#write(operations.delete, { path: request.path, version: -1 }, xid);
-      case 'set': {
-        const { path, data, version } = request;
-        return this.#write(operations.setData, { path, data: Buffer.from(data), version }, xid);
-      }
-      case 'multi': {
-        const data = Buffer.from(request.data);
-        const set = (path: string) => ({ type: OpCode.setData, request: { path, data, version: -1 } }) as const;
-        return this.#write(operations.multi, request.paths.map(set), xid);
-      }
-      case 'get':
-        return this.#write(operations.getData, { path: request.path, watch: request.watch }, xid);
-      case 'exists':
-        return this.#write(operations.exists, { path: request.path, watch: request.watch }, xid);
-      case 'children':
-        return this.#write(operations.getChildren, { path: request.path, watch: false }, xid);
-      case 'sync':
-        return this.#write(operations.sync, { path: '/' }, xid);
-      case 'close':
-        return this.#write(operations.closeSession, undefined, xid);
-    }
-  }
-
-  #write<Body, Reply>({ opCode, request }: Operation<Body, Reply>, value: Body, xid: Xid): void {
-    const writer = new JuteWriter();
-    const frame = writer.startFrame();
-    writer.writeInt(xid);
-    writer.writeInt(opCode);
-    request.write(writer, value);
-    writer.endFrame(frame);
-    this.#connection?.write(writer.take());
-  }
-}
-
-function readAnswer(request: Request, reader: JuteReader): Answer {
-  switch (request.kind) {
-    case 'create':
-      return { path: operations.create.response.read(reader).path };
-    case 'set':
-      return { stat: operations.setData.response.read(reader).stat };
-    case 'get': {
-      const { data, stat } = operations.getData.response.read(reader);
-      return { data: Buffer.from(data ?? []).toString(), stat };
-    }
-    case 'exists':
-      return { stat: operations.exists.response.read(reader).stat };
-    case 'children':
-      return { children: [...operations.getChildren.response.read(reader).children].sort() };
-    case 'multi':
-      return { isRefused: operations.multi.response.read(reader).some(({ type }) => type === OpCode.error) };
-    default:
-      return {};
+    this.#connection?.write(frameOfRequest(request, xid));
   }
 }
