@@ -44,7 +44,7 @@ export function digestMd5Client({ username, password }: Account, environment: Sa
   return { initiate: () => toExchange(exchange()) };
 }
 
-/** @param users the password of each user */
+/** @param users the password of each user. An empty one admits nobody: it is usually a template without its value */
 export function digestMd5Server(
   users: Readonly<Record<string, string>>,
   environment: SaslEnvironment,
@@ -70,6 +70,7 @@ export function digestMd5Server(
     const isRight = areEqual(proofs.client, required(response, 'response'));
     const user = `user ${JSON.stringify(username.slice(0, 100))}`;
     if (password === undefined) throw new Error(`unknown ${user}`);
+    if (password === '') throw new Error(`${user} has an empty password, which admits nobody`);
     if (!isRight) throw new Error(`wrong password of ${user}`);
     if (environment.port === 'quorum' && (authzid ?? username) !== username)
       throw new Error(`${user} asks to act as another user`);

@@ -33,6 +33,15 @@ describe('DIGEST-MD5', () => {
     { username: 'zk', password: 'quorumsecret', port: 'quorum' as const, tokens: quorum },
   ];
 
+  test.each(['client', 'quorum'] as const)('an empty password admits nobody on the %s port', async (port) => {
+    const environment = replaying('nonce="AAAA"', port);
+    const client = digestMd5Client({ username: 'bob', password: '' }, environment).initiate({ host: 'zk' });
+    const server = digestMd5Server({ bob: '' }, environment).accept();
+    client.step(EMPTY);
+    const response = await answer(client, await answer(server, ''));
+    await expect(answer(server, response)).rejects.toThrow('user "bob" has an empty password');
+  });
+
   test.each(ofJava)(
     "the client sends Java's bytes on the $port port",
     async ({ tokens: [challenge = '', response = '', proof = ''], ...account }) => {

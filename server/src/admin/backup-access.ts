@@ -1,6 +1,6 @@
 import { type Id, Permission } from 'zookeeper-protocol-ts';
 import type { Hash } from '../ports.ts';
-import { authenticate, SUPERUSER } from '../request/authenticate.ts';
+import { authenticate, hasPassword, SUPERUSER } from '../request/authenticate.ts';
 import { isAllowed } from '../tree/permissions.ts';
 import type { ServerView } from './server-view.ts';
 
@@ -31,8 +31,13 @@ export function identify(caller: Caller, config: ServerView['config'], hash: Has
   const { authorization, address, subject } = caller;
   if (!authorization) throw new CommandRefusal(401, 'Auth info is missing for the command');
   const [scheme = '', secret, ...rest] = authorization.split(' ');
-  if (scheme === 'x509' && subject && rest.length === 0)
-    return [...(subject === config.x509SuperUser ? [SUPERUSER] : []), { scheme, id: subject }];
+  if (scheme === 'x509' && rest.length === 0) {
+    if (subject) return [...(subject === config.x509SuperUser ? [SUPERUSER] : []), { scheme, id: subject }];
+    const needs = "admin.needClientAuth=true, and a certificate that the clients' trust store (ssl.trustStore) covers";
+    throw new CommandRefusal(401, `Not authenticated: x509 needs ${needs}`);
+  }
+  if (scheme === 'digest' && !hasPassword(secret ?? ''))
+    throw new CommandRefusal(401, 'Not authenticated: the password is empty. Send "digest user:password"');
   // A header has one character for each byte.
   const auth = secret === undefined ? null : Buffer.from(secret, 'latin1');
   const identities = authenticate({ type: 0, scheme, auth }, { address, config, hash }) ?? [];

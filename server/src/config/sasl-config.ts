@@ -73,7 +73,7 @@ export function* problemsOfAuthentication(config: AuthenticationConfig): Generat
     yield* named('quorumSasl.accounts', problemOfAccounts(quorumSasl?.accounts));
     const { credentials, required } = quorumSasl;
     if (typeof required !== 'boolean') yield 'quorumSasl.required: must be true or false';
-    if (credentials !== undefined) yield* named('quorumSasl.credentials', problemOfCredentials(credentials));
+    if (credentials !== undefined) yield* named('quorumSasl.credentials', problemOfMemberLogin(credentials));
     else if (required) yield 'quorumSasl.required: needs quorumSasl.credentials';
   }
   if (!Array.isArray(requiredAuthSchemes)) yield 'requiredAuthSchemes: not a list';
@@ -86,6 +86,12 @@ export function* problemsOfAuthentication(config: AuthenticationConfig): Generat
     if (!known.includes(scheme))
       yield `requiredAuthSchemes (enforce.auth.schemes): ${scheme} is not set up; there are ${known.join(', ')}`;
   }
+}
+
+/** The dialled server proves that it knows the password. With an empty one, anybody could pose as the leader. */
+export function problemOfMemberLogin(credentials: SaslCredentials): string | undefined {
+  const isEmpty = credentials?.mechanism === 'DIGEST-MD5' && credentials.password === '';
+  return isEmpty ? 'the password is empty: set one, on all members' : problemOfCredentials(credentials);
 }
 
 const SASL_OPTIONS = ['mechanism', 'users', 'provider', 'login', 'superUsers', 'allowFailedClients', 'shortNames'];

@@ -10,7 +10,12 @@ import {
 } from 'zookeeper-protocol-ts';
 import { parseKerberosName } from '../tree/kerberos-name.ts';
 import { ConfigError } from './config.ts';
-import type { AuthenticationConfig, ClientSaslConfig, QuorumSaslConfig } from './sasl-config.ts';
+import {
+  type AuthenticationConfig,
+  type ClientSaslConfig,
+  problemOfMemberLogin,
+  type QuorumSaslConfig,
+} from './sasl-config.ts';
 import { badSetting, type Remark, type Setting } from './settings.ts';
 
 const JAAS_PROPERTY = 'java.security.auth.login.config';
@@ -210,6 +215,8 @@ class SaslSettings {
     if (accounts === undefined) throw badSetting(enabled, this.#missing(server));
     const login = jaasCredentials(this.#jaas, learner, this.#sources.gssProvider);
     if (login === undefined) throw badSetting(enabled, this.#missing(learner));
+    const problem = problemOfMemberLogin(login);
+    if (dials && problem !== undefined) throw badSetting(dials, `section ${learner} of ${this.#file}: ${problem}`);
     const serverPrincipal = this.#text('quorum.auth.kerberos.servicePrincipal');
     const credentials = login.mechanism === 'GSSAPI' ? { ...login, serverPrincipal } : login;
     return { accounts, credentials: dials && credentials, required: required !== undefined };

@@ -39,9 +39,10 @@ export function authenticate({ scheme, auth }: AuthPacket, options: Authenticati
       return options.config.ensembleNames && [];
     case 'digest': {
       if (auth === null || options.config.digestAuthEnabled === false) return undefined;
-      const id = digestId(Buffer.from(auth).toString(), options);
+      const credentials = Buffer.from(auth).toString();
+      const id = digestId(credentials, options);
       const digest = { scheme, id };
-      return id === options.config.superDigest ? [SUPERUSER, digest] : [digest];
+      return id === options.config.superDigest && hasPassword(credentials) ? [SUPERUSER, digest] : [digest];
     }
     default:
       return undefined;
@@ -56,8 +57,14 @@ export function namesOtherEnsemble({ scheme, auth }: AuthPacket, { ensembleNames
 
 export const SUPERUSER: Id = { scheme: 'super', id: '' };
 
+/** Whether `user:password` has anything after its first colon. */
+export const hasPassword = (credentials: string): boolean => /:./s.test(credentials);
+
 /** The identity of `user:password`: the user, and the base64 of the hash of both. */
-const digestId = (credentials: string, { config, hash }: AuthenticationOptions): string => {
+export const digestId = (
+  credentials: string,
+  { config, hash }: Pick<AuthenticationOptions, 'config' | 'hash'>,
+): string => {
   const [user = ''] = credentials.split(':', 1);
   const { digestAuthAlgorithm: algorithm = 'sha1' } = config;
   const bytes = Buffer.from(credentials);
