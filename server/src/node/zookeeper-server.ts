@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { AuditLog } from '../admin/audit-log.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
+import { emptyPasswordWarnings } from '../config/empty-passwords.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
 import { openPortsWarning } from '../quorum/open-ports-warning.ts';
@@ -142,6 +143,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     }
     const warning = openPortsWarning(config);
     if (warning !== undefined) runLog.warn(warning);
+    for (const line of emptyPasswordWarnings(config, systemHash)) runLog.warn(line);
     const started = new ZooKeeperServer({ core, folders, tls, address, failed });
     if (config.auditEnabled) started.#audit = new AuditLog({ runLog, machine: core.server.view().machine });
     started.#audit?.write({ operation: 'serverStart', result: 'success' });
