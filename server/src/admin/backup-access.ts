@@ -22,7 +22,7 @@ export interface Caller {
   /** The header `Authorization`: `digest user:password`, `ip` or `x509`. */
   readonly authorization: string | undefined;
   readonly address: string;
-  /** The subject of a verified client certificate. */
+  /** The subject of its certificate, if the clients' trust store covers that. */
   readonly subject: string | undefined;
 }
 

@@ -10,6 +10,7 @@ import {
   problemOfTlsOptions,
   type ServerTlsOptions,
   type TlsConfig,
+  type TlsStore,
   withTlsDefaults,
 } from './tls-options.ts';
 
@@ -231,6 +232,8 @@ export interface AdminServerConfig {
   readonly idleTimeoutMs: Millis;
   /** Makes the port HTTPS (`admin.forceHttps`). Default: plain HTTP. */
   readonly tls?: ServerTlsOptions | undefined;
+  /** Decides which certificates are x509 identities (`ssl.trustStore.*`). Default: that of the option `tls`. */
+  readonly clientTrustStore?: TlsStore | undefined;
   /** Whether the HTTPS port accepts plain HTTP too (`admin.portUnification`). Default: false. */
   readonly portUnification?: boolean;
   /** Whether the command `snapshot` works (`admin.snapshot.enabled`). Default: false. */

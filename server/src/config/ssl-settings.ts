@@ -29,6 +29,14 @@ export function readSslSettings(settings: readonly Setting[], family: SslFamily)
   return options;
 }
 
+/** Reads only the clients' trust store, for a server whose client ports have no TLS. @throws ConfigError */
+export function readClientTrustStore(settings: readonly Setting[]): TlsStore | undefined {
+  const unread = new UnreadSettings(settings, 'ssl.');
+  const trustStore = storeOf(unread, 'trustStore');
+  if (trustStore !== undefined) for (const [name, accepted, why] of RESTRICTED) unread.matching(name, accepted, why);
+  return trustStore;
+}
+
 const NO_REVOCATION = 'is not supported: revoked certificates would be accepted';
 
 /** Settings with the only values that this server can follow. */

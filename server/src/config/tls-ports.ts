@@ -2,7 +2,7 @@
 import { type AdminServerConfig, ALL_ADDRESSES, type PrometheusConfig } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { badSetting, type Remark, type Setting } from './settings.ts';
-import { readSslSettings, type SslFamily, sslFamilyOf } from './ssl-settings.ts';
+import { readClientTrustStore, readSslSettings, type SslFamily, sslFamilyOf } from './ssl-settings.ts';
 import type { ServerTlsOptions, TlsConfig } from './tls-options.ts';
 
 interface Surroundings {
@@ -17,8 +17,8 @@ interface Surroundings {
 export function settleTls(draft: ConfigDraft, surroundings: Surroundings): void {
   const ports = new TlsPorts(draft, surroundings);
   Object.assign(draft, ports.ofClients(), ports.ofQuorum());
+  draft.adminServer = { ...draft.adminServer, ...ports.ofAdminServer(), ...ports.ofAdminIdentities() };
   settleX509(draft, surroundings.settings);
-  draft.adminServer = { ...draft.adminServer, ...ports.ofAdminServer() };
   draft.prometheusServer = { ...draft.prometheusServer, ...ports.ofPrometheus() };
   ports.warnOfUnused();
 }
@@ -27,10 +27,11 @@ const X509_PROVIDER = 'org.apache.zookeeper.server.auth.X509AuthenticationProvid
 
 /** Refuses the settings with which Java would derive other identities from certificates. */
 function settleX509(draft: ConfigDraft, settings: readonly Setting[]): void {
+  const hasIdentities = (draft.tls ?? draft.adminServer?.clientTrustStore) !== undefined;
   for (const setting of settings) {
     const { key, value } = setting;
     if (key.startsWith('authProvider.') && value === X509_PROVIDER) draft.authSchemes = new Set(['x509']);
-    else if (draft.tls !== undefined && /^(authProvider\.x509$|X509AuthenticationProvider\.(?!superUser$))/.test(key)) {
+    else if (hasIdentities && /^(authProvider\.x509$|X509AuthenticationProvider\.(?!superUser$))/.test(key)) {
       throw badSetting(setting, 'is not supported: the identity is always the subject of the certificate');
     }
   }
@@ -110,6 +111,20 @@ class TlsPorts {
     return tls === undefined ? {} : { tls };
   }
 
+  /** Its x509 identities come from the clients' trust store, also if no client port uses that. */
+  ofAdminIdentities(): Partial<AdminServerConfig> {
+    const { tls, adminEnabled, adminNeedsClientAuth, adminServer } = this.#draft;
+    if (adminEnabled === false || !adminNeedsClientAuth) return {};
+    const clientTrustStore = tls === undefined ? readClientTrustStore(this.#surroundings.settings) : tls.trustStore;
+    if (clientTrustStore === undefined && (adminServer?.snapshotEnabled || adminServer?.restoreEnabled)) {
+      this.#warn(
+        'admin.needClientAuth',
+        'gives no x509 identities for snapshot and restore: set ssl.trustStore.location',
+      );
+    }
+    return tls === undefined && clientTrustStore !== undefined ? { clientTrustStore } : {};
+  }
+
   ofPrometheus(): Partial<PrometheusConfig> {
     const { usesPrometheus, prometheusServer, prometheusHttpsPort: port = -1 } = this.#draft;
     if (port < 0) return {};
@@ -121,6 +136,7 @@ class TlsPorts {
 
   warnOfUnused(): void {
     for (const setting of this.#surroundings.settings) {
+      if (this.#draft.adminServer?.clientTrustStore && setting.key.startsWith('ssl.trustStore.')) continue;
       const family = sslFamilyOf(setting);
       if (family !== undefined && !this.#used.has(family))
         this.#warn(setting.key, `has no effect: it needs ${USERS[family]}`);

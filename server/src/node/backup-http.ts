@@ -26,7 +26,7 @@ export interface BackupHttpOptions {
   readonly core: RunningCore;
   readonly runLog: RunLog;
   readonly audit: AuditLog | undefined;
-  /** The subjects of verified client certificates. */
+  /** The subjects of the certificates that the clients' trust store covers. */
   readonly subjects: WeakMap<Socket, string>;
 }
 

@@ -1,5 +1,5 @@
 import { isIP, type Socket } from 'node:net';
-import { connect, createServer, type Server, type TLSSocket } from 'node:tls';
+import { connect, createServer, type Server, TLSSocket } from 'node:tls';
 import { toError } from 'zookeeper-protocol-ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { Millis, RunLog, TlsReport } from '../../ports.ts';
@@ -7,6 +7,7 @@ import { certificateNames } from '../../tls/certificate-names.ts';
 import { clearTimeout, setTimeout } from '../time/real-timers.ts';
 import type { Credentials } from './credentials.ts';
 import { RenewedCredentials } from './renewed-credentials.ts';
+import { leadsToTrusted } from './trusted-chain.ts';
 
 export type HandshakeOutcome =
   /** Without `tls`, the peer speaks plain text. */
@@ -85,6 +86,16 @@ export class TlsContext {
     secure.once('error', (error) => settle(failed(this.#explain(error) ?? hungUp)));
     secure.once('close', () => settle(failed(hungUp)));
     secure.once('secureConnect', () => settle(established(secure, current)));
+  }
+
+  /** Whether this trust store covers the peer of a connection that another context has admitted. */
+  trusts(socket: Socket): boolean {
+    try {
+      return socket instanceof TLSSocket && leadsToTrusted(socket, this.credentials.current.trusted);
+    } catch {
+      // The peer has sent a certificate or a key that can't be read.
+      return false;
+    }
   }
 
   /** Ends unfinished handshakes. Established connections stay. */

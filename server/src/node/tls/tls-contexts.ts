@@ -1,9 +1,11 @@
+import type { Socket } from 'node:net';
 import type { ServerConfig } from '../../config/config.ts';
 import type { RunLog, TlsContextName } from '../../ports.ts';
 import { clearTimeout, setTimeout } from '../time/real-timers.ts';
 import type { TlsContext } from './tls-context.ts';
 
-type Purpose = TlsContextName | 'admin' | 'prometheus';
+/** `identities` only holds `admin.clientTrustStore`: no port uses it. */
+type Purpose = TlsContextName | 'admin' | 'identities' | 'prometheus';
 
 const REFRESH_INTERVAL_MS = 3000;
 
@@ -16,10 +18,13 @@ export class TlsContexts {
   /** Reads and checks all stores. @throws ConfigError */
   static async load(config: ServerConfig, runLog: RunLog): Promise<TlsContexts> {
     const contexts = new TlsContexts();
+    const { tls: ofAdmin, clientTrustStore: trustStore } = config.admin ?? {};
+    const ofIdentities = ofAdmin && trustStore && { ...ofAdmin, ca: undefined, trustStore };
     for (const [purpose, tls, option, setting] of [
       ['client', config.tls, 'tls', 'ssl'],
       ['quorum', config.quorumTls, 'quorumTls', 'ssl.quorum'],
       ['admin', config.admin?.tls, 'admin.tls', 'ssl.quorum'],
+      ['identities', ofIdentities, 'admin.clientTrustStore', 'ssl'],
       ['prometheus', config.prometheus?.tls, 'prometheus.tls', 'metricsProvider.ssl'],
     ] as const) {
       if (tls === undefined) continue;
@@ -39,6 +44,11 @@ export class TlsContexts {
     if (context === undefined) throw new Error(`no certificates are loaded for ${purpose} connections`);
     if (this.#timer === undefined) this.#scheduleRefresh();
     return context;
+  }
+
+  /** Whether the certificate of an HTTPS caller is an x509 identity. Only the clients' trust store can make it one. */
+  isOfClient(socket: Socket): boolean {
+    return (this.#contexts.get('identities') ?? this.#contexts.get('client'))?.trusts(socket) ?? false;
   }
 
   async refresh(): Promise<void> {
