@@ -212,7 +212,7 @@ export class ZooKeeperServer implements AsyncDisposable {
         if (!gate.admits(peer, policy)) return void opened.destroy();
         if (peer.tls === undefined) metrics.counters.insecure_admin_count++;
         const certificate = peer.tls?.certificate;
-        if (certificate !== undefined && certificate.problem === undefined)
+        if (certificate !== undefined && certificate.problem === undefined && this.#tls.isOfClient(opened))
           this.#subjects.set(opened, certificate.subject);
         serve(opened);
       });

@@ -230,7 +230,10 @@ describe('access', () => {
   ])('by x509, with needClientAuth=%s and the super user %s, gives %i', async (needsAuth, user, status) => {
     const settings = [`admin.needClientAuth=${needsAuth}`, `X509AuthenticationProvider.superUser=${user}`];
     const server = await ConfiguredServer.alone(...UNLIMITED, 'admin.forceHttps=true', ...settings);
-    appendFileSync(server.zooCfg, writeStores(server.folder, 'ssl.quorum', ofServer).join('\n'));
+    appendFileSync(
+      server.zooCfg,
+      ['ssl.quorum', 'ssl'].flatMap((family) => writeStores(server.folder, family, ofServer)).join('\n'),
+    );
     const { adminAddress } = (await server.start()).running;
     const text = 'GET /commands/snap HTTP/1.0\r\nAuthorization: x509\r\n\r\n';
     expect(await askOverTls(adminAddress?.port ?? 0, alice, text)).toContain(`HTTP/1.1 ${status}`);
