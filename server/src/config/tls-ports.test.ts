@@ -116,3 +116,13 @@ it.each<[string, object]>([
   [METRICS, { prometheus: { tls: { clientAuth: 'want' } } }],
   [`metricsProvider.ssl.want.client.auth=false ${METRICS}`, { prometheus: { tls: { clientAuth: 'none' } } }],
 ])('follows %s', (lines, config) => expect(parse(lines).config).toMatchObject(config));
+
+it.each([
+  ['clientPort', SECURE],
+  ['metricsProvider.httpPort', METRICS],
+])('%s=0 beside a TLS port opens a plain port, with a warning', (key, lines) => {
+  expect(parse(`${lines} ${key}=0`).warnings).toEqual([
+    expect.stringContaining(`${key}: 0 opens a free port without TLS`),
+  ]);
+  expect(parse(`${key}=0`).warnings).toEqual([]);
+});

@@ -43,6 +43,9 @@ const USERS: Readonly<Record<SslFamily, string>> = {
   'metricsProvider.ssl.': 'metricsProvider.httpsPort',
 };
 
+/** Up to ZooKeeper 3.8, `clientPort=0` meant no port. */
+const FREE_PLAIN_PORT = '0 opens a free port without TLS, beside the TLS port: remove this line to have no plain port';
+
 class TlsPorts {
   readonly #draft: ConfigDraft;
   readonly #surroundings: Surroundings;
@@ -62,6 +65,7 @@ class TlsPorts {
     } = this.#draft;
     if (secureClientPort !== undefined) {
       const tls = this.#required('secureClientPort', 'ssl.', { reload });
+      if (this.#draft.clientPort === 0) this.#warn('clientPort', FREE_PLAIN_PORT);
       return { tls, secureClientPortAddress: secureClientPortAddress ?? ALL_ADDRESSES };
     }
     if (secureClientPortAddress !== undefined) throw this.#bad('secureClientPortAddress', 'needs secureClientPort');
@@ -131,6 +135,7 @@ class TlsPorts {
     const key = 'metricsProvider.httpsPort';
     if (!usesPrometheus) throw this.#bad(key, 'needs the Prometheus provider in metricsProvider.className');
     const tls = this.#required(key, 'metricsProvider.ssl.', {});
+    if (prometheusServer?.port === 0) this.#warn('metricsProvider.httpPort', FREE_PLAIN_PORT);
     return prometheusServer?.port === undefined ? { tls, port } : { tls, securePort: port };
   }
 
