@@ -1,6 +1,7 @@
 import type { Id } from 'zookeeper-protocol-ts';
-import { isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../config/config.ts';
+import { NO_CLIENT_PORT, type ServerConfig } from '../config/config.ts';
 import type { Address, Closeable, ListenHandler, Network, RunLog, Stream } from '../ports.ts';
+import { MovablePort } from './movable-port.ts';
 import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
 
 type Reporting = Pick<TlsGateOptions, 'refusals' | 'metrics' | 'now'>;
@@ -10,19 +11,15 @@ export class ClientPorts {
   readonly #config: ServerConfig;
   readonly #reporting: Reporting;
   readonly #gate: TlsGate;
-  /** Where `clientPort` should listen. A reconfiguration can change it. */
-  #wanted: Address;
-  #listener: Closeable | undefined;
-  /** Undefined unless the ports are open. */
-  #opened: { readonly network: Network; readonly handler: ListenHandler } | undefined;
-  /** Where `clientPort` listens. */
-  address: Address | undefined;
-  /** Where `secureClientPort` listens. */
-  secureAddress: Address | undefined;
+  readonly #plain: MovablePort;
+  readonly #secure: MovablePort | undefined;
 
   constructor(config: ServerConfig, reporting: Reporting) {
+    const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress = clientPortAddress } = config;
     this.#config = config;
-    this.#wanted = { host: config.clientPortAddress, port: config.clientPort };
+    this.#plain = new MovablePort('the client port', { host: clientPortAddress, port: clientPort });
+    if (secureClientPort !== undefined)
+      this.#secure = new MovablePort('the TLS port', { host: secureClientPortAddress, port: secureClientPort });
     this.#reporting = reporting;
     this.#gate = new TlsGate('client', {
       ...reporting,
@@ -31,70 +28,51 @@ export class ClientPorts {
     });
   }
 
+  /** Where `clientPort` listens. */
+  get address(): Address | undefined {
+    return this.#plain.bound;
+  }
+
+  /** Where `secureClientPort` listens. */
+  get secureAddress(): Address | undefined {
+    return this.#secure?.bound;
+  }
+
   get isEmpty(): boolean {
-    return this.#wanted.port === NO_CLIENT_PORT && this.#config.secureClientPort === undefined;
+    return this.#plain.wanted.port === NO_CLIENT_PORT && this.#secure === undefined;
   }
 
   /** Calls `onListening` once all ports are open, with the address of `clientPort` if there is one. */
   open(network: Network, handler: ListenHandler): Closeable {
-    const { clientPortAddress, secureClientPort, secureClientPortAddress, clientPortUnification } = this.#config;
-    const hasClientPort = this.#wanted.port !== NO_CLIENT_PORT;
-    const hasSecurePort = secureClientPort !== undefined;
-    let opening = Number(hasClientPort) + Number(hasSecurePort);
-    const handlerOf = (which: 'address' | 'secureAddress', accepts: Accepts): ListenHandler => ({
+    const hasSecurePort = this.#secure !== undefined;
+    let opening = Number(this.#plain.wanted.port !== NO_CLIENT_PORT) + Number(hasSecurePort);
+    const handlerOf = (accepts: Accepts): ListenHandler => ({
       tls:
         accepts === 'plain'
           ? undefined
           : { context: 'client', onHandshake: (remote) => this.#gate.onHandshake(remote) },
       onListening: (bound) => {
-        this[which] = bound;
         if (--opening === 0) handler.onListening(this.address ?? bound);
       },
       onFailure: (error) => handler.onFailure(error),
       onStream: (stream) => (this.#admits(stream, accepts) ? handler.onStream(stream) : undefined),
     });
-    let secureListener: Closeable | undefined;
     const accepts = this.#config.tls === undefined || hasSecurePort ? 'plain' : 'tls';
-    this.#opened = { network, handler: handlerOf('address', clientPortUnification ? 'both' : accepts) };
-    if (hasClientPort) this.#listener = network.listen(this.#wanted, this.#opened.handler);
-    if (hasSecurePort) {
-      const address = { host: secureClientPortAddress ?? clientPortAddress, port: secureClientPort };
-      secureListener = network.listen(address, handlerOf('secureAddress', 'tls'));
-    }
+    this.#plain.open(network, handlerOf(this.#config.clientPortUnification ? 'both' : accepts));
+    this.#secure?.open(network, handlerOf('tls'));
     return {
       close: () => {
-        this.#opened = undefined;
-        this.#listener?.close();
-        secureListener?.close();
+        this.#plain.close();
+        this.#secure?.close();
       },
     };
   }
 
-  /** Moves `clientPort`. Its connections stay. If the new address can't be opened, it returns to the old one. */
-  moveTo(address: Address, runLog: RunLog): void {
-    const before = this.#wanted;
-    const isSameHost = address.host === before.host || (isAnyAddress(address.host) && isAnyAddress(before.host));
-    if (isSameHost && address.port === before.port) return;
-    this.#wanted = address;
-    this.#listenAtFirst(this.address === undefined ? [address] : [address, this.address], runLog);
-  }
-
-  #listenAtFirst([address, ...others]: readonly Address[], runLog: RunLog): void {
-    if (this.#opened === undefined || address === undefined) return;
-    const { network, handler } = this.#opened;
-    this.#listener?.close();
-    this.#listener = network.listen(address, {
-      ...handler,
-      onListening: (bound) => {
-        runLog.info(`the client port is now ${bound.host}:${bound.port}`);
-        handler.onListening(bound);
-      },
-      onFailure: (error) => {
-        const advice = 'free it and restart this server, or choose another with reconfig';
-        runLog.error(`the client port ${address.host}:${address.port} can't be opened: ${error.message}; ${advice}`);
-        this.#listenAtFirst(others, runLog);
-      },
-    });
+  /** Follows a reconfiguration. Each port keeps what it accepts. */
+  moveTo(to: { readonly clientAddress: Address; readonly secureClientPort: number | undefined }, runLog: RunLog): void {
+    const { clientAddress, secureClientPort: port } = to;
+    this.#plain.moveTo(clientAddress, runLog);
+    if (port !== undefined) this.#secure?.moveTo({ host: this.#secure.wanted.host, port }, runLog);
   }
 
   /** What the certificate of an admitted stream proves (Java's `X509AuthenticationProvider`). */

@@ -3,7 +3,7 @@ import { readProperties } from 'zookeeper-protocol-ts';
 import { withDynamicConfigFile } from './dynamic-config-files.ts';
 
 const rewritten = (zooCfg: Buffer, path = '/l'): string =>
-  withDynamicConfigFile(zooCfg, path, ['clientPort']).toString('latin1');
+  withDynamicConfigFile(zooCfg, path, new Map([['clientPort', undefined]])).toString('latin1');
 
 it.each([
   [

@@ -17,6 +17,9 @@ import { parseEnsemble } from './ensemble-text.ts';
 
 const LIST_KEY = /^((server|group|weight)\..*|version|peerType|dynamicConfigFile)$/;
 
+/** New values by key. Undefined removes the key. */
+type SettingChanges = ReadonlyMap<string, string | undefined>;
+
 export class DynamicConfigFiles {
   readonly #disk: Disk;
   readonly #zooCfg: string | undefined;
@@ -48,11 +51,11 @@ export class DynamicConfigFiles {
     return lastLineOf(id, this.#stem, { names: this.#disk.list(), read: (name) => this.#read(name) });
   }
 
-  /** @param outdatedKeys further settings of F that the list replaces */
-  saveCommitted(list: Ensemble, outdatedKeys: readonly string[], done: Done): void {
+  /** @param changes further settings of F that change with the list */
+  saveCommitted(list: Ensemble, changes: SettingChanges, done: Done): void {
     const name = `${this.#stem}.dynamic.${list.version.toString(16)}`;
     const lines = list.text.split('\n').filter((line) => !line.startsWith('version='));
-    const rewrite: Step = (next) => run(() => this.#pointTo(name, outdatedKeys), next);
+    const rewrite: Step = (next) => run(() => this.#pointTo(name, changes), next);
     inOrder([this.#replace(name, Buffer.from(lines.sort().join('\n'))), rewrite], done);
   }
 
@@ -65,13 +68,13 @@ export class DynamicConfigFiles {
   }
 
   /** Reads F anew, because the operator may have edited it since the start. */
-  #pointTo(name: string, outdatedKeys: readonly string[]): Step[] {
+  #pointTo(name: string, changes: SettingChanges): Step[] {
     if (this.#zooCfg === undefined) return [];
     const before = this.#read(this.#zooCfg);
     const isStatic = logicalLines(decodeConfig(before).text).some(({ logical }) => logical.startsWith('server.'));
     return [
       ...(isStatic ? [this.#replace(`${this.#zooCfg}.bak`, before)] : []),
-      this.#replace(this.#zooCfg, withDynamicConfigFile(before, `${this.#disk.name}/${name}`, outdatedKeys)),
+      this.#replace(this.#zooCfg, withDynamicConfigFile(before, `${this.#disk.name}/${name}`, changes)),
     ];
   }
 
@@ -89,19 +92,25 @@ export class DynamicConfigFiles {
   }
 }
 
+interface Folder {
+  readonly names: readonly string[];
+  readonly read: (name: string) => Uint8Array;
+}
+
 /** A server's line in the newest list that has one, among the files in the folder of `zooCfg`. */
-export function lastLineOf(
-  id: ServerId,
-  zooCfg: string,
-  { names, read }: { names: readonly string[]; read: (name: string) => Uint8Array },
-): Member | undefined {
+export function lastLineOf(id: ServerId, zooCfg: string, folder: Folder): Member | undefined {
+  const [last] = linesOf(id, zooCfg, folder);
+  return last;
+}
+
+/** All its lines there, newest first. */
+export function* linesOf(id: ServerId, zooCfg: string, { names, read }: Folder): Generator<Member> {
   // Operators often put a new server's first list into `F.dynamic`.
   const first = names.filter((name) => name === `${zooCfg}.bak` || name === `${zooCfg}.dynamic`);
   for (const name of [...committedLists(zooCfg, names).map((each) => each.name), ...first]) {
     const member = listIn(read(name))?.member(id);
-    if (member !== undefined) return member;
+    if (member !== undefined) yield member;
   }
-  return undefined;
 }
 
 /** Newest first. */
@@ -130,18 +139,21 @@ function run(plan: () => readonly Step[], done: Done): void {
 }
 
 /** Puts `dynamicConfigFile` in place of the list in a zoo.cfg. Other lines keep their bytes, but UTF-16 becomes UTF-8. */
-export function withDynamicConfigFile(zooCfg: Buffer, path: string, outdatedKeys: readonly string[]): Buffer {
+export function withDynamicConfigFile(zooCfg: Buffer, path: string, changes: SettingChanges): Buffer {
   const isWide = zooCfg.subarray(0, 4).includes(0);
   const text = (isWide ? Buffer.from(decodeConfig(zooCfg).text) : zooCfg).toString('latin1');
   const byteOrderMark = /^\xef\xbb\xbf/.exec(text)?.[0] ?? '';
   const lines = logicalLines(text.slice(byteOrderMark.length)).map(({ logical, source }) => {
     const key = readKey(Buffer.from(logical, 'latin1').toString());
-    return LIST_KEY.test(key) || outdatedKeys.includes(key) ? undefined : source;
+    return LIST_KEY.test(key) || changes.has(key) ? undefined : source;
   });
   const escaped = path.replace(/[^ -[\]-~]/g, (sign) =>
     sign === '\\' ? '\\\\' : `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  const pointer = `dynamicConfigFile=${escaped}${/\r\n?|\n/.exec(text)?.[0] ?? '\n'}`;
-  lines.splice(Math.max(lines.lastIndexOf(undefined), 0), 0, pointer);
+  const end = /\r\n?|\n/.exec(text)?.[0] ?? '\n';
+  const added = [...changes, ['dynamicConfigFile', escaped]].flatMap(([key, value]) =>
+    value === undefined ? [] : `${key}=${value}${end}`,
+  );
+  lines.splice(Math.max(lines.lastIndexOf(undefined), 0), 0, added.join(''));
   return Buffer.from(byteOrderMark + lines.join(''), 'latin1');
 }

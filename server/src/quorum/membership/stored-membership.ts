@@ -1,5 +1,5 @@
 import { type ServerId, toServerId } from 'zookeeper-protocol-ts';
-import { isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
+import type { ServerConfig } from '../../config/config.ts';
 import type { Database } from '../../database.ts';
 import { Ensemble } from '../../ensemble.ts';
 import { Membership } from '../../membership.ts';
@@ -7,6 +7,7 @@ import type { Address, Disk, Done, RunLog } from '../../ports.ts';
 import { inOrder, type Step } from '../../storage/steps.ts';
 import { DynamicConfigFiles } from './dynamic-config-files.ts';
 import { ENSEMBLE_READER, inOneLine, listsIn } from './ensemble-text.ts';
+import { ListedPorts } from './listed-ports.ts';
 
 export interface StoredMembershipOptions {
   readonly config: ServerConfig;
@@ -23,16 +24,12 @@ export interface StoredMembershipOptions {
 export class StoredMembership {
   readonly membership: Membership;
   readonly #self: ServerId;
-  readonly #config: ServerConfig;
   readonly #runLog: RunLog;
   readonly #files: DynamicConfigFiles;
   #committed: Ensemble;
   #proposed: Ensemble | undefined | 'unknown' = 'unknown';
   #isSaving = false;
-  /** The client address in this server's latest committed line that has one. */
-  #listedAddress: Address | undefined;
-  /** Whether that address has changed since the start. It then replaces the settings of zoo.cfg. */
-  #hasMoved = false;
+  readonly #ports: ListedPorts;
 
   /** @throws Error if the stored lists can't be read */
   constructor({ config, database, configDisk, snapshotDisk, runLog }: StoredMembershipOptions) {
@@ -41,14 +38,16 @@ export class StoredMembership {
     const reader = config.reconfigEnabled && !configured.isAlone ? ENSEMBLE_READER : undefined;
     const zooCfg = configDisk && config.configFile?.split(/[\\/]/).at(-1);
     this.#self = self;
-    this.#config = config;
     this.#runLog = runLog;
     this.#files = new DynamicConfigFiles(configDisk ?? snapshotDisk, zooCfg);
     const ensemble = reader === undefined ? configured : this.#files.current(configured);
     const formerSelf = ensemble.member(self) ?? this.#files.lastLineOf(self) ?? configured.member(self);
     this.#committed = ensemble;
-    this.#listedAddress = (configured.member(self) ?? formerSelf)?.clientAddress;
-    this.#noteAddress(formerSelf?.clientAddress);
+    const atStart = configured.member(self);
+    const former = atStart === undefined && ensemble === configured ? formerSelf?.clientAddress : undefined;
+    this.#ports = new ListedPorts(config, { listed: atStart?.clientAddress, former });
+    // The list that the server starts with may be newer than its settings.
+    if (ensemble !== configured) this.#ports.follow(formerSelf?.clientAddress);
     this.membership = new Membership({ self, ensemble, reader, formerSelf });
     this.membership.onRecovered(listsIn(database));
     this.#warnIfUnlisted(ensemble);
@@ -60,13 +59,12 @@ export class StoredMembership {
 
   /** Where the client port belongs. */
   get clientAddress(): Address {
-    const { clientPortAddress: host, clientPort: port, secureClientPort, ensemble } = this.#config;
-    const listed = this.#listedAddress;
-    const atStart = ensemble?.member(this.#self);
-    const isListed = this.#hasMoved || (atStart === undefined && port === NO_CLIENT_PORT);
-    if (listed === undefined || !isListed || listed.port === secureClientPort) return { host, port };
-    // A wildcard in the list doesn't override `clientPortAddress`.
-    return isAnyAddress(listed.host) && host !== atStart?.clientAddress?.host ? { host, port: listed.port } : listed;
+    return this.#ports.address;
+  }
+
+  /** Where the TLS port belongs. */
+  get secureClientPort(): number | undefined {
+    return this.#ports.securePort;
   }
 
   /** @param done called once the files match the lists. A call during a save joins it, and its `done` is dropped */
@@ -77,8 +75,8 @@ export class StoredMembership {
     if (committed !== this.#committed) {
       this.#runLog.info(`the members are now: ${inOneLine(committed.text)}`);
       this.#warnIfUnlisted(committed);
-      this.#noteAddress(committed.member(this.#self)?.clientAddress);
-      steps.push((next) => this.#files.saveCommitted(committed, this.#outdatedKeys(), next));
+      this.#ports.follow(committed.member(this.#self)?.clientAddress);
+      steps.push((next) => this.#files.saveCommitted(committed, this.#ports.settings, next));
     }
     if (proposed !== this.#proposed) {
       if (proposed !== undefined)
@@ -94,18 +92,6 @@ export class StoredMembership {
       this.#isSaving = false;
       this.save(done);
     });
-  }
-
-  #noteAddress(address: Address | undefined): void {
-    if (address === undefined) return;
-    this.#hasMoved ||= address.host !== this.#listedAddress?.host || address.port !== this.#listedAddress.port;
-    this.#listedAddress = address;
-  }
-
-  #outdatedKeys(): string[] {
-    const listed = this.#listedAddress;
-    if (!this.#hasMoved || listed === undefined || listed.port === this.#config.secureClientPort) return [];
-    return isAnyAddress(listed.host) ? ['clientPort'] : ['clientPort', 'clientPortAddress'];
   }
 
   #warnIfUnlisted(list: Ensemble): void {
