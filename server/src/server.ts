@@ -272,8 +272,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     }
     const { membership } = lists;
     const network = withQuorumTls(this.#options.network, this.#config, membership, this.#reporting);
-    const onClientAddress = (address: Address) => this.#clientPorts.moveTo(address, this.#runLog);
-    onClientAddress(lists.clientAddress);
+    const onClientAddress = () => this.#clientPorts.moveTo(lists, this.#runLog);
+    onClientAddress();
     const timing = { tickTimeMs, initLimit, syncLimit };
     const peer = new QuorumPeer({
       ...{ self, membership, lastZxid, recent, epochs, timing, frameBytesMax },
