@@ -51,10 +51,16 @@ function read(text: string, file: string): ReturnType<typeof readProperties> {
   }
 }
 
-/** Picks the server's settings from Java properties (`-Dname=value`), and ignores unrelated properties. */
-export function settingsOfProperties(properties: ReadonlyMap<string, string>): Setting[] {
+/**
+ * Picks the server's settings from Java properties (`-Dname=value`), and ignores unrelated properties.
+ * @param places the lines of the properties that come from a file
+ */
+export function settingsOfProperties(
+  properties: ReadonlyMap<string, string>,
+  places?: ReadonlyMap<string, string>,
+): Setting[] {
   return [...properties].flatMap(([name, text]): Setting[] => {
-    const setting = { value: text.trim(), place: `-D${name}`, isInFile: false };
+    const setting = { value: text.trim(), place: places?.get(name) ?? `-D${name}`, isInFile: false };
     if (name.startsWith(PROPERTY_PREFIX)) {
       return [{ ...setting, key: name.slice(PROPERTY_PREFIX.length), from: 'property' }];
     }

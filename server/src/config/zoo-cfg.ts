@@ -58,11 +58,16 @@ export interface ParsedZooCfg {
 
 /**
  * Reads a zoo.cfg and the Java properties beside it.
+ * @param propertyPlaces the lines of the properties that come from a file
  * @throws ConfigError for malformed or missing settings, and for settings that would be dangerous to ignore
  */
-export function parseZooCfg(text: string, options: ZooCfgOptions): ParsedZooCfg {
+export function parseZooCfg(
+  text: string,
+  options: ZooCfgOptions,
+  propertyPlaces?: ReadonlyMap<string, string>,
+): ParsedZooCfg {
   const { file, properties = new Map() } = options;
-  const settings = [...settingsOfProperties(properties), ...settingsOfFile(text, file)];
+  const settings = [...settingsOfProperties(properties, propertyPlaces), ...settingsOfFile(text, file)];
   const places = new Map(settings.map(({ key, place }) => [key, place]));
   const at = (key: string): Place => ({ key, place: places.get(key) ?? file });
 

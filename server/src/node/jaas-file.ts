@@ -2,11 +2,12 @@ import { readFileSync } from 'node:fs';
 import { decodeConfig, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../config/config.ts';
 
-/** @throws ConfigError */
-export function readJaasFile(file: string): string {
+/** @param place the line that names the file, if there is one @throws ConfigError */
+export function readJaasFile(file: string, place?: string): string {
   try {
     return decodeConfig(readFileSync(file)).text;
   } catch (cause) {
-    throw new ConfigError(`-Djava.security.auth.login.config: ${file}: ${toError(cause).message}`, { cause });
+    const setting = `${place === undefined ? '' : `${place}: `}-Djava.security.auth.login.config`;
+    throw new ConfigError(`${setting}: ${file}: ${toError(cause).message}`, { cause });
   }
 }

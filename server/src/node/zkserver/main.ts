@@ -7,6 +7,7 @@ import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
+import { checkFlagsWithoutFile, requireChosen } from './java-flags.ts';
 import { status } from './status.ts';
 import { configFileOf, readZooCfg } from './zoo-cfg-file.ts';
 
@@ -26,10 +27,11 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
   --config FOLDER   before the command: the folder of zoo.cfg
-  Java properties can be set in the file, or in JVMFLAGS as -Dname=value. The run log goes to ZOO_LOG_DIR, or
-  to the working folder; ZOOPIDFILE names another pid file.`;
+  Java properties can be set in the file, or in JVMFLAGS as -Dname=value, also in java.env beside the file.
+  The run log goes to ZOO_LOG_DIR, or to the working folder; ZOOPIDFILE names another pid file.`;
 
 const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version', '-v', '-V']);
+const STARTS: ReadonlySet<string> = new Set(['start', 'start-foreground', 'restart']);
 const HELP: ReadonlySet<string> = new Set(['help', '--help', '-help', '-h', '-?']);
 
 /** Runs a command. @returns the exit code */
@@ -39,6 +41,8 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
   const config = words[0] === '--config' ? words[1] : undefined;
   const [command = '', name, ...rest] = config === undefined ? words : words.slice(2);
   const file = config === undefined ? name : configFileOf({ config }, name);
+  // As in zkEnv.sh. A server in the background inherits it, and finds the same scripts.
+  if (config !== undefined) process.env.ZOOCFGDIR = config;
   const tool = FOLDER_TOOLS.get(command);
   try {
     if (tool !== undefined) {
@@ -52,6 +56,10 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
     if (HELP.has(command)) {
       console.log(USAGE);
       return ExitCode.OK;
+    }
+    if (name === undefined && STARTS.has(command)) {
+      if (file !== undefined) requireChosen(file);
+      else if (command === 'start-foreground') for (const line of checkFlagsWithoutFile()) console.error(line);
     }
     if (rest.length === 0 && command === 'start-foreground') return await startForeground(file, httpHandlers);
     const run = ON_A_FILE.get(command);

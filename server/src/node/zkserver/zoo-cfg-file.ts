@@ -1,35 +1,41 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { type ConfigText, decodeConfig, propertiesOfJvmFlags, readProperties, toError } from 'zookeeper-protocol-ts';
-import { ConfigError } from '../../config/config.ts';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { type ConfigText, decodeConfig, readProperties, toError, toServerId } from 'zookeeper-protocol-ts';
+import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
 import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
-import { type FolderKey, type ParsedZooCfg, parseZooCfg } from '../../config/zoo-cfg.ts';
+import { type FolderKey, type ParsedZooCfg, parseZooCfg, type ZooCfgOptions } from '../../config/zoo-cfg.ts';
+import { linesOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { readJaasFile } from '../jaas-file.ts';
 import { PidFile } from '../lock/pid-file.ts';
 import { FolderChoice } from './config-folder.ts';
 import { loadGssProvider } from './gss-provider.ts';
+import { javaFlagsFor } from './java-flags.ts';
 
-/** Reads a zoo.cfg, and the Java properties in JVMFLAGS and SERVER_JVMFLAGS. @throws ConfigError */
+/** Reads a zoo.cfg, and the Java properties of the environment and of the scripts beside it. @throws ConfigError */
 export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<ParsedZooCfg> {
   const { text, inLatin1 } = read(file);
-  const autocreate = process.env.ZOO_DATADIR_AUTOCREATE_DISABLE ? '-Dzookeeper.datadir.autocreate=false' : '';
-  const flags = `${autocreate} ${process.env.SERVER_JVMFLAGS ?? ''} ${process.env.JVMFLAGS ?? ''}`;
   const folders = new FolderChoice(file, inLatin1);
-  const properties = propertiesOfJvmFlags(flags);
-  const parsed = parseZooCfg(text, {
+  const { properties, places, warnings } = javaFlagsFor(file);
+  const options: ZooCfgOptions = {
     file,
     properties,
-    readJaasFile,
+    readJaasFile: (jaas) => readJaasFile(jaas, places.get('java.security.auth.login.config')),
     skipsSasl,
     gssProvider: skipsSasl
       ? undefined
-      : await loadGssProvider([...settingsOfProperties(properties), ...settingsOfFile(text, file)]),
+      : await loadGssProvider([...settingsOfProperties(properties, places), ...settingsOfFile(text, file)]),
     readMyid: (dataDir) => read(join(dataDir, 'myid')).text,
     readDynamicConfig: (list) => read(list).text,
     chooseFolder: (key, name) => folders.choose(key, name),
-  });
+  };
+  const parsed = parseZooCfg(text, options, places);
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
-  return { ...parsed, config: { ...parsed.config, configFile: resolve(file) } };
+  if (parsed.places.has('dynamicConfigFile')) requireKnownPlainPort(file, parsed);
+  return {
+    ...parsed,
+    warnings: [...warnings, ...parsed.warnings],
+    config: { ...parsed.config, configFile: resolve(file) },
+  };
 }
 
 function read(file: string): ConfigText {
@@ -48,6 +54,20 @@ function requireNoChange(zooCfg: string): void {
       `${next}: a change of the ensemble was under way when the server stopped: set reconfigEnabled=true to finish it`,
     );
   }
+}
+
+/** A deployment may put the old `secureClientPort` back. The moved TLS port would then pass for a plain one. */
+function requireKnownPlainPort(zooCfg: string, { config, places }: ParsedZooCfg): void {
+  const { clientPort, secureClientPort, serverId } = config;
+  if (secureClientPort === undefined || clientPort === NO_CLIENT_PORT || places.has('clientPort')) return;
+  const folder = dirname(zooCfg);
+  const files = { names: readdirSync(folder), read: (name: string) => readFileSync(join(folder, name)) };
+  const lines = [...linesOf(toServerId(serverId), basename(zooCfg), files)];
+  if (!lines.some(({ clientAddress }) => clientAddress?.port === secureClientPort)) return;
+  throw new ConfigError(
+    `${places.get('secureClientPort')}: secureClientPort: server.${serverId} named this port, and now names ` +
+      `${clientPort}: set secureClientPort=${clientPort} for TLS there, or clientPort=${clientPort} for plain text`,
+  );
 }
 
 /**

@@ -1,0 +1,54 @@
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { checkFlagsWithoutFile, requireChosen } from './java-flags.ts';
+import { readZooCfg } from './zoo-cfg-file.ts';
+
+/** @returns the zoo.cfg in a new folder with these files */
+function beside(files: Record<string, string | Buffer>): string {
+  const folder = mkdtempSync(join(tmpdir(), 'java-flags-'));
+  onTestFinished(() => {
+    rmSync(folder, { recursive: true });
+    vi.unstubAllEnvs();
+  });
+  const all = { 'zoo.cfg': 'dataDir=/d\nclientPort=1', 'jaas.conf': 'Server { M required user_a="b"; };', ...files };
+  for (const [name, contents] of Object.entries(all)) writeFileSync(join(folder, name), contents);
+  return join(folder, 'zoo.cfg');
+}
+
+const REQUIRES_SASL =
+  'export JVMFLAGS="-Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf \\\r\n' +
+  '  -Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.unheardOf=1"\r\n';
+
+it.each(['utf8', 'utf16le'] as const)('follows java.env in %s with a byte order mark', async (encoding) => {
+  const { config, warnings } = await readZooCfg(
+    beside({ 'java.env': Buffer.from(`\ufeff${REQUIRES_SASL}`, encoding) }),
+  );
+  expect(config.requiredAuthSchemes).toEqual(['sasl']);
+  expect(warnings).toEqual([expect.stringMatching(/java\.env:1: unheardOf: has no effect/)]);
+});
+
+it('follows the scripts in ZOOCFGDIR, wherever zoo.cfg is', async () => {
+  vi.stubEnv('ZOOCFGDIR', join(beside({ 'java.env': REQUIRES_SASL }), '..'));
+  expect((await readZooCfg(beside({}))).config.requiredAuthSchemes).toEqual(['sasl']);
+});
+
+it.skipIf(process.platform === 'win32')('refuses a script that it cannot read', async () => {
+  const zooCfg = beside({});
+  symlinkSync('unmounted', join(zooCfg, '../java.env'));
+  await expect(readZooCfg(zooCfg)).rejects.toThrow(/java\.env: .*make it readable/);
+});
+
+it('refuses the default zoo.cfg if a script chooses another', () => {
+  expect(() => requireChosen(beside({ 'zookeeper-env.sh': 'ZOOCFG=secure.cfg' }))).toThrow('chooses another file');
+  requireChosen(beside({ 'zookeeper-env.sh': 'ZOOCFG=zoo.cfg' }));
+});
+
+it('a server without a zoo.cfg refuses security settings, and warns of others', () => {
+  beside({});
+  vi.stubEnv('JVMFLAGS', '-Xmx1g -Dzookeeper.snapCount=5');
+  expect(checkFlagsWithoutFile()).toEqual([expect.stringContaining('snapCount: needs a zoo.cfg')]);
+  vi.stubEnv('SERVER_JVMFLAGS', '-Dzookeeper.sessionRequireClientSASLAuth=true');
+  expect(checkFlagsWithoutFile).toThrow('sessionRequireClientSASLAuth: needs a zoo.cfg');
+});
