@@ -76,6 +76,7 @@ export {
   sequenceSuffix,
   validatePath,
 } from './path.ts';
+export { printable } from './printable.ts';
 export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
 export { type ConfigText, decodeConfig } from './properties/encoding.ts';
 export { propertiesOfJvmFlags } from './properties/jvm-flags.ts';

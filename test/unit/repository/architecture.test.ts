@@ -63,7 +63,7 @@ const machine = [
  */
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
-    'copies create-mode error-code ids json misread-flag op-code process-hold similar-names thrown watch-event',
+    'copies create-mode error-code ids json misread-flag op-code printable process-hold similar-names thrown watch-event',
     'marshalling-error path properties sasl',
     'jute',
     'codec framing',
