@@ -1,6 +1,12 @@
-import { type Acl, type Id, Permission, type SessionId, toHex } from 'zookeeper-protocol-ts';
+import { type Acl, type Id, Permission, printable, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { log, type Machine, type RunLog } from '../ports.ts';
 import { userOf, withoutHashes } from '../tree/permissions.ts';
+
+/** The field `logger` of audit lines. */
+export const AUDIT_LOGGER = 'audit';
+
+/** The limit of a value in an audit line, and of any field of the run log, in characters. */
+export const VALUE_LENGTH_MAX = 1024;
 
 /** Who did what, and whether it worked. */
 export interface AuditEvent {
@@ -27,7 +33,7 @@ export interface AuditLogOptions {
 
 /**
  * Writes audit events to the run log in the format of Apache ZooKeeper's `AuditEvent`: `key=value` pairs, joined by
- * tabs. Unlike Apache ZooKeeper, it escapes control characters, so that a client can't forge a field or a line.
+ * tabs. Unlike Apache ZooKeeper, it escapes and cuts each value, so that a client can't forge or hide a field.
  */
 export class AuditLog {
   readonly #runLog: RunLog;
@@ -48,9 +54,11 @@ export class AuditLog {
       znode_type: znodeType,
       acl: acl && withoutHashes(acl).map(aclText).join(''),
       result,
-    }).flatMap(([key, value]) => (value === undefined ? [] : [[key, printable(value)] as const]));
+    }).flatMap(([key, value]) =>
+      value === undefined ? [] : [[key, printable(value, { lengthMax: VALUE_LENGTH_MAX })] as const],
+    );
     const line = pairs.map((pair) => pair.join('=')).join('\t');
-    log(this.#runLog, 'info', line, { logger: 'audit', ...Object.fromEntries(pairs) });
+    log(this.#runLog, 'info', line, { logger: AUDIT_LOGGER, ...Object.fromEntries(pairs) });
   }
 }
 
@@ -67,6 +75,3 @@ const LETTERS = Object.entries({
 
 const aclText = ({ id: { scheme, id }, perms }: Acl): string =>
   `${scheme}:${id}:${LETTERS.map(([letter, bit]) => (perms & bit ? letter : '')).join('')}`;
-
-const printable = (text: string): string =>
-  text.replace(/[\p{Cc}\u2028\u2029]/gu, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

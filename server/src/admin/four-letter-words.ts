@@ -1,4 +1,4 @@
-import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
+import { NO_SESSION, printable, toHex } from 'zookeeper-protocol-ts';
 import { shortNameOf } from './connection-statistics.ts';
 import { Decimal } from './decimal.ts';
 import { monitorValues } from './monitor.ts';
@@ -19,7 +19,7 @@ import { FULL_VERSION } from './version.ts';
 /**
  * Four-letter words: admin commands that are sent as the first four bytes of a connection (Apache ZooKeeper's
  * `FourLetterCommands`). A word runs only if `4lw.commands.whitelist` lists it. The reply formats match Apache
- * ZooKeeper byte for byte, because scripts parse them.
+ * ZooKeeper byte for byte, because scripts parse them. Only the control characters in a client's text are escaped.
  */
 
 export const FOUR_LETTER_WORD_BYTES = 4;
@@ -62,6 +62,9 @@ const WORDS = new Map<string, Word>([
   ['wchs', { answer: watchSummary }],
 ]);
 
+/** The names of all words. */
+export const FOUR_LETTER_WORDS: readonly string[] = [...WORDS.keys()];
+
 /** The word that a connection starts with, or undefined if these bytes are not, or not yet, one. */
 export function fourLetterWordIn(start: Buffer | undefined): string | undefined {
   const word = start?.toString('latin1');
@@ -75,7 +78,7 @@ export function answerFourLetterWord(question: FourLetterWord, view: ServerView)
     return `${question.word} is not executed because it is not in the whitelist.\n`;
   }
   return (view.mode !== undefined && !onlyLeads(view)) || word.isAlwaysAnswered
-    ? word.answer(view, question)
+    ? printable(word.answer(view, question), { keeps: '\n\t' })
     : `${NOT_SERVING}\n`;
 }
 
@@ -215,10 +218,7 @@ function dump(view: ServerView): string {
     trackers(view),
     'ephemeral nodes dump:',
     `Sessions with Ephemerals (${owners.length}):`,
-    owners.flatMap((sessionId) => [
-      `${toHex(sessionId)}:`,
-      ...database.tree.ephemeralsOf(sessionId).map((path) => `\t${path}`),
-    ]),
+    owners.flatMap((sessionId) => [`${toHex(sessionId)}:`, ...database.tree.ephemeralsOf(sessionId).map(pathLine)]),
     'Connections dump:',
     `Connections Sets (${byDeadline.length})/(${view.connections.size}):`,
     byDeadline.flatMap(([deadline, at]) => [
@@ -270,17 +270,20 @@ function watchSummary({ watches }: ServerView): string {
 
 function watchesBySession({ watches }: ServerView): string {
   return lines(
-    [...watches.bySession()].flatMap(([sessionId, paths]) => [toHex(sessionId), ...paths.map((path) => `\t${path}`)]),
+    [...watches.bySession()].flatMap(([sessionId, paths]) => [toHex(sessionId), ...paths.map(pathLine)]),
     '',
   );
 }
 
 function watchesByPath({ watches }: ServerView): string {
   return lines(
-    [...watches.byPath()].flatMap(([path, sessions]) => [path, ...sessions.map((id) => `\t${toHex(id)}`)]),
+    [...watches.byPath()].flatMap(([path, sessions]) => [printable(path), ...sessions.map((id) => `\t${toHex(id)}`)]),
     '',
   );
 }
+
+/** A watch may be set on any text, so a path can hold the tabs and line ends that structure an answer. */
+const pathLine = (path: string): string => `\t${printable(path)}`;
 
 /** Pass long lists as arrays: spreading 100,000 arguments overflows the stack. */
 const lines = (...all: readonly (string | readonly string[])[]): string => `${all.flat().join('\n')}\n`;

@@ -1,3 +1,4 @@
+import { printable } from 'zookeeper-protocol-ts';
 import { Decimal } from './decimal.ts';
 
 /** A value of an answer. Session ids are `bigint`: they don't fit a double, and are written as exact integers. */
@@ -21,16 +22,19 @@ export interface JsonObject {
 export function toJson(value: Json, level = 0): string {
   if (value === null) return 'null';
   if (value instanceof Decimal || typeof value === 'bigint') return value.toString();
-  if (typeof value !== 'object') return JSON.stringify(value);
+  if (typeof value !== 'object') return literal(value);
   if (isArray(value)) {
     return value.length === 0 ? '[ ]' : `[ ${value.map((element) => toJson(element, level)).join(', ')} ]`;
   }
   const entries: (readonly [string, Json])[] = value instanceof Map ? [...value] : Object.entries(value);
   if (entries.length === 0) return '{ }';
   const indent = '  '.repeat(level);
-  const fields = entries.map(([name, field]) => `${indent}  ${JSON.stringify(name)} : ${toJson(field, level + 1)}`);
+  const fields = entries.map(([name, field]) => `${indent}  ${literal(name)} : ${toJson(field, level + 1)}`);
   return `{\n${fields.join(',\n')}\n${indent}}`;
 }
+
+/** `JSON.stringify` leaves DEL, C1 and direction marks as they are. */
+const literal = (value: string | number | boolean): string => printable(JSON.stringify(value));
 
 /** `Array.isArray` doesn't tell a readonly array from the other objects. */
 const isArray = (value: object): value is readonly Json[] => Array.isArray(value);

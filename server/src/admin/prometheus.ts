@@ -1,3 +1,4 @@
+import { printable } from 'zookeeper-protocol-ts';
 import type { Machine } from '../ports.ts';
 import { Decimal } from './decimal.ts';
 import type { SummarySet } from './metrics.ts';
@@ -33,11 +34,15 @@ function linesOf(metric: Metric): string {
 
 function linesOfSet([name, { byKey }]: readonly [string, SummarySet]): string {
   const samples = [...byKey].map(([key, { count, sum }]) => {
-    const label = `{key="${key.replace(/["\\]/g, '\\$&')}",}`;
+    const label = `{key="${labelValue(key)}",}`;
     return `${name}_count${label} ${double(count)}\n${name}_sum${label} ${double(sum)}\n`;
   });
   return `# HELP ${name} ${name}\n# TYPE ${name} summary\n${samples.join('')}`;
 }
+
+/** A client chooses the key. Text that looks like an escape is escaped too, so that two keys never share a label. */
+const labelValue = (key: string): string =>
+  printable(key.replace(/\\(?=u[\da-f]{4})/g, '\\u005c')).replace(/["\\]/g, '\\$&');
 
 /** The standard process metrics of Prometheus client libraries, which Apache ZooKeeper exports too. */
 function processMetrics(machine: Machine): Metric[] {

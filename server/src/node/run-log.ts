@@ -1,3 +1,5 @@
+import { printable } from 'zookeeper-protocol-ts';
+import { AUDIT_LOGGER, VALUE_LENGTH_MAX } from '../admin/audit-log.ts';
 import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';
 
@@ -16,8 +18,8 @@ export interface TextRunLogOptions {
  *
  *     2026-11-23 03:01:02,123 [myid:1] - INFO  - serving on 0.0.0.0:2181
  *
- * The time is local. An event is one line: line ends in it, which a client may have sent, are written as `\n`. After
- * failed writes, the log reports how many lines were lost.
+ * The time is local. An event is one line of printable text. After failed writes, the log reports how many lines were
+ * lost.
  */
 export class TextRunLog implements RunLog {
   readonly #myid: number | undefined;
@@ -52,24 +54,45 @@ export class TextRunLog implements RunLog {
     if (!this.#write(level, line, fields)) this.#missing++;
   }
 
-  #write(level: RunLogLevel, line: string, fields: RunLogFields): boolean {
+  #write(level: RunLogLevel, givenLine: string, givenFields: RunLogFields): boolean {
+    const { line, fields } = printableEntry(givenLine, givenFields);
     const [time, myid] = [this.#now(), this.#myid];
     if (this.#format === 'json')
       return this.#output(`${JSON.stringify({ time, level, myid, ...fields, msg: line })}\n`);
-    const text = line.replace(/\r\n|[\r\n]/g, '\\n');
-    return this.#output(`${timestamp(time)} [myid:${myid ?? ''}] - ${level.toUpperCase().padEnd(5)} - ${text}\n`);
+    return this.#output(`${timestamp(time)} [myid:${myid ?? ''}] - ${level.toUpperCase().padEnd(5)} - ${line}\n`);
   }
 }
 
-/** Wraps a program's run log. If the log throws or rejects, the server continues and Node prints one warning. */
+/** Has room for an audit line with three values of the greatest length. */
+const LINE_LENGTH_MAX = 4 * VALUE_LENGTH_MAX;
+
+/** Any line may quote a client or a peer. All are escaped and cut here, so the code that logs need not think of it. */
+function printableEntry(line: string, fields: RunLogFields): { line: string; fields: RunLogFields } {
+  // Tabs separate the values of an audit line, which are escaped already.
+  const keeps = fields.logger === AUDIT_LOGGER ? '\t' : '';
+  const values = Object.entries(fields).map(([name, value]) => [
+    name,
+    typeof value === 'string' ? printable(value, { lengthMax: VALUE_LENGTH_MAX }) : value,
+  ]);
+  return {
+    line: printable(line.replace(/\r\n|[\r\n]/g, '\\n'), { keeps, lengthMax: LINE_LENGTH_MAX }),
+    fields: Object.fromEntries(values),
+  };
+}
+
+/**
+ * Wraps a program's run log, which gets only printable lines and fields. If the log throws or rejects, the server
+ * continues and Node prints one warning.
+ */
 export function withoutFailures(runLog: RunLog): RunLog {
   let hasFailed = false;
   const onFailure = (error: unknown): void => {
     if (!hasFailed) process.emitWarning(`the run log of a ZooKeeper server fails, and the server goes on: ${error}`);
     hasFailed = true;
   };
-  const guarded = (level: RunLogLevel, line: string, fields: RunLogFields = {}): void => {
+  const guarded = (level: RunLogLevel, givenLine: string, givenFields: RunLogFields = {}): void => {
     try {
+      const { line, fields } = printableEntry(givenLine, givenFields);
       // A logger may be asynchronous.
       const result = runLog.logWithFields ? runLog.logWithFields(level, line, fields) : runLog[level](line);
       void Promise.resolve(result).catch(onFailure);

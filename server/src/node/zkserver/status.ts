@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import { propertiesOfJvmFlags, toError, toServerId } from 'zookeeper-protocol-ts';
+import { printable, propertiesOfJvmFlags, toError, toServerId } from 'zookeeper-protocol-ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
 import { settingsOfProperties } from '../../config/settings.ts';
 import { readSslSettings } from '../../config/ssl-settings.ts';
@@ -44,7 +44,8 @@ export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Pr
   const host = isAnyAddress(bound.host) ? 'localhost' : bound.host;
   const socket = tls === undefined ? connect({ host, port }) : await connectWithTls({ host, port }, tls);
   if (socket === undefined) return undefined;
-  return /^Mode: .*$/m.exec(await ask('srvr', socket, patienceMs))?.[0];
+  const mode = /^Mode: .*$/m.exec(await ask('srvr', socket, patienceMs))?.[0];
+  return mode && printable(mode);
 }
 
 /** The plain port, if there is one. */
