@@ -5,7 +5,7 @@ import { ShellUnderTest } from './shell.fixture.ts';
 const names = ['get', 'getAcl', 'ls'];
 
 async function offered(line: string, { up = true } = {}) {
-  const { server, shell } = new ShellUnderTest({ up, paths: ['/a', '/ab', '/a/b', '/a/c', '/with space'] });
+  const { server, shell } = new ShellUnderTest({ up, paths: ['/a', '/ab', '/a/b', '/a/c', '/with space', '/a\u202e'] });
   const completion = complete(line, { names, zookeeper: shell.zookeeper });
   await server.clock.advance(1000);
   return completion;

@@ -2,7 +2,7 @@
  * What the tab key offers: names of commands for the first word of a line, and paths for a word that begins with `/`
  * (Apache ZooKeeper's `JLineZNodeCompleter`).
  */
-import { joinPath, parentOf } from 'zookeeper-protocol-ts';
+import { joinPath, parentOf, printable } from 'zookeeper-protocol-ts';
 import { isZooKeeperError } from '../errors.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
@@ -15,7 +15,7 @@ const SHOWN_MAX = 100;
 /** How long tab completion waits for the server, ms. It is short because the user keeps typing. */
 const PATIENCE_MS = 2000;
 
-/** Offers no paths if the server is unavailable. Omits names that would need quotes. */
+/** Offers no paths if the server is unavailable. Omits names that would need quotes or escapes. */
 export async function complete(
   line: string,
   { names, zookeeper }: { names: Iterable<string>; zookeeper: ZooKeeper },
@@ -43,13 +43,15 @@ function shortened(paths: string[], typed: string): string[] {
   return [...paths.slice(0, SHOWN_MAX), `… and ${paths.length - SHOWN_MAX} more`];
 }
 
+const isTypable = (path: string): boolean => !/[\s"']/.test(path) && printable(path) === path;
+
 async function pathsBeginningWith(beginning: string, zookeeper: ZooKeeper): Promise<string[]> {
   // Both `/a/b` and `/a/` complete to children of `/a`.
   const parent = parentOf(beginning);
   try {
     const { children } = await zookeeper.getChildren(parent, { timeoutMs: PATIENCE_MS });
     const paths = children.map((name) => joinPath(parent, name));
-    return paths.filter((path) => path.startsWith(beginning) && !/[\s"']/.test(path)).sort();
+    return paths.filter((path) => path.startsWith(beginning) && isTypable(path)).sort();
   } catch (error) {
     // No such znode, no right to see it, no connection: then there is nothing to offer, and the command itself will say
     // so.

@@ -1,14 +1,14 @@
 /**
  * Prints the shell's output. Text output uses Apache ZooKeeper's lines and streams. JSON output has one line on stdout
  * per command, in order, and one per znode event. Connection events go to stderr, so that `zkcli --json get /x` prints
- * one line.
+ * one line. A terminal gets control characters escaped; a pipe or file gets every byte as it is stored.
  *
  *     answer = object                                      ; what each command's has is in docs/zkcli.md
  *            | { "error": { "code", "message", "path"? } }
  *     event  = { "event": { "type", "state", "path"? } }
  */
 import type { Writable } from 'node:stream';
-import { EventType, eventTypeName, keeperStateName, toHex } from 'zookeeper-protocol-ts';
+import { EventType, eventTypeName, keeperStateName, printable, toHex } from 'zookeeper-protocol-ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import type { Answer } from './commands/command.ts';
 import type { Failure } from './commands/command-error.ts';
@@ -29,9 +29,18 @@ export interface Printer {
   event(event: WatchedEvent): void;
 }
 
+/** Other clients have written the names and data. On a terminal they keep only their line ends and tabs. */
+class EscapingWriter extends PacedWriter {
+  override write(stream: Writable, text: string | Uint8Array): Promise<void> {
+    if (!('isTTY' in stream && stream.isTTY === true)) return super.write(stream, text);
+    const decoded = typeof text === 'string' ? text : Buffer.from(text).toString();
+    return super.write(stream, printable(decoded.replaceAll('\r\n', '\n'), { keeps: '\n\t' }));
+  }
+}
+
 /** @param signal when it is aborted, the rest of a long answer is dropped */
 export const textPrinter = (streams: Streams, signal?: AbortSignal): Printer =>
-  textOn(streams, new PacedWriter(signal));
+  textOn(streams, new EscapingWriter(signal));
 
 const textOn = ({ output, error }: Streams, writer: PacedWriter): Printer => {
   const print = (stream: Writable, lines: readonly string[]) =>
@@ -52,7 +61,7 @@ const textOn = ({ output, error }: Streams, writer: PacedWriter): Printer => {
  * @param isOnlyOne whether a single command runs; a znode's value is then written without a trailing newline
  */
 export function rawPrinter(streams: Streams, isOnlyOne: boolean, signal?: AbortSignal): Printer {
-  const writer = new PacedWriter(signal);
+  const writer = new EscapingWriter(signal);
   const text = textOn(streams, writer);
   return {
     ...text,
@@ -69,7 +78,7 @@ export function rawPrinter(streams: Streams, isOnlyOne: boolean, signal?: AbortS
 }
 
 export function jsonPrinter({ output, error }: Streams, signal?: AbortSignal): Printer {
-  const writer = new PacedWriter(signal);
+  const writer = new EscapingWriter(signal);
   return {
     greet: () => undefined,
     answer: ({ json }) => writer.write(output, toText([toJson(json)])),

@@ -72,7 +72,7 @@ type Work = (output: ToolOutput) => Promise<number>;
 
 /** Selects the action for the arguments, or undefined if they fit none. @throws ToolError naming the invalid flag */
 function toWork({ values: flags, positionals: paths }: Parsed): Work | undefined {
-  if (flags.help || flags.version) return printLines([flags.help ? USAGE : `zksnapshot ${VERSION}`]);
+  if (flags.help || flags.version) return printLines(flags.help ? USAGE.split('\n') : [`zksnapshot ${VERSION}`]);
   const [first, second, third, ...rest] = paths;
   const { left, right, bytes, nodes } = flags;
   if ([left, right, bytes, nodes, flags.debug, flags.interactive].some((flag) => flag !== undefined)) {

@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import { isError, MarshallingError } from 'zookeeper-protocol-ts';
+import { isError, MarshallingError, printable } from 'zookeeper-protocol-ts';
 import { StorageError } from '../../storage/storage-error.ts';
 
 /**
@@ -11,6 +11,7 @@ import { StorageError } from '../../storage/storage-error.ts';
 export const ToolExit = { OK: 0, FAILED: 1, BAD_INVOCATION: 2 } as const;
 
 export interface ToolOutput {
+  /** Prints one line. A terminal gets its control characters escaped, and a pipe or file gets it unchanged. */
   readonly print: (line: string) => void;
   readonly complain: (line: string) => void;
   /** Resolves when more may be printed; undefined if that is now. Rejects when nothing can be printed any more. */
@@ -94,7 +95,8 @@ class ProcessOutput implements ToolOutput {
     process.stderr.on('error', () => undefined);
   }
 
-  readonly print = (line: string): void => {
+  readonly print = (given: string): void => {
+    const line = process.stdout.isTTY ? printable(given.replaceAll('\n', '\\n')) : given;
     this.#lines.push(line, '\n');
     this.#characters += line.length + 1;
     if (this.#isFlushAsked) return;
@@ -106,7 +108,7 @@ class ProcessOutput implements ToolOutput {
     });
   };
 
-  readonly complain = (line: string): void => void process.stderr.write(`${line}\n`);
+  readonly complain = (line: string): void => void process.stderr.write(`${printable(line, { keeps: '\n' })}\n`);
 
   readonly drain = (): Promise<void> | undefined =>
     this.#characters < BATCH_CHARACTERS && this.#failure === undefined ? undefined : this.flush();

@@ -60,7 +60,7 @@ export async function txnlogTool(words: readonly string[], output: ToolOutput): 
   const { values: flags, positionals: paths } = parsed;
   const [path, ...others] = paths;
   if (flags.help || flags.version) {
-    output.print(flags.help ? USAGE : `zktxnlog ${VERSION}`);
+    await printAll(flags.help ? USAGE.split('\n') : [`zktxnlog ${VERSION}`], output);
     return ToolExit.OK;
   }
   const modes = [flags.verify, flags.follow, flags.recover, flags.chop].filter((isGiven) => isGiven === true);
