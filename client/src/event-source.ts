@@ -5,7 +5,7 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import { ListenerList } from './listener-list.ts';
-import { debugLogger, describeError, type Logger } from './logger.ts';
+import { debugLogger, describeError, type Logger, log } from './logger.ts';
 import { checkEventName } from './usage-warnings.ts';
 
 const defaultLogger = debugLogger('zookeeper:listener');
@@ -101,7 +101,7 @@ export function callListener<Args extends readonly unknown[]>(
   ...args: Args
 ): Promise<void> | undefined {
   const reportFailure = (what: string, error: unknown): void => {
-    if (report === undefined) logger.error(`a listener ${what}: ${describeError(error, { stack: true })}`);
+    if (report === undefined) log(logger, 'error', `a listener ${what}: ${describeError(error, { stack: true })}`);
     else report(error);
   };
   try {

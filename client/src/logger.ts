@@ -3,7 +3,7 @@
  * attempt, retry and reason in between is at the level `debug` (CURATOR-272, CURATOR-313, CURATOR-72).
  */
 import setUpDebug from 'debug/src/common.js';
-import { isError } from 'zookeeper-protocol-ts';
+import { isError, printable } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 
 /** Takes lines of text: `console`, a pino logger and most others will do. It must not throw. */
@@ -31,11 +31,27 @@ export type LogFields = Readonly<Record<string, string | number | boolean | unde
 /** A line and its fields. The line is complete by itself, because most loggers receive no fields. */
 export type LogEntry = LogFields & { readonly line: string };
 
-/** Writes one line. A logger of text never receives the fields: `console` would print them. */
-export function log(logger: Logger, level: LogLevel, line: string, fields: LogFields = {}): void {
+/** In characters. A line has room for an error with its stack. */
+const LINE_LENGTH_MAX = 8192;
+const FIELD_LENGTH_MAX = 1024;
+
+/**
+ * Writes one line. It may quote a server or another client, so it is escaped and cut. Only an error keeps its line
+ * ends, for its stack. A logger of text never receives the fields: `console` would print them.
+ */
+export function log(logger: Logger, level: LogLevel, text: string, fields: LogFields = {}): void {
+  const line = printable(text, { keeps: level === 'error' ? '\n\t' : '', lengthMax: LINE_LENGTH_MAX });
   if (logger.logWithFields === undefined) logger[level](line);
-  else logger.logWithFields(level, line, fields);
+  else logger.logWithFields(level, line, printableFields(fields));
 }
+
+const printableFields = (fields: LogFields): LogFields =>
+  Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? printable(value, { lengthMax: FIELD_LENGTH_MAX }) : value,
+    ]),
+  );
 
 export const isLogging = (logger: Logger, level: LogLevel): boolean => logger.isLevelEnabled?.(level) ?? true;
 

@@ -6,7 +6,7 @@
  * members changes nothing. There is one watch at a time, and it ends with the session (CURATOR-710).
  */
 import { EventType } from 'zookeeper-protocol-ts';
-import { describeError, type Logger } from '../logger.ts';
+import { describeError, type Logger, log } from '../logger.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toHostList } from './ensemble-config.ts';
@@ -42,7 +42,8 @@ export class EnsembleTracker {
   read(zk: ZooKeeper): void {
     zk.getConfig({ watcher: this.#watcherFor(zk) }).then(
       ({ data }) => this.#onConfig(data.toString(), { isReadOnly: zk.state === 'CONNECTED_READ_ONLY' }),
-      (error) => this.#logger.debug(`the configuration of the ensemble could not be read: ${describeError(error)}`),
+      (error) =>
+        log(this.#logger, 'debug', `the configuration of the ensemble could not be read: ${describeError(error)}`),
     );
   }
 
@@ -72,7 +73,7 @@ export class EnsembleTracker {
     try {
       this.#provider.setConnectionString(connectString);
     } catch (error) {
-      this.#logger.warn(`the ensemble's servers do not form a valid connect string: ${describeError(error)}`);
+      log(this.#logger, 'warn', `the ensemble's servers do not form a valid connect string: ${describeError(error)}`);
     }
   }
 }
