@@ -112,8 +112,17 @@ function ratesBetween(
   };
 }
 
+function ownAddresses(): string[] {
+  try {
+    return Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
+  } catch {
+    // A sandbox may refuse the list, as systemd does without AF_NETLINK.
+    return ['127.0.0.1', '::1'];
+  }
+}
+
 async function aliasesOf({ host, port }: HostAddress): Promise<string[]> {
-  const own = Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
+  const own = ownAddresses();
   const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
   return found.map(({ address }) => `${own.includes(address) ? 'localhost' : address}:${port}`);
 }

@@ -2,11 +2,15 @@ import { createServer, type Server as HttpServer, type IncomingMessage, type Ser
 import type { Socket } from 'node:net';
 import { shareClasses, toError } from 'zookeeper-protocol-ts';
 import { commandLinks, runCommand } from '../admin/commands.ts';
+import { failureText } from '../admin/failure-text.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
 import { whyNotReady } from '../admin/readiness.ts';
 import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
-import type { Address } from '../ports.ts';
+import { RateLimitedLog } from '../connection/rate-limited-log.ts';
+import type { Address, RunLog } from '../ports.ts';
+import { uncontained } from './http/containment.ts';
+import { endAsFailed } from './http/failed-request.ts';
 import * as realTimers from './time/real-timers.ts';
 
 /**
@@ -32,9 +36,14 @@ export class AdminServerError extends Error {
 
 shareClasses({ AdminServerError });
 
+interface Logging {
+  /** Gets the errors of requests and of the port. None of them ends the server. */
+  readonly runLog?: RunLog;
+}
+
 /** Serves the commands until it is closed. @throws AdminServerError */
 export async function startAdminServer(
-  config: AdminServerConfig,
+  config: AdminServerConfig & Logging,
   view: () => ServerView,
   https?: HttpsGate,
   intercept?: Intercept,
@@ -59,7 +68,7 @@ export async function startAdminServer(
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
 export async function startPrometheus(
-  config: PrometheusConfig,
+  config: PrometheusConfig & Logging,
   view: () => ServerView,
   https?: HttpsGate,
 ): Promise<HttpEndpoint> {
@@ -118,7 +127,7 @@ export class HttpEndpoint {
   }
 
   static listen(
-    { host, port, idleTimeoutMs }: Address & { readonly idleTimeoutMs: number },
+    { host, port, idleTimeoutMs, runLog }: Address & Logging & { readonly idleTimeoutMs: number },
     route: Route,
     https?: HttpsGate,
     intercept?: Intercept,
@@ -134,17 +143,29 @@ export class HttpEndpoint {
     };
     const server = createServer(timeouts);
     const admitted = https && putBehind(https, server);
-    server.on('request', (request, response) => {
+    const failures = runLog && new RateLimitedLog(runLog);
+    const report = (what: string, thrown: unknown): void =>
+      failures?.refused('http', `${what} failed: ${failureText(thrown)}`, realTimers.monotonicMs());
+    const serve = (request: IncomingMessage, response: ServerResponse): void => {
       if (admitted?.has(request.socket) === false) return void request.socket.destroy();
       if ('encrypted' in request.socket)
         response.setHeader('Strict-Transport-Security', 'max-age=86400; includeSubDomains');
       if (idleTimeoutMs > 0) setDeadline(request, idleTimeoutMs);
       if (intercept?.(request, response)) return;
       respond(request, response, route);
+    };
+    server.on('request', (request, response) => {
+      try {
+        // A handler may have served this connection before, and a restore starts a new core from here.
+        uncontained(() => serve(request, response));
+      } catch (thrown) {
+        report(`the request for ${request.url?.split('?')[0]}`, thrown);
+        endAsFailed(response, 'the request');
+      }
     });
     server.maxConnections = CONNECTIONS_MAX;
     return new Promise((resolve, reject) => {
-      server.once('error', reject);
+      server.on('error', (error) => (server.listening ? report('accepting an HTTP connection', error) : reject(error)));
       server.listen({ port, ...(isAnyAddress(host) ? {} : { host }) }, () => {
         const bound = server.address();
         const address =

@@ -9,19 +9,19 @@ export class SystemMachine implements Machine {
   /** Created on first use, because it takes 7 MB of resident memory and is rarely needed. */
   #timeFormat: Intl.DateTimeFormat | undefined;
 
-  /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. */
+  /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. Unknown values are empty. */
   environment(): readonly (readonly [name: string, value: string])[] {
     const heap = getHeapStatistics();
     return [
-      ['host.name', hostname()],
+      ['host.name', orElse('', hostname)],
       ['node.version', process.versions.node],
       ['node.program', process.execPath],
-      ['os.name', type()],
+      ['os.name', orElse('', type)],
       ['os.arch', arch()],
-      ['os.version', release()],
-      ['user.name', userName()],
-      ['user.home', homedir()],
-      ['user.dir', process.cwd()],
+      ['os.version', orElse('', release)],
+      ['user.name', orElse('', () => userInfo().username)],
+      ['user.home', orElse('', homedir)],
+      ['user.dir', orElse('', () => process.cwd())],
       ['os.memory.free', mebibytes(heap.total_heap_size - heap.used_heap_size)],
       ['os.memory.max', mebibytes(heap.heap_size_limit)],
       ['os.memory.total', mebibytes(heap.total_heap_size)],
@@ -29,20 +29,17 @@ export class SystemMachine implements Machine {
   }
 
   openFiles(): { readonly now: number; readonly max: number } {
-    try {
+    return orElse({ now: -1, max: -1 }, () => {
       const limits = readFileSync('/proc/self/limits', 'utf8');
       const max = Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1);
       return { now: readdirSync('/proc/self/fd').length, max };
-    } catch {
-      // The system has no /proc.
-      return { now: -1, max: -1 };
-    }
+    });
   }
 
   usage(): { readonly residentBytes: number; readonly cpuSeconds: number; readonly startedAtSeconds: number } {
-    const { user, system } = process.cpuUsage();
+    const { user, system } = orElse({ user: 0, system: 0 }, () => process.cpuUsage());
     return {
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: orElse(-1, () => process.memoryUsage.rss()),
       cpuSeconds: (user + system) / 1e6,
       startedAtSeconds: Date.now() / 1000 - process.uptime(),
     };
@@ -55,9 +52,9 @@ export class SystemMachine implements Machine {
 
   folderBytes(folder: string): number {
     let bytes = 0;
-    for (const name of namesIn(folder)) {
+    for (const name of orElse([], () => readdirSync(folder))) {
       // The file may have been removed meanwhile.
-      const entry = statSync(join(folder, name), { throwIfNoEntry: false });
+      const entry = orElse(undefined, () => statSync(join(folder, name)));
       if (entry?.isFile() === true) bytes += entry.size;
     }
     return bytes;
@@ -85,21 +82,15 @@ const timeFormat = (): Intl.DateTimeFormat =>
     year: 'numeric',
   });
 
-function namesIn(folder: string): string[] {
+/**
+ * The system may refuse any question: a user id has no name or home, the working folder is deleted, `/proc` is
+ * missing, or a sandbox forbids the call. The other answers are still worth having.
+ */
+function orElse<T>(unknown: T, ask: () => T): T {
   try {
-    return readdirSync(folder);
+    return ask();
   } catch {
-    // A missing folder counts as empty.
-    return [];
-  }
-}
-
-function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // A user that the system has no name for, as in some containers.
-    return '';
+    return unknown;
   }
 }
 

@@ -4,8 +4,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 export interface HttpHandler {
   /** Such as `/console`. The handler gets all requests for this path and the paths below it, with any method. */
   readonly path: string;
-  /** If this throws or rejects, the server logs the error and answers 500. */
+  /**
+   * If this throws or rejects, the server logs the error, answers 500 and goes on. The same holds for the timers,
+   * listeners and promises that it starts. The program's `uncaughtException` listeners may see those errors too.
+   * Node gives no way to trace the error of a `queueMicrotask` callback, so that one ends the process.
+   */
   handle(request: IncomingMessage, response: ServerResponse, visitor: HttpVisitor): unknown;
+  /** Returns a line for `zkserver` to print when it has started. `url` is the handler's address, with a final slash. */
+  greeting?(url: string): string;
   /** Called when the server closes, while it still serves clients. */
   close?(): unknown;
 }
