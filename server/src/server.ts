@@ -9,6 +9,7 @@ import {
   toServerId,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { failureText } from './admin/failure-text.ts';
 import { answerFourLetterWord, type FourLetterWord } from './admin/four-letter-words.ts';
 import { ServerMetrics } from './admin/metrics.ts';
 import { ServerStatistics } from './admin/server-statistics.ts';
@@ -596,7 +597,13 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   /** @internal */
   onFourLetterWord(connection: ClientConnection, word: FourLetterWord): void {
     this.#countReceived(connection);
-    const text = answerFourLetterWord(word, this.view());
+    let text = `${word.word} failed: see the server's log\n`;
+    try {
+      text = answerFourLetterWord(word, this.view());
+    } catch (thrown) {
+      // A word only reads the state, so its failure leaves the server intact.
+      this.#refusals.refused('word', `the word ${word.word} failed: ${failureText(thrown)}`, this.#clock.now());
+    }
     connection.answer(text);
     if (text !== '') this.statistics.packetsSent++;
   }

@@ -178,7 +178,7 @@ export class ZooKeeperServer implements AsyncDisposable {
         this.#backups = backups;
         const intercept: Intercept = (request, response) =>
           backups.take(request, response) || this.#handlers?.take(request, response) === true;
-        this.#admin = await startAdminServer(admin, view, https, intercept);
+        this.#admin = await startAdminServer({ ...admin, runLog }, view, https, intercept);
         runLog.info(`AdminServer on ${textOf(this.#admin.address)}${admin.commandUrl}`);
         for (const path of this.#handlers?.paths ?? [])
           runLog.info(`port ${this.#admin.address.port} also serves ${path}/`);
@@ -193,10 +193,14 @@ export class ZooKeeperServer implements AsyncDisposable {
       const { tls: options, securePort } = prometheus;
       const demandedBy = 'metricsProvider.ssl.need.client.auth';
       const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
-      this.#prometheus = await startPrometheus(prometheus, view, securePort === undefined ? https : undefined);
+      this.#prometheus = await startPrometheus(
+        { ...prometheus, runLog },
+        view,
+        securePort === undefined ? https : undefined,
+      );
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);
       if (securePort === undefined) return;
-      this.#securePrometheus = await startPrometheus({ ...prometheus, port: securePort }, view, https);
+      this.#securePrometheus = await startPrometheus({ ...prometheus, port: securePort, runLog }, view, https);
       runLog.info(`metrics over HTTPS on ${textOf(this.#securePrometheus.address)}/metrics`);
     }
   }

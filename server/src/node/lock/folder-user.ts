@@ -47,11 +47,17 @@ export function describeFolderUser(user: FolderUser | undefined): string {
   return user.pid === process.pid ? `this same process (${user.pid})` : `process ${user.pid}`;
 }
 
-const ownHost = (): string =>
-  hostname()
-    .replace(/\..*$/, '')
-    .replace(/[^\w-]/g, '-')
-    .slice(0, HOST_LENGTH_MAX);
+function ownHost(): string {
+  try {
+    return hostname()
+      .replace(/\..*$/, '')
+      .replace(/[^\w-]/g, '-')
+      .slice(0, HOST_LENGTH_MAX);
+  } catch {
+    // A sandbox may refuse the name. The lock works without it.
+    return 'unknown';
+  }
+}
 
 function ownNamespace(): string {
   try {
