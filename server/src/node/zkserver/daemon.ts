@@ -17,7 +17,9 @@ import { outputFile, pidFileIn, readDataDir, readZooCfg } from './zoo-cfg-file.t
  */
 
 /** A background server's report to its parent process: it is serving, or it failed to start. */
-export type StartReport = { readonly kind: 'serving' } | { readonly kind: 'failed'; readonly reason: string };
+export type StartReport =
+  | { readonly kind: 'serving'; readonly greetings: readonly string[] }
+  | { readonly kind: 'failed'; readonly reason: string };
 
 /** The path of this command, used to start the background server. */
 const program = (): string => process.argv[1] ?? '';
@@ -64,6 +66,8 @@ export async function start(file: string): Promise<number> {
   if (child.connected) child.disconnect();
   child.unref();
   console.log('STARTED');
+  // Scripts compare the standard output with that of zkServer.sh.
+  for (const line of report.greetings) console.error(line);
   writePid(pidFile, child.pid ?? 0);
   return ExitCode.OK;
 }
