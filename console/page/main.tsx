@@ -35,5 +35,8 @@ async function start(): Promise<void> {
 
 // If this call is lost, the back end notices that the polls have ended.
 addEventListener('pagehide', () => call('leave', {}, { keepalive: true }).catch(() => undefined));
+// The answer to this page's request has moved the token into a cookie. Links and bookmarks must not carry it.
+if (new URLSearchParams(location.search).has('token'))
+  history.replaceState(null, '', location.pathname + location.hash);
 restoreTheme();
 void start();

@@ -14,8 +14,8 @@ interface Visitor {
 export class EmbeddedConsole {
   readonly #web: WebConsole;
 
-  /** @throws SettingError */
-  constructor(basePath: string, env: NodeJS.ProcessEnv) {
+  /** @param token for visitors on this machine, if there is no password. Default: a random one @throws SettingError */
+  constructor(basePath: string, env: NodeJS.ProcessEnv, token?: string) {
     this.#web = new WebConsole({
       basePath,
       roots: checkRoots('ZKCONSOLE_ROOTS', env.ZKCONSOLE_ROOTS?.split(/\s*,\s*/).filter(Boolean) ?? []),
@@ -24,7 +24,14 @@ export class EmbeddedConsole {
       saslLogin: 'otherMachines',
       bindsToAddress: true,
       advice: 'Set admin.forceHttps=true in zoo.cfg, and use a SASL account or set ZKCONSOLE_PASSWORD.',
+      token,
+      tokenAdvice: 'zkserver prints the address when it starts. It is also in the run log, such as zookeeper.out.',
     });
+  }
+
+  /** Undefined if the console has a password. */
+  get token(): string | undefined {
+    return this.#web.token?.value;
   }
 
   handle(request: IncomingMessage, response: ServerResponse, visitor: Visitor): Promise<void> {

@@ -10,6 +10,7 @@ const DEFAULT_PORT = 2180;
 
 const USAGE = `usage: zkconsole [options] [[NAME=]CONNECT_STRING ...]
 Opens a web page that shows the recipes, znodes and servers of each ensemble. Default: localhost:2181.
+Without a password or a SASL login, visitors need the token in the address that it prints.
   --root PATH                  look for recipes everywhere below this path; may be repeated
   --allow-writes               allow edit, create, delete and import
   --port PORT                  default: ${DEFAULT_PORT}, or a free port if that is taken
@@ -62,7 +63,7 @@ export async function main(words: readonly string[]): Promise<number> {
     const running = await start(options);
     const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
     console.log(`The console is at ${running.url} (${options.allowsWrites ? 'writes are allowed' : 'read-only'})`);
-    if (process.stdout.isTTY && !staysClosed) openBrowser(new URL(options.publicUrl ?? running.url).href);
+    if (process.stdout.isTTY && !staysClosed) openBrowser(running.newLaunchUrl());
     await interrupted;
     await running.close();
     return 0;

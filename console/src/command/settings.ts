@@ -22,8 +22,12 @@ export function readPassword(env: NodeJS.ProcessEnv, file = env.ZKCONSOLE_PASSWO
     file === undefined
       ? env.ZKCONSOLE_PASSWORD
       : readSettingFile('the password file', file).replace(/^\uFEFF|[\r\n]+$/g, '');
-  if (password === '') throw new SettingError(`${file ?? 'ZKCONSOLE_PASSWORD'}: the password is empty`);
-  return password;
+  return checkPassword(file ?? 'ZKCONSOLE_PASSWORD', password);
+}
+
+export function checkPassword(setting: string, password: string | undefined): string | undefined {
+  if (password?.trim() !== '') return password;
+  throw new SettingError(`${setting}: the password is empty. Set one, or remove the setting to get a token`);
 }
 
 export function checkRoots(setting: string, roots: readonly string[]): string[] {

@@ -7,7 +7,7 @@ import type { EnsembleOptions } from '../ensemble/link.ts';
 import { isLoopback } from '../http/admission.ts';
 import { WebConsole } from '../http/web-console.ts';
 import { messageOf } from '../wording.ts';
-import { checkRoots, SettingError } from './settings.ts';
+import { checkPassword, checkRoots, SettingError } from './settings.ts';
 
 /** The flags of `zkconsole`. */
 export interface ConsoleOptions {
@@ -27,8 +27,10 @@ export interface ConsoleOptions {
 }
 
 export interface RunningConsole extends AsyncDisposable {
-  /** Where it listens, with the base path and a final slash. */
+  /** Where it listens, with the base path and a final slash. `?token=…` follows, unless visitors need a login. */
   readonly url: string;
+  /** The address for a browser's command line: the public one, if any, with a token that works once. */
+  newLaunchUrl(): string;
   readonly openPages: number;
   close(): Promise<void>;
 }
@@ -44,6 +46,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     if (ensembles.findIndex((other) => other.name === name) < index)
       throw new SettingError(`two ensembles are called ${name}`);
   }
+  checkPassword('password', password);
   const publicUrl = checkExposure({ ...options, host });
   const basePath = (options.basePath ?? publicUrl?.pathname ?? '').replace(/\/$/, '');
   if (!/^(\/[\w~-][\w.~-]*)*$/.test(basePath))
@@ -60,6 +63,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     password,
     saslLogin: needsSaslLogin ? 'everybody' : undefined,
     advice: 'See --tls-cert, --public-url and --password-file in zkconsole --help.',
+    tokenAdvice: 'The command that started the console has printed the address.',
   });
   server.on('request', (request, response) => void web.handle(request, response, ensembles));
   // These include the sockets that are still in their TLS handshake.
@@ -71,17 +75,34 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     return web.close();
   };
   const address = {
-    host: host === '0.0.0.0' || host === '::' ? hostname() : host,
+    host: host === '0.0.0.0' || host === '::' ? ownName() : host,
     port: Object(server.address()).port,
   };
+  const page = `${https ? 'https' : 'http'}://${hostName(address)}${basePath}/`;
   return {
-    url: `${https ? 'https' : 'http'}://${hostName(address)}${basePath}/`,
+    url: web.token === undefined ? page : `${page}?token=${web.token.value}`,
+    newLaunchUrl() {
+      const url = new URL(publicUrl ?? page);
+      if (web.token === undefined) return url.href;
+      url.pathname = url.pathname.replace(/\/?$/, '/');
+      url.searchParams.set('token', web.token.newSingleUse());
+      return url.href;
+    },
     get openPages() {
       return web.openPages;
     },
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+function ownName(): string {
+  try {
+    return hostname();
+  } catch {
+    // A sandbox may refuse the name.
+    return 'localhost';
+  }
 }
 
 /** Refuses settings that would let other machines in without HTTPS and a login. @returns the public URL */

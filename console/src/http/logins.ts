@@ -1,4 +1,4 @@
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { connect, hasCode, type SaslCredentials, systemPorts } from 'zookeeper-client-ts';
 import type { Scheme } from '../api.ts';
 import type { EnsembleOptions, Identity } from '../ensemble/link.ts';
@@ -6,6 +6,7 @@ import type { Fields } from '../fields.ts';
 import { Refusal } from '../refusal.ts';
 import type { Visit } from './admission.ts';
 import { Login } from './login.ts';
+import { matchesSecret } from './token.ts';
 
 export interface LoginPolicy {
   /** If set, every visitor needs it. */
@@ -15,6 +16,10 @@ export interface LoginPolicy {
   /** The ensembles' transports carry the visitor's address, so a login must not move to another one. */
   readonly bindsToAddress?: boolean;
 }
+
+/** Whether local visitors are admitted by the token in the console's address, and not by a login. */
+export const usesToken = ({ password, saslLogin }: LoginPolicy): boolean =>
+  password === undefined && saslLogin !== 'everybody';
 
 const LOGINS_MAX = 100;
 const IDLE_MS_MAX = 3_600_000;
@@ -81,8 +86,9 @@ export class Logins {
     await Promise.all([...this.#logins.keys()].map((key) => this.#remove(key)));
   }
 
+  /** Such a visitor has shown the console's token, and needs no login. */
   #isOpenTo({ isLocal }: Visit): boolean {
-    return isLocal && this.#policy.password === undefined && this.#policy.saslLogin !== 'everybody';
+    return isLocal && usesToken(this.#policy);
   }
 
   /** A local login may have proved nothing, so its token is worthless elsewhere. */
@@ -94,7 +100,7 @@ export class Logins {
     const scheme = this.schemesFor(visit).find((each) => each === form.text('scheme'));
     if (scheme === undefined) throw new Refusal(401, 'This console does not accept that kind of login.');
     const required = this.#policy.password;
-    if (required !== undefined && !timingSafeEqual(hash(required), hash(form.text('consolePassword', '')))) {
+    if (required !== undefined && !matchesSecret(required, form.text('consolePassword', ''))) {
       throw new Refusal(401, 'The console password is wrong.');
     }
     if (scheme === 'none') return new Login('operator', ensembles, {});
@@ -103,6 +109,8 @@ export class Logins {
       const identity: Identity = { authorization: [{ scheme, auth: `${username}:${password}` }] };
       return new Login(`digest:${username}`, ensembles, identity);
     }
+    // The account admits the visitor, even if the ensemble would accept it without a password.
+    if (password === '') throw new Refusal(401, 'The password is empty.');
     const sasl = { mechanism: 'DIGEST-MD5', username, password } as const;
     return new Login(username, await this.#accepting(ensembles, sasl), { sasl });
   }
@@ -154,5 +162,3 @@ export class Logins {
     for (const [key, { usedAt }] of this.#logins) if (Date.now() - usedAt >= IDLE_MS_MAX) void this.#remove(key);
   }
 }
-
-const hash = (text: string): Buffer => createHash('sha256').update(text).digest();

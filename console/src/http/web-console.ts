@@ -10,7 +10,8 @@ import { messageOf } from '../wording.ts';
 import { admit, type Visit } from './admission.ts';
 import { READS, WRITES } from './calls.ts';
 import type { Login } from './login.ts';
-import { type LoginPolicy, Logins } from './logins.ts';
+import { type LoginPolicy, Logins, usesToken } from './logins.ts';
+import { Token } from './token.ts';
 
 export interface WebConsoleOptions extends LoginPolicy {
   /** Empty, or a path without a final slash. */
@@ -20,6 +21,10 @@ export interface WebConsoleOptions extends LoginPolicy {
   readonly allowsWrites: boolean;
   /** Tells a refused visitor how to set up HTTPS and a login. */
   readonly advice: string;
+  /** Has an effect only if local visitors need no login. Default: a random one. */
+  readonly token?: string | undefined;
+  /** Tells a visitor without the token where the address is printed. */
+  readonly tokenAdvice: string;
 }
 
 /** This file is two folders below its package: in the sources, in `dist`, and in the bundle of `curator-ts`. */
@@ -46,14 +51,21 @@ const HEADERS = {
 /** An import carries its file as a JSON string, which can double the size. */
 const BODY_BYTES_MAX = { read: 256 * 1024, write: 2 * FILE_BYTES_MAX };
 
+const TOKEN_NEEDED = 'Open the console by its address with ?token=. Each start makes a new token.';
+
+const cookieAttributes = ({ isSecure }: Visit): string => `HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
+
 /** The console as a handler of HTTP requests: four static files, and JSON calls by POST below `api/`. */
 export class WebConsole {
+  /** What local visitors need for every call. Undefined if they need a login. */
+  readonly token: Token | undefined;
   readonly #options: WebConsoleOptions;
   readonly #logins: Logins;
 
   constructor(options: WebConsoleOptions) {
     this.#options = options;
     this.#logins = new Logins(options);
+    this.token = usesToken(options) ? new Token(options.token) : undefined;
   }
 
   get openPages(): number {
@@ -73,14 +85,16 @@ export class WebConsole {
     try {
       const visit = admit(request, this.#options);
       const { basePath } = this.#options;
-      const [path = ''] = (request.url ?? '').split('?');
+      const [, path = '', query = ''] = /^([^?]*)(.*)/.exec(request.url ?? '') ?? [];
       if (path === basePath) {
-        response.setHeader('Location', `./${basePath.split('/').at(-1)}/`);
+        response.setHeader('Location', `./${basePath.split('/').at(-1)}/${query}`);
         return send(302, 'text/plain', '');
       }
       // A proxy may have removed the base path.
       const name = path.slice(path.startsWith(`${basePath}/`) ? basePath.length + 1 : 1) || 'index.html';
+      const passesToken = this.#passesToken({ request, response, visit, ensembles });
       if (name.startsWith('api/')) {
+        if (!passesToken) throw new Refusal(401, `${TOKEN_NEEDED} ${this.#options.tokenAdvice}`);
         const answer = await this.#call(name.slice('api/'.length), { request, response, visit, ensembles });
         return send(200, 'application/json', JSON.stringify(answer ?? null));
       }
@@ -101,6 +115,16 @@ export class WebConsole {
     return this.#logins.close();
   }
 
+  /** Whether the visitor has the token, or needs none. A token in the URL moves into a cookie. */
+  #passesToken({ request, response, visit }: Exchange): boolean {
+    const { token } = this;
+    // The token opens nothing for other machines. They need a login.
+    if (token === undefined || !visit.isLocal) return true;
+    if (!token.takeFrom(request)) return token.isInHeadersOf(request);
+    response.setHeader('Set-Cookie', `${token.cookieFor(request)}; ${cookieAttributes(visit)}`);
+    return true;
+  }
+
   async #call(name: string, { request, response, visit, ensembles }: Exchange): Promise<unknown> {
     // Another origin can send JSON only after a preflight, which this refuses.
     if (request.method !== 'POST') throw new Refusal(405, 'Use POST.');
@@ -108,12 +132,11 @@ export class WebConsole {
       throw new Refusal(415, 'Send application/json.');
     // Browsers share cookies between the ports of a host. Without a Path, the cookie belongs to `api/`, behind any proxy.
     const cookie = `zkconsole-${request.socket.localPort}`;
-    const attributes = `HttpOnly; SameSite=Strict${visit.isSecure ? '; Secure' : ''}`;
     const [, token = ''] = new RegExp(`(?:^|; )${cookie}=([\\w-]+)`).exec(request.headers.cookie ?? '') ?? [];
     if (name === 'sign-in' || name === 'sign-out') {
       const form = await readBody(request, BODY_BYTES_MAX.read);
       const value = name === 'sign-in' ? await this.#logins.signIn(form, visit, ensembles) : '; Max-Age=0';
-      response.setHeader('Set-Cookie', `${cookie}=${value}; ${attributes}`);
+      response.setHeader('Set-Cookie', `${cookie}=${value}; ${cookieAttributes(visit)}`);
       return this.#logins.signOut(token, visit);
     }
     const login = this.#logins.find(token, visit, ensembles);

@@ -97,15 +97,15 @@ describe('zkconsole', () => {
 });
 
 describe('the AdminServer', () => {
-  async function runServer(env: object) {
+  async function runServer(env: object, printed = /The console is at (\S+)\n/) {
     const folder = await newFolder();
     const file = join(folder, 'zoo.cfg');
     await writeFile(
       file,
       `dataDir=${folder}/data\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.serverAddress=127.0.0.1\nadmin.serverPort=0\n`,
     );
-    const { address, stop } = await run(['zkserver', 'start-foreground', file], /AdminServer on (\S+)\/commands/, env);
-    return { caller: new Caller(`http://${address}/console/`), stop };
+    const { address, stop } = await run(['zkserver', 'start-foreground', file], printed, env);
+    return { caller: new Caller(address.replace(/^(?!http)/, 'http://')), stop };
   }
 
   async function embed(options: object, env = {}) {
@@ -133,7 +133,10 @@ describe('the AdminServer', () => {
       }),
     );
     const callerWith = (more: object = {}) =>
-      new Caller(`https://127.0.0.1:${server.adminAddress?.port}/console/`, { ca: tls.ca, ...more });
+      new Caller(`https://127.0.0.1:${server.adminAddress?.port}/console/?token=${embedded.token}`, {
+        ca: tls.ca,
+        ...more,
+      });
     return { server, callerWith };
   }
 
@@ -153,8 +156,9 @@ describe('the AdminServer', () => {
   });
 
   it('of zkserver has no console with ZKCONSOLE_ENABLED=false', async () => {
-    const { caller } = await runServer({ ZKCONSOLE_ENABLED: 'false' });
-    expect((await caller.send('')).status).toBe(404);
+    const { caller, stop } = await runServer({ ZKCONSOLE_ENABLED: 'false' }, /AdminServer on (\S+)\/commands/);
+    expect((await caller.send('/console/')).status).toBe(404);
+    expect((await stop()).output).not.toContain('token');
   });
 
   it("applies ip ACLs to the visitor's address, and survives a failing handler", async () => {

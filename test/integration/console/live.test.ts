@@ -112,10 +112,13 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await isLive('third');
     await web.close();
     await shows(main, 'The console does not answer.');
-    kept(await startConsole({ ensembles: [{ name: 'test', connectString: server.connectString }], port }));
-    await isLive('fourth');
     await visit(page, 'history');
-    await shows(main, /may have missed changes.*The connection is back.*The connection was lost/);
+    await shows(main, /The connection is back.*The connection was lost/);
+    await visit(page, 'tree?path=/a&open=/a');
+    const next = kept(await startConsole({ ensembles: [{ name: 'test', connectString: server.connectString }], port }));
+    await shows(main, 'Open the console by its address with ?token=');
+    await (await page.context().newPage()).goto(next.url);
+    await isLive('fourth');
   });
 
   it('creates, edits, exports, deletes and imports, each after a confirmation', async () => {
@@ -186,9 +189,9 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => proxy.close().closeAllConnections());
     const publicUrl = `http://127.0.0.1:${Object(proxy.address()).port}/tools/zk`;
-    const { client, url } = await startAll({ publicUrl });
+    const { client, url, web } = await startAll({ publicUrl });
     await client.ensurePath('/a/b/c');
-    const page = await openPage(publicUrl);
+    const page = await openPage(web.newLaunchUrl());
     const selected = page.locator('[aria-selected=true]');
     const key = async (name: string, where: typeof selected, text: string | RegExp) => {
       await page.keyboard.press(name);

@@ -119,7 +119,7 @@ describe('the main job', () => {
     const [, killed, heir] =
       /(\w+) is the first leader[\s\S]*?\n\s+[\d.]+ s\s+(\w+) took over [\d.]+ s after the kill/.exec(output) ?? [];
     expect(heir).not.toBe(killed);
-    expect(output).toMatch(/watch the election at http:\/\/127\.0\.0\.1:\d+\/\n/);
+    expect(output).toMatch(/watch the election at http:\/\/127\.0\.0\.1:\d+\/\?token=\w{48}\n/);
     expect(output.match(/joined with \/MASTER_SELECTOR\/create_order\d{10}/g)).toHaveLength(3);
     expect(output).not.toContain('UnknownContenderError');
     expect(output).toMatch(/session 0x[0-9a-f]+ expires/);

@@ -41,7 +41,7 @@ interface Answer {
   readonly headers: IncomingHttpHeaders;
 }
 
-/** Makes the calls of a page, without a browser. */
+/** Makes the calls of a page, without a browser. They carry the token of the URL, if it has one. */
 export class Caller {
   cookie = '';
   page = 'page';
@@ -49,8 +49,9 @@ export class Caller {
   readonly #options: RequestOptions;
 
   constructor(url: string, options: RequestOptions = {}) {
-    this.#url = url;
-    this.#options = options;
+    const [page = url, token] = url.split('?token=');
+    this.#url = page;
+    this.#options = { ...options, headers: { ...(token && { authorization: `token ${token}` }), ...options.headers } };
   }
 
   send(path: string, body?: string, more: object = {}): Promise<Answer> {

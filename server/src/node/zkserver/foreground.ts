@@ -1,11 +1,12 @@
-import { toError } from 'zookeeper-protocol-ts';
-import { ConfigError, type ServerConfigOptions } from '../../config/config.ts';
+import { printable, toError } from 'zookeeper-protocol-ts';
+import { type AdminServerConfig, ConfigError, isAnyAddress, type ServerConfigOptions } from '../../config/config.ts';
 import type { ParsedZooCfg } from '../../config/zoo-cfg.ts';
 import { PeerPortError } from '../../quorum/quorum-driver.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { AdminServerError } from '../admin-http.ts';
 import { versionFolder } from '../data-folders.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
+import { servedHandlers } from '../http-handlers.ts';
 import { TextRunLog } from '../run-log.ts';
 import { standardError } from '../run-log-output.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
@@ -48,7 +49,9 @@ export async function startForeground(
     process.on('SIGHUP', () => void server.reloadCertificates());
   }
   tuneV8();
-  void tellStarter({ kind: 'serving' });
+  const greetings = greetingsOf(httpHandlers ?? [], server, (config ?? WITHOUT_FILE).admin);
+  for (const line of greetings) runLog.info(line);
+  void tellStarter({ kind: 'serving', greetings });
   const failure = await Promise.race([server.failed, interruption]);
   try {
     await server.close();
@@ -58,6 +61,19 @@ export async function startForeground(
   }
   if (failure === undefined) runLog.info('stopped');
   return failure === undefined ? ExitCode.OK : ExitCode.FAILED;
+}
+
+/** What the handlers tell the operator, such as the console's address with its token. */
+function greetingsOf(
+  handlers: readonly HttpHandler[],
+  { adminAddress }: ZooKeeperServer,
+  admin: AdminServerConfig | undefined,
+): string[] {
+  if (admin === undefined || adminAddress === undefined) return [];
+  const host = isAnyAddress(adminAddress.host) ? '127.0.0.1' : adminAddress.host;
+  const scheme = admin.tls === undefined || admin.portUnification ? 'http' : 'https';
+  const origin = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${adminAddress.port}`;
+  return servedHandlers(handlers, admin.commandUrl).flatMap((each) => each.greeting?.(`${origin}${each.path}/`) ?? []);
 }
 
 /** Reports to the waiting `zkserver start` process, if there still is one. */
@@ -107,4 +123,5 @@ function exitCodeOf(error: unknown): number {
   return error instanceof ConfigError ? ExitCode.BAD_INVOCATION : ExitCode.FAILED;
 }
 
-const messageOf = (error: unknown): string => toError(error).message;
+/** An error about stored data may quote a client's path. */
+const messageOf = (error: unknown): string => printable(toError(error).message, { keeps: '\n\t' });
