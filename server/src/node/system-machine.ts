@@ -9,7 +9,7 @@ export class SystemMachine implements Machine {
   /** Created on first use, because it takes 7 MB of resident memory and is rarely needed. */
   #timeFormat: Intl.DateTimeFormat | undefined;
 
-  /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. Unknown values are empty. */
+  /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. */
   environment(): readonly (readonly [name: string, value: string])[] {
     const heap = getHeapStatistics();
     return [

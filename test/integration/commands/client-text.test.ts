@@ -1,4 +1,4 @@
-/** The commands escape a client's text on a terminal, and leave it as it is in a pipe. Runs what `npm run build` made. */
+/** Commands escape a client's text on a terminal, but not in a pipe. Runs what `npm run build` made. */
 // @module-tag long
 import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
