@@ -126,8 +126,8 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
    */
   readonly outboundBytesMax: number;
   /**
-   * Byte limit for log writes that are not yet durable. Above it, the server throttles clients as for
-   * `globalOutstandingLimit`. Not a ZooKeeper setting. Default: 64 MiB.
+   * Byte limit for unanswered requests, and for writes that wait for the disk or a quorum. Above it, the server
+   * throttles clients as for `globalOutstandingLimit`. Not a ZooKeeper setting. Default: 64 MiB.
    */
   readonly logQueuedBytesMax: number;
   /** The four-letter words that are answered (`4lw.commands.whitelist`); `*` stands for all. Default: srvr. */

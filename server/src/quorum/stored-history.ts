@@ -282,7 +282,7 @@ export class StoredHistory {
 }
 
 /**
- * The most bytes of log to send instead of a snapshot, because a learner holds them in memory until it serves. Apache
- * ZooKeeper has no such limit.
+ * The most bytes of log to send instead of a snapshot, because an Apache ZooKeeper learner holds them in memory until
+ * it serves. Its leader has no such limit.
  */
 const LOG_BYTES_MAX = 256 * 1024 * 1024;
