@@ -22,7 +22,7 @@ import { drawHabits, drawValueBytesMax } from '../../support/simulator/workload/
 import { Records } from '../../support/simulator/workload/records.ts';
 import { World } from '../../support/simulator/world.ts';
 import { MembershipChanges, SERVERS } from './ensemble-changes.fixture.ts';
-import { drawUnusualSettings } from './ensemble-settings.fixture.ts';
+import { drawLimits, drawUnusualSettings, type Limits } from './ensemble-settings.fixture.ts';
 
 /** How long a life is, and how much is asked for in it. */
 export interface LifeProfile {
@@ -71,10 +71,6 @@ export const STANDARD_CHANGES: LifeProfile = {
 };
 
 const TICK_MS = 200;
-const INIT_LIMIT = 10;
-const SYNC_LIMIT = 5;
-/** What is left of a fault, an election, synchronization, and all that once more. */
-const HEALED_WITHIN_MS = 4 * (INIT_LIMIT + SYNC_LIMIT) * TICK_MS + 10_000;
 /** A commit gets to everybody, and an event to its client. */
 const RESTED_AFTER_MS = 600;
 /** With a lost packet on either way, or two; with a disk that stalls, and what is read of the leader waiting for it. */
@@ -102,6 +98,9 @@ class EnsembleLife {
   readonly #profile: LifeProfile;
   readonly #faultsMs: number;
   readonly #random: SeededRandom;
+  readonly #limits: Limits;
+  /** What is left of a fault, an election, synchronization, and all that once more. */
+  readonly #healedWithinMs: number;
   readonly #lossRate: number;
   readonly #disk: Partial<DiskOptions>;
   readonly #story: Story;
@@ -118,6 +117,9 @@ class EnsembleLife {
   constructor(seed: number, profile: LifeProfile) {
     this.#profile = profile;
     this.#random = new SeededRandom(seed, 'configuration');
+    this.#limits = drawLimits(new SeededRandom(seed, 'limits'));
+    const { initLimit, syncLimit } = this.#limits;
+    this.#healedWithinMs = 4 * (initLimit + syncLimit) * TICK_MS + 10_000;
     const unusual = new SeededRandom(seed, 'unusual');
     const valueBytesMax = drawValueBytesMax(unusual);
     const isLarge = valueBytesMax > SMALL_BYTES_MAX;
@@ -156,7 +158,7 @@ class EnsembleLife {
       zooCfg: [
         ...(changes?.settings ?? []),
         ...(profile.zooCfg ?? []),
-        ...[`tickTime=${TICK_MS}`, `initLimit=${INIT_LIMIT}`, `syncLimit=${SYNC_LIMIT}`],
+        ...[`tickTime=${TICK_MS}`, `initLimit=${initLimit}`, `syncLimit=${syncLimit}`],
         `snapCount=${story.snapCount ?? this.#pick([10, 60, 100_000])}`,
         `commitLogCount=${story.commitLogCount ?? this.#pick([5, 40, 500])}`,
         `logQueuedBytesMax=${this.#pick([100, 67_108_864, 67_108_864])}`,
@@ -225,7 +227,7 @@ class EnsembleLife {
     await this.#rest();
     for (const client of this.#clients) client.stop();
     await world.runUntil(() => this.#clients.every(({ isEnded }) => isEnded), { withinMs: ENDED_WITHIN_MS });
-    await world.runFor(6000); // sessions that were left behind expire
+    await world.runFor(5000 + this.#limits.syncLimit * TICK_MS); // sessions that were left behind expire
     this.#check();
     return this.#marks();
   }
@@ -261,11 +263,11 @@ class EnsembleLife {
 
   /** After changes, a server in the core may know only servers outside it. So only a leader is required. */
   async #awaitLeader(core: readonly string[]): Promise<void> {
-    const until = this.world.nowMs + HEALED_WITHIN_MS;
+    const until = this.world.nowMs + this.#healedWithinMs;
     do {
       if (this.world.nowMs >= until)
-        throw new Error(`LIVENESS: no leader ${HEALED_WITHIN_MS} ms after ${core} were healed`);
-      await this.world.runFor(2 * SYNC_LIMIT * TICK_MS);
+        throw new Error(`LIVENESS: no leader ${this.#healedWithinMs} ms after ${core} were healed`);
+      await this.world.runFor(2 * this.#limits.syncLimit * TICK_MS);
     } while (!this.#ensemble.running.some(({ name, role }) => role === 'leader' && core.includes(name)));
   }
 
@@ -277,15 +279,15 @@ class EnsembleLife {
       members().length === names.filter((name) => ensemble.members.includes(name)).length &&
       members().every(({ role }) => role !== undefined) &&
       members().filter(({ role }) => role === 'leader').length === 1;
-    let until = this.world.nowMs + HEALED_WITHIN_MS;
+    let until = this.world.nowMs + this.#healedWithinMs;
     while (!isSettled()) {
       if (this.world.nowMs >= until) {
         if (this.#electAgain(members())) {
-          until = this.world.nowMs + HEALED_WITHIN_MS;
+          until = this.world.nowMs + this.#healedWithinMs;
           continue;
         }
         const roles = ensemble.running.map(({ name, role }) => `${name} ${role ?? 'looking'}`);
-        throw new Error(`LIVENESS: ${HEALED_WITHIN_MS} ms after ${names} were healed: ${roles.join(', ')}`);
+        throw new Error(`LIVENESS: ${this.#healedWithinMs} ms after ${names} were healed: ${roles.join(', ')}`);
       }
       await this.world.runFor(100);
     }

@@ -35,3 +35,15 @@ export function drawUnusualSettings(random: SeededRandom): string[] {
   const choices = Object.entries(CHOICES).map(([key, value]) => `${key}=${value}`);
   return [...numbers, ...choices].filter(() => random.next() < 0.4);
 }
+
+export interface Limits {
+  readonly initLimit: number;
+  readonly syncLimit: number;
+}
+
+/** In one run of four, limits from barely enough for the simulated disks to longer than most faults. */
+export function drawLimits(random: SeededRandom): Limits {
+  if (random.next() >= 1 / 4) return { initLimit: 10, syncLimit: 5 };
+  const between = (lowest: number, highest: number) => Math.round(lowest * (highest / lowest) ** random.next());
+  return { initLimit: between(5, 60), syncLimit: between(2, 40) };
+}
