@@ -65,7 +65,7 @@ export class FileDisk implements Disk {
     fs.open(this.name, 'r', (openError, descriptor) => {
       if (openError) return finished(unlessUnknown(openError));
       fs.fsync(descriptor, (syncError) => {
-        fs.close(descriptor, (closeError) => finished(unlessUnknown(syncError) ?? closeError ?? null));
+        fs.close(descriptor, (closeError) => finished(withPath(unlessUnknown(syncError) ?? closeError, this.name)));
       });
     });
   }
@@ -99,6 +99,12 @@ const NO_FOLDER_SYNC: ReadonlySet<unknown> = new Set([
 const unlessUnknown = (error: NodeJS.ErrnoException | null): Error | null =>
   error && !NO_FOLDER_SYNC.has(error.code) ? error : null;
 
+/** Adds the path to an error about a descriptor, so that an operator can see which disk has failed. */
+function withPath(error: Error | null | undefined, path: string): Error | null {
+  if (error && 'syscall' in error && !('path' in error)) error.message += ` '${path}'`;
+  return error ?? null;
+}
+
 /** Counts the outstanding operations on a folder or file, and rejects new ones after `close`. */
 class Operations {
   readonly #what: string;
@@ -107,8 +113,15 @@ class Operations {
   /** Called when it is closed and the last operation has called back. */
   #ended: (() => void)[] = [];
 
+  #unreported: Error | null = null;
+
   constructor(what: string) {
     this.#what = what;
+  }
+
+  /** Hands an error that has no caller to the next operation that succeeds. */
+  failNext(error: Error | null): void {
+    this.#unreported ??= error;
   }
 
   requireOpen(): void {
@@ -125,7 +138,9 @@ class Operations {
     return (error) => {
       this.#count--;
       this.#endIfIdle();
-      done(error ?? null);
+      const outcome = error ?? this.#unreported;
+      if (outcome === this.#unreported) this.#unreported = null;
+      done(outcome);
     };
   }
 
@@ -198,10 +213,14 @@ class OpenFile implements DiskFile {
     this.#operations.requireOpen();
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.#size - offset)));
     let filled = 0;
-    while (filled < bytes.length) {
-      const count = fs.readSync(this.#descriptor, bytes, filled, bytes.length - filled, offset + filled);
-      if (count === 0) break;
-      filled += count;
+    try {
+      while (filled < bytes.length) {
+        const count = fs.readSync(this.#descriptor, bytes, filled, bytes.length - filled, offset + filled);
+        if (count === 0) break;
+        filled += count;
+      }
+    } catch (error) {
+      throw withPath(toError(error), this.#path);
     }
     return bytes.subarray(0, filled);
   }
@@ -267,17 +286,18 @@ class OpenFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#operations.close(() => fs.closeSync(this.#descriptor));
+    this.#operations.close(() => {
+      try {
+        fs.closeSync(this.#descriptor);
+      } catch (error) {
+        // A network file system may report a failed write only now.
+        this.#ofFolder.failNext(withPath(toError(error), this.#path));
+      }
+    });
   }
 
   #begin(done: Done): Done | undefined {
-    const finished = this.#ofFolder.begin((error) => done(error && this.#named(error)));
+    const finished = this.#ofFolder.begin((error) => done(withPath(error, this.#path)));
     return finished && this.#operations.begin(finished);
-  }
-
-  /** Adds the path to an error about a descriptor, so that an operator can see which disk is full. */
-  #named(error: Error): Error {
-    if ('syscall' in error && !('path' in error)) error.message += ` '${this.#path}'`;
-    return error;
   }
 }

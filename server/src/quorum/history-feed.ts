@@ -121,7 +121,7 @@ export class HistoryFeed {
     this.#neededFrom = undefined;
   }
 
-  /** Runs a log reader, one slice per turn. A disk error is passed to `done`, and means that the log is unusable. */
+  /** Runs a log reader, one slice per turn. An error is passed to `done`, and means that the log is unusable. */
   #run<Result>(steps: Generator<number, Result>, done: (result: Result | Error) => void): void {
     this.#steps = steps;
     const { runLog } = this.#options;

@@ -12,6 +12,7 @@ import type { Recovered } from '../storage/recovery.ts';
 import { type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
 import type { Snapshots } from '../storage/snapshots.ts';
 import { TxnLog } from '../storage/txn-log.ts';
+import { toVitalDisk } from '../storage/vital-disk.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
 import { HistoryFeed } from './history-feed.ts';
 
@@ -48,6 +49,7 @@ interface Open {
  */
 export class StoredHistory {
   readonly #options: StoredHistoryOptions;
+  /** For all work on behalf of a leader or a learner. Any error of these disks stops the server. */
   readonly #folders: Folders;
   readonly #note: LogNote | undefined;
   /** Undefined before it is recovered, and while it is being changed. */
@@ -57,12 +59,24 @@ export class StoredHistory {
   /** The feeds of learners that had to catch up. */
   readonly #feeds = new Set<HistoryFeed>();
 
+  /** The last snapshot that a leader began to send, until it is installed. */
+  #unfinished: ReceivedSnapshot | undefined;
+  #hasFailed = false;
+
   constructor(options: StoredHistoryOptions) {
     this.#options = options;
-    this.#folders = options;
-    const { noteDisk: disk, logDisk, snapshotDisk, runLog } = options;
+    const { noteDisk: disk, logDisk, snapshotDisk, runLog, clock } = options;
+    const vital = (each: Disk): Disk => toVitalDisk(each, clock, this.#fail);
+    this.#folders = { logDisk: vital(logDisk), snapshotDisk: vital(snapshotDisk) };
     this.#note = disk && new LogNote({ disk, logDisk, runLog, isLogApart: logDisk !== snapshotDisk });
   }
+
+  /** Reports only the first error. */
+  readonly #fail = (error: Error): void => {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#options.onFailure(error);
+  };
 
   /** The replicated state. Empty until it is recovered. */
   get database(): Database {
@@ -122,10 +136,10 @@ export class StoredHistory {
 
   /** Creates the history feed for one learner. Close it when the learner disconnects. */
   feed(): HistoryFeed {
-    const { logDisk: disk, clock, runLog } = this.#options;
+    const { clock, runLog } = this.#options;
     const feed = new HistoryFeed({
       database: this.#database,
-      cursor: new LogCursor({ disk, provenFrom: this.#opened().replayedFrom }),
+      cursor: new LogCursor({ disk: this.#folders.logDisk, provenFrom: this.#opened().replayedFrom }),
       logBytesMax: () => this.#logBytesMax(),
       proposalBytesMax: proposalBytesMax(this.#options.config.frameBytesMax),
       ...{ clock, runLog },
@@ -140,8 +154,8 @@ export class StoredHistory {
    * `LOG_BYTES_MAX` applies.
    */
   #logBytesMax(): number | undefined {
-    const { config, snapshotDisk } = this.#options;
-    const { snapshotSizeFactor: factor } = config;
+    const { snapshotDisk } = this.#folders;
+    const { snapshotSizeFactor: factor } = this.#options.config;
     if (factor < 0) return undefined;
     const [newest] = snapshotsIn(snapshotDisk.list());
     if (factor === 0 || newest === undefined) return LOG_BYTES_MAX;
@@ -174,22 +188,24 @@ export class StoredHistory {
   }
 
   /**
-   * Starts to receive a snapshot from the leader. Returns undefined after a disk error.
+   * Starts to receive a snapshot from the leader. Returns undefined after a disk error, which stops the server.
    * @param onWritten called when the write backlog shrinks
    */
   receive(zxid: Zxid, onWritten: () => void): ReceivedSnapshot | undefined {
     const { runLog } = this.#options;
     runLog.info(`the leader sends a snapshot at zxid ${toHex(zxid)}`);
     try {
-      return new ReceivedSnapshot(this.#folders, zxid, onWritten);
+      this.#unfinished = new ReceivedSnapshot(this.#folders, zxid, onWritten, this.#unfinished);
+      return this.#unfinished;
     } catch (error) {
-      runLog.error(`the snapshot can't be stored: ${toError(error).message}`);
+      this.#fail(toError(error));
       return undefined;
     }
   }
 
   /** Replaces the history with the snapshot. Calls `done` after syncing and recovering. */
   install(snapshot: ReceivedSnapshot, zxid: Zxid, done: () => void): void {
+    this.#unfinished = undefined;
     this.#change((changed) => snapshot.install(changed), zxid, done);
   }
 
@@ -207,7 +223,8 @@ export class StoredHistory {
 
   /** Closes the files, runs `change` and recovers again. The history must then end at `zxid`. */
   #change(change: (changed: Done) => void, zxid: Zxid, done: () => void): void {
-    const { onFailure, logDisk } = this.#options;
+    const { logDisk } = this.#options;
+    const onFailure = this.#fail;
     const { log, snapshots } = this.#opened();
     this.#open = undefined;
     const reopened = (outcome: Opened | { readonly error: Error }): void => {

@@ -12,7 +12,7 @@ import {
   snapshotsIn,
   unfinishedSnapshotName,
 } from './snapshot-format.ts';
-import { inOrder, onFile, type Step } from './steps.ts';
+import { inOrder, onFile, planned, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 import { SYNCED_MARK_NAME } from './synced-mark.ts';
 import { logName } from './txn-log-format.ts';
@@ -138,7 +138,8 @@ const forgetMark = (disk: Disk): Step[] =>
 export class ReceivedSnapshot {
   readonly #folders: Folders;
   readonly #zxid: Zxid;
-  readonly #file: DiskFile;
+  /** Undefined until the remains of the former transfer are gone. */
+  #file: DiskFile | undefined;
   readonly #onWritten: () => void;
   #checksum = ADLER32_EMPTY;
   #position = 0;
@@ -152,13 +153,14 @@ export class ReceivedSnapshot {
 
   /**
    * @param onWritten called when {@link queuedBytes} has decreased
-   * @throws when the file can't be opened
+   * @param former a transfer that broke off. Its file is removed first: it takes room, and may have the same name
+   * @throws when the file can't be opened at once
    */
-  constructor(folders: Folders, zxid: Zxid, onWritten: () => void = () => undefined) {
+  constructor(folders: Folders, zxid: Zxid, onWritten: () => void = () => undefined, former?: ReceivedSnapshot) {
     this.#folders = folders;
     this.#onWritten = onWritten;
     this.#zxid = zxid;
-    this.#file = folders.snapshotDisk.open(unfinishedSnapshotName(zxid));
+    if (former === undefined) this.#opened();
     const writer = new JuteWriter(64);
     writer.writeInt(SNAPSHOT_MAGIC);
     writer.writeInt(SNAPSHOT_VERSION);
@@ -166,11 +168,34 @@ export class ReceivedSnapshot {
     // Queue the header first, because data may arrive while the file is being truncated.
     this.#queue.push(writer.take());
     this.#isWriting = true;
-    this.#file.truncate(0, (error) => {
+    const begun: Done = (error) => {
       this.#isWriting = false;
       if (error !== null) this.#failure = error;
       this.#writeNext();
-    });
+    };
+    if (former === undefined) this.#empty(begun);
+    else inOrder([(next) => former.#discard(next), (next) => this.#empty(next)], begun);
+  }
+
+  #opened(): DiskFile {
+    this.#file ??= this.#folders.snapshotDisk.open(unfinishedSnapshotName(this.#zxid));
+    return this.#file;
+  }
+
+  #empty(done: Done): void {
+    planned(() => {
+      const file = this.#opened();
+      return [(next) => file.truncate(0, next)];
+    }, done);
+  }
+
+  /** Waits for the write in flight, and removes the file. A recovery may have done that already. */
+  #discard(done: Done): void {
+    const { snapshotDisk } = this.#folders;
+    const name = unfinishedSnapshotName(this.#zxid);
+    this.#done = () =>
+      planned(() => (snapshotDisk.list().includes(name) ? [(next) => snapshotDisk.remove(name, next)] : []), done);
+    this.abandon();
   }
 
   /** Received bytes that wait to be written. The caller must check this to apply backpressure. */
@@ -217,7 +242,7 @@ export class ReceivedSnapshot {
 
   #writeBytes(bytes: Uint8Array, then: () => void): void {
     this.#isWriting = true;
-    this.#file.write(this.#position, bytes, (error) => {
+    this.#opened().write(this.#position, bytes, (error) => {
       this.#isWriting = false;
       this.#position += bytes.length;
       if (error !== null) this.#failure = error;
@@ -228,7 +253,8 @@ export class ReceivedSnapshot {
   }
 
   #finish(): void {
-    this.#file.close();
+    this.#file?.close();
+    this.#queue = [];
     const done = this.#done;
     this.#done = undefined;
     done?.(this.#failure ?? null);
@@ -263,10 +289,10 @@ export class ReceivedSnapshot {
     );
     inOrder(
       [
-        (next) => this.#file.sync(next),
+        (next) => this.#opened().sync(next),
         ...forgetMark(logDisk),
         (next) => {
-          this.#file.close();
+          this.#file?.close();
           snapshotDisk.rename(unfinishedSnapshotName(this.#zxid), name, next);
         },
         (next) => snapshotDisk.syncDirectory(next),

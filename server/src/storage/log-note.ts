@@ -1,6 +1,6 @@
 import type { Disk, Done, RunLog } from '../ports.ts';
 import { logsInOrder } from './log-replay.ts';
-import { inOrder, onFile } from './steps.ts';
+import { inOrder, onFile, planned, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 import { SYNCED_MARK_NAME } from './synced-mark.ts';
 
@@ -63,8 +63,8 @@ export class LogNote {
   drop(done: Done): void {
     const { disk } = this.#options;
     this.#isKept = false;
-    if (!this.#exists()) return done(null);
-    inOrder([(next) => disk.remove(LOG_NOTE_NAME, next), (next) => disk.syncDirectory(next)], done);
+    const steps: Step[] = [(next) => disk.remove(LOG_NOTE_NAME, next), (next) => disk.syncDirectory(next)];
+    planned(() => (this.#exists() ? steps : []), done);
   }
 
   #exists(): boolean {

@@ -109,10 +109,13 @@ export class SecretFile {
     const text = formatSecret(this.#secret);
     if (text === this.#saved) return this.#finish(null);
     replaceFile(this.#disk, SECRET_FILE_NAME, Buffer.from(text), (error) => {
-      const { fallbackDisk } = this.#options;
+      const { fallbackDisk, runLog } = this.#options;
       if (error === null) this.#saved = text;
       else if (this.#disk === fallbackDisk) return this.#finish(error);
-      else this.#disk = fallbackDisk;
+      else {
+        runLog.warn(`${SECRET_FILE_NAME} is stored in ${fallbackDisk.name} instead: ${error.message}`);
+        this.#disk = fallbackDisk;
+      }
       this.#write();
     });
   }

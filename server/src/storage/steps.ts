@@ -14,6 +14,17 @@ export function inOrder(steps: readonly Step[], done: Done): void {
   run(0);
 }
 
+/** Like {@link inOrder}, for steps whose choice needs the disk. `done` gets what `plan` throws. */
+export function planned(plan: () => readonly Step[], done: Done): void {
+  let steps: readonly Step[];
+  try {
+    steps = plan();
+  } catch (error) {
+    return done(toError(error));
+  }
+  inOrder(steps, done);
+}
+
 /** The step that opens a file, works on it and closes it. */
 export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Done) => void): Step {
   return (next) => {

@@ -51,10 +51,13 @@ export type DiskOperation =
  * lost.
  */
 export interface DiskFault {
-  readonly operation: DiskOperation;
+  /** Default: all. */
+  readonly operation?: DiskOperation;
   readonly code: 'EIO' | 'ENOSPC';
   /** Only files whose name starts so; default: all. */
   readonly namePrefix?: string;
+  /** Asked inside the call of each operation that matches; only those fail for which it says so. */
+  readonly when?: (operation: DiskOperation, name: string) => boolean;
   /** How many operations fail; infinity: forever. Default 1. */
   readonly times?: number;
 }
@@ -471,7 +474,11 @@ export class SimulatedDisk {
 
   #takeFault(operation: DiskOperation, name: string): DiskFault | undefined {
     const found = this.#faults.find(
-      ({ fault, left }) => left > 0 && fault.operation === operation && name.startsWith(fault.namePrefix ?? ''),
+      ({ fault, left }) =>
+        left > 0 &&
+        (fault.operation ?? operation) === operation &&
+        name.startsWith(fault.namePrefix ?? '') &&
+        (fault.when?.(operation, name) ?? true),
     );
     if (found !== undefined) found.left--;
     return found?.fault;
