@@ -265,9 +265,11 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     const { lastZxid } = this.#history.database;
     let epochs: SavedEpochs;
     let lists: StoredMembership;
+    let abstainsWhileEmpty: boolean;
     try {
       lists = new StoredMembership({ ...this.#options, config: this.#config, database: this.database, snapshotDisk });
       epochs = isAlone ? epochsOf(lastZxid) : readEpochs(snapshotDisk, lastZxid);
+      abstainsWhileEmpty = !this.#config.createsDatabase && !hasCurrentEpoch(snapshotDisk);
     } catch (error) {
       return this.#failToStart(toError(error), started);
     }
@@ -280,7 +282,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
       ...{ self, membership, lastZxid, recent, epochs, timing, frameBytesMax },
       commitLogCount: this.#config.commitLogCount,
       version: OWN_VERSION,
-      abstainsWhileEmpty: !this.#config.createsDatabase && !hasCurrentEpoch(snapshotDisk),
+      abstainsWhileEmpty,
       counterMax: this.#options.counterMax,
     });
     const agreement = new QuorumDriver({
