@@ -186,7 +186,7 @@ describe('a server that looks for a leader', () => {
     expect(election.proposal.leader).toBe(1);
   });
 
-  it('tells everybody again when it hears nothing, after twice the time each time, up to five seconds', () => {
+  it('tells everybody again when it hears nothing, after twice the time each time, up to a second', () => {
     const { election } = looking();
     let at = election.nextDeadline();
     expect(at).toBe(200);
@@ -196,8 +196,15 @@ describe('a server that looks for a leader', () => {
       waits.push(election.nextDeadline() - at);
       at = election.nextDeadline();
     }
-    expect(waits.slice(0, 3)).toEqual([400, 800, 1600]);
-    expect(waits.at(-1)).toBe(5000);
+    expect(waits.slice(0, 3)).toEqual([400, 800, 1000]);
+    expect(waits.at(-1)).toBe(1000);
+  });
+
+  it('tells everybody again after a second, whatever it hears', () => {
+    const { election } = looking();
+    for (let now = 100; now < 1000; now += 100)
+      election.onNotification(toServerId(2), says(voteFor(3, 5n, 7), { round: 0 }), now);
+    expect(election.nextDeadline()).toBe(1000);
   });
 
   it('elects itself when it is a quorum alone', () => {

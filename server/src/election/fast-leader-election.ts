@@ -26,14 +26,17 @@ export interface ElectionTiming {
    * Default: 200 ms.
    */
   readonly repeatMs: Millis;
-  /**
-   * The longest resend interval. Default: 5000 ms, where Apache ZooKeeper has 60 000. A server therefore rejoins soon
-   * after a long partition. This matters most for observers, because no peer contacts them.
-   */
+  /** The longest resend interval. Default: {@link REPEAT_MS_MAX}. */
   readonly repeatMsMax: Millis;
 }
 
-const TIMING: ElectionTiming = { finalWaitMs: 200, repeatMs: 200, repeatMsMax: 5000 };
+/**
+ * A server that is looking repeats its vote at least this often, whatever it receives. So it rejoins soon after a
+ * partition, and its silence shows that a connection is broken. Apache ZooKeeper waits for up to 60 s of silence.
+ */
+export const REPEAT_MS_MAX = 1000;
+
+const TIMING: ElectionTiming = { finalWaitMs: 200, repeatMs: 200, repeatMsMax: REPEAT_MS_MAX };
 
 /** A received vote, with its round and the sender's state. */
 interface Received extends Vote {
@@ -69,6 +72,7 @@ export class FastLeaderElection {
   /** Servers that were unreachable and have been silent since. Kept across elections. */
   readonly #unreachable = new Set<ServerId>();
   #repeatMs: Millis;
+  #repeatedAt: Millis = 0;
   #repeatAt: Millis = Number.POSITIVE_INFINITY;
   /** The deadline for a better vote, once a quorum agrees. */
   #finalAt: Millis = Number.POSITIVE_INFINITY;
@@ -106,6 +110,7 @@ export class FastLeaderElection {
     this.#decided.clear();
     this.#initial = candidate === undefined ? NOBODY : { ...candidate, leader: this.#self };
     this.#repeatMs = this.#timing.repeatMs;
+    this.#repeatedAt = now;
     this.#repeatAt = now + this.#repeatMs;
     this.#finalAt = Number.POSITIVE_INFINITY;
     return [...this.#propose(this.#initial), ...this.#decide(now)];
@@ -120,6 +125,7 @@ export class FastLeaderElection {
     if (now >= this.#finalAt) return this.#elect(this.#proposal);
     if (now < this.#repeatAt) return [];
     this.#repeatMs = Math.min(this.#repeatMs * 2, this.#timing.repeatMsMax);
+    this.#repeatedAt = now;
     this.#repeatAt = now + this.#repeatMs;
     return this.#notifyAll();
   }
@@ -144,7 +150,8 @@ export class FastLeaderElection {
     }
     // A non-voter doesn't answer older rounds, so it must keep repeating its own. So must a server that a leader
     // keeps inviting: it needs the answers of the others too.
-    if (!this.#membership.isDynamic && this.#membership.isVoter(this.#self)) this.#repeatAt = now + this.#repeatMs;
+    if (!this.#membership.isDynamic && this.#membership.isVoter(this.#self))
+      this.#repeatAt = Math.min(now + this.#repeatMs, this.#repeatedAt + this.#timing.repeatMsMax);
     switch (notification.state) {
       case 'LOOKING':
         if (notification.zxid === NO_HISTORY || this.#initial.zxid === NO_HISTORY) return [];

@@ -118,6 +118,26 @@ describe('a server that has something to tell on the election port', () => {
     expect(network.dials).toHaveLength(1);
   });
 
+  it.each([ONE, THREE])('replaces a connection with server %i, and then a dial, after 2 s of silence', (to) => {
+    tell(to, 'vote');
+    network.open();
+    if (to === THREE) come(3n);
+    const dials = [0, 1000, 999, 1, 1000, 1000].map((ms) => {
+      now += ms;
+      tell(to, 'vote');
+      return network.dials.length;
+    });
+    expect(dials).toEqual([0, 0, 0, 1, 1, 2]);
+  });
+
+  it('keeps a connection whose last word had no answer an election ago', () => {
+    const stream = come(3n);
+    tell(THREE, 'last vote');
+    now += 60_000;
+    tell(THREE, 'first vote');
+    expect([network.dials, stream.end]).toEqual([[], undefined]);
+  });
+
   it('tells its last word again to whoever comes anew', () => {
     tell(THREE, 'vote');
     network.open();
@@ -136,7 +156,7 @@ describe('a server that has something to tell on the election port', () => {
       return network.open().written;
     };
 
-    it('dials again when a vote has had no answer for 1000 ms; a server with one address does not', () => {
+    it('dials again when a vote has had no answer for 1000 ms; a server with one address waits longer', () => {
       const handlers = { onMessage: () => undefined, onUnreachable: () => undefined };
       const both = [
         connections,

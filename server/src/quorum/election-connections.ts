@@ -1,6 +1,7 @@
 import { FrameReader, MarshallingError, type ServerId, toServerId } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
+import { REPEAT_MS_MAX } from '../election/fast-leader-election.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
 import {
   type Address,
@@ -48,6 +49,8 @@ export interface ElectionConnectionsOptions extends MultiAddressSettings {
 
 /** A server that has not called back within this time is reported as unable to. */
 const CALL_BACK_MS_MAX = 2000;
+/** A connection or dial is replaced after this much silence. A server that is looking sends twice within it. */
+const SILENT_MS_MAX = 2 * REPEAT_MS_MAX;
 
 /**
  * The connections of the election port (`QuorumCnxManager`). Two servers share at most one connection, opened by the
@@ -55,6 +58,10 @@ const CALL_BACK_MS_MAX = 2000;
  *
  * Invariants: a message supersedes earlier ones, so only the last is kept per peer and resent on each new connection.
  * Members are dialled at their listed addresses, and other servers only at their source address.
+ *
+ * TCP neither reports a partition nor its end: its retransmissions back off to two minutes. So a connection that stays
+ * silent while this server keeps sending is replaced, and so is a dial that hangs. The old one stays in use until then.
+ * Only an election sends repeatedly, so idle connections stay.
  */
 export class ElectionConnections {
   readonly #options: ElectionConnectionsOptions;
@@ -98,18 +105,22 @@ export class ElectionConnections {
   /** Sends a message now, or as soon as the server is reachable. */
   send(to: ServerId, message: Uint8Array): void {
     const peer = this.#peer(to);
+    const now = this.#options.now();
     peer.last = message;
-    peer.unansweredSince ??= this.#options.now();
+    // The last message of an election has no answer, which says nothing about the connection in the next one.
+    if (peer.unansweredSince === undefined || now - peer.sentAt > SILENT_MS_MAX) peer.unansweredSince = now;
+    peer.sentAt = now;
     const isConnected = peer.stream !== undefined && !this.#mayBeCut(to, peer.unansweredSince);
     peer.stream?.send(message);
     if (!isConnected) this.#dial(to, this.#listedAddresses(to));
   }
 
-  /** TCP takes minutes to report a dead network. If there is another network, a silent connection or dial is replaced. */
+  /** Whether a connection or dial has been silent for too long. With several addresses, the settings decide. */
   #mayBeCut(to: ServerId, silentSince: Millis): boolean {
     const { self, now, reachabilityCheckEnabled = true, reachabilityCheckTimeoutMs = 1000 } = this.#options;
     const hasChoice = [self, to].some((id) => this.#listedAddresses(id).length > 1);
-    return reachabilityCheckEnabled && hasChoice && now() - silentSince >= reachabilityCheckTimeoutMs;
+    if (!hasChoice) return now() - silentSince >= SILENT_MS_MAX;
+    return reachabilityCheckEnabled && now() - silentSince >= reachabilityCheckTimeoutMs;
   }
 
   /** Reconnects under this server's real id, once it has an address. */
@@ -156,6 +167,7 @@ export class ElectionConnections {
       peer.unansweredSince = undefined;
       peer.askedAt = undefined;
     }
+    this.#reachability.onReached(from);
     if (!this.#isClosed) this.#options.onMessage(from, bytes);
   }
 
@@ -201,6 +213,7 @@ export class ElectionConnections {
     peer.stream = stream;
     peer.unansweredSince = undefined;
     peer.askedAt = undefined;
+    peer.dialledAt = undefined;
     this.#reachability.onReached(id);
     if (peer.last !== undefined) stream.send(peer.last);
     return id;
@@ -214,17 +227,18 @@ export class ElectionConnections {
     if (peer.askedAt !== undefined && now() - peer.askedAt > CALL_BACK_MS_MAX) {
       this.#reachability.onFailure(to, addresses, "it takes connections, but can't connect to this server in turn");
     }
-    peer.dialledAt = now();
+    const dialledAt = now();
+    peer.dialledAt = dialledAt;
     dialServer(network, addresses, {
       authentication: this.#options.authentication,
       greet: (stream) => {
         if (!this.#isClosed) stream.write(this.#greeting());
       },
       onOpened: (stream) => {
-        peer.dialledAt = undefined;
         if (this.#isClosed) return undefined;
         // The server with the larger id opens the connection. This greeting only asks it to.
         if (this.#self < to) {
+          if (peer.dialledAt === dialledAt) peer.dialledAt = undefined;
           peer.askedAt ??= now();
           stream.close();
           return undefined;
@@ -235,9 +249,10 @@ export class ElectionConnections {
       },
       // The next message to this server dials again.
       onFailure: (error) => {
-        peer.dialledAt = undefined;
+        if (peer.dialledAt === dialledAt) peer.dialledAt = undefined;
         peer.askedAt = undefined;
-        if (peer.stream !== undefined || this.#isClosed) return;
+        const isSilent = peer.unansweredSince !== undefined && peer.unansweredSince < dialledAt;
+        if ((peer.stream !== undefined && !isSilent) || this.#isClosed) return;
         if (this.#options.ensemble.member(to) !== undefined) this.#reachability.onFailure(to, addresses, error.message);
         this.#options.onUnreachable(to);
       },
@@ -259,7 +274,7 @@ export class ElectionConnections {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
       if (this.#peers.size >= NON_MEMBERS_MAX) this.#dropOldestNonMember();
-      peer = { stream: undefined, last: undefined, dialledAt: undefined, askedAt: undefined };
+      peer = { stream: undefined, last: undefined, sentAt: 0, dialledAt: undefined, askedAt: undefined };
       this.#peers.set(id, peer);
     }
     return peer;
@@ -286,7 +301,9 @@ interface Peer {
   stream: ElectionStream | undefined;
   /** The latest message for this peer, whether sent or not. */
   last: Uint8Array | undefined;
-  /** When the dial that is under way began. */
+  /** When that message was handed in. */
+  sentAt: Millis;
+  /** When the latest dial began, while it is under way and still needed. */
   dialledAt: Millis | undefined;
   /** When the first message after the peer's last one was sent. */
   unansweredSince?: Millis | undefined;

@@ -9,6 +9,16 @@ const RETRANSMIT_US = 200_000;
 /** A chunk is lost at most so many times in a row. */
 const LOSSES_MAX = 6;
 
+/** Linux's longest retransmission interval. */
+const RETRANSMIT_US_MAX = 120_000_000;
+
+/** When bytes that were first sent at `sentUs` are sent again next, if all attempts before `nowUs` were lost. */
+export function nextRetransmissionUs(sentUs: number, nowUs: number): number {
+  let atUs = sentUs;
+  for (let waitUs = RETRANSMIT_US; atUs < nowUs; waitUs = Math.min(2 * waitUs, RETRANSMIT_US_MAX)) atUs += waitUs;
+  return atUs;
+}
+
 export interface LinkOptions {
   /** One-way delay, ms. Equal bounds make it fixed. Default 0.1 to 2. */
   readonly delayMs: Range;

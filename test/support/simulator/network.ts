@@ -40,9 +40,19 @@ export interface NetworkOptions extends LinkOptions {
   readonly chop: Chop | 'mixed';
   /** Bytes under way or unread in one direction of a connection. Default 64 KiB. */
   readonly windowBytes: number;
+  /**
+   * After a block, bytes and SYNs wait for their next retransmission, whose interval doubles as in Linux. A block of
+   * either direction then stalls both. Default false: everything goes on at the moment of the heal.
+   */
+  readonly backsOff: boolean;
 }
 
-const NETWORK_OPTIONS_DEFAULT: NetworkOptions = { ...LINK_OPTIONS_DEFAULT, chop: 'mixed', windowBytes: 65_536 };
+const NETWORK_OPTIONS_DEFAULT: NetworkOptions = {
+  ...LINK_OPTIONS_DEFAULT,
+  chop: 'mixed',
+  windowBytes: 65_536,
+  backsOff: false,
+};
 
 /** Links inside one machine are short, and no fault cuts them. */
 const LOOPBACK: LinkOptions = { delayMs: [0.01, 0.02], bytesPerMs: Number.POSITIVE_INFINITY, lossRate: 0 };
@@ -373,8 +383,11 @@ export class SimulatedNetwork {
     return client;
   }
 
-  #sendSyn(attempt: Attempt, target: Machine): void {
-    this.#link(attempt.machine.name, target.name).send(() => this.#onSyn(attempt, target));
+  #sendSyn(attempt: Attempt, target: Machine, retryUs = SYN_RETRY_US): void {
+    const [out, back] = [this.#link(attempt.machine.name, target.name), this.#link(target.name, attempt.machine.name)];
+    if (!this.#options.backsOff || !(out.blocked || back.blocked)) out.send(() => this.#onSyn(attempt, target));
+    else if (attempt.client.connecting)
+      this.#after(retryUs, 'retransmission', () => this.#sendSyn(attempt, target, 2 * retryUs));
   }
 
   #onSyn(attempt: Attempt, target: Machine): void {
@@ -432,6 +445,7 @@ export class SimulatedNetwork {
       outLink: this.#link(machine.name, peer),
       inLink: this.#link(peer, machine.name),
       windowBytes: this.#options.windowBytes,
+      backsOff: this.#options.backsOff,
       tellsDrain,
       chop: chop === 'mixed' ? (CHOPS[this.#draws.u32(wordOf(name)) % CHOPS.length] ?? 'whole') : chop,
       onWritten: (bytes) => this.#observe({ kind: 'written', from: machine.name, to: peer, port, stream: name, bytes }),

@@ -11,7 +11,7 @@
  */
 import type { Address, Stream, StreamHandler } from 'zookeeper-server-ts';
 import { type EventOwner, type EventQueue, type QueuedEvent, Source } from './event-queue.ts';
-import type { Link, LinkUser } from './link.ts';
+import { type Link, type LinkUser, nextRetransmissionUs } from './link.ts';
 import { type Draws, wordOf } from './random.ts';
 import { SystemError } from './system-error.ts';
 
@@ -46,6 +46,8 @@ export interface StreamEndOptions {
   readonly outLink: Link;
   readonly inLink: Link;
   readonly windowBytes: number;
+  /** See `NetworkOptions.backsOff`. */
+  readonly backsOff: boolean;
   readonly chop: Chop;
   /** Whether the process wants `onDrain`. */
   readonly tellsDrain: boolean;
@@ -92,6 +94,8 @@ export class StreamEnd implements Stream, LinkUser {
   /** What is under way to this end or waits in its receive buffer, oldest first. */
   #inbound: Segment[] = [];
   #lastArrivalUs = 0;
+  /** With `backsOff`: when the peer first sent something that a block has left unacknowledged. */
+  #stalledSinceUs: number | undefined;
   /** The end of the stream, behind all of `#inbound`. */
   #ending: Ending | undefined;
   readonly #inboundSource: Source;
@@ -301,6 +305,8 @@ export class StreamEnd implements Stream, LinkUser {
   onBlocked(link: Link): void {
     if (link === this.#options.inLink) {
       const nowUs = this.#queue.nowUs;
+      const isUnderWay = ((this.#ending ?? this.#inbound.at(-1))?.arrivalUs ?? 0) > nowUs;
+      if (this.#options.backsOff && isUnderWay) this.#stalledSinceUs ??= nowUs;
       for (const segment of this.#inbound) if (segment.arrivalUs > nowUs) segment.arrivalUs = Infinity;
       if (this.#ending !== undefined && this.#ending.arrivalUs > nowUs) this.#ending.arrivalUs = Infinity;
       this.#disarm();
@@ -314,9 +320,13 @@ export class StreamEnd implements Stream, LinkUser {
       const count = this.#heldAcknowledgements;
       this.#heldAcknowledgements = 0;
       if (count > 0 && this.#peer !== undefined) this.#peer.#onAcknowledged(count);
-      return;
+      if (this.#stalledSinceUs === undefined) return;
     }
-    this.#lastArrivalUs = this.#queue.nowUs;
+    const { nowUs } = this.#queue;
+    if (this.#stalledSinceUs !== undefined && this.#isCut) return;
+    if (this.#stalledSinceUs !== undefined) this.#lastArrivalUs = nextRetransmissionUs(this.#stalledSinceUs, nowUs);
+    else if (!this.#options.backsOff) this.#lastArrivalUs = nowUs;
+    this.#stalledSinceUs = undefined;
     for (const segment of this.#inbound) {
       if (segment.arrivalUs === Infinity) segment.arrivalUs = this.#nextArrivalUs(segment.bytes.length);
     }
@@ -381,7 +391,17 @@ export class StreamEnd implements Stream, LinkUser {
 
   // --- receiving
 
+  get #isCut(): boolean {
+    return this.#options.outLink.blocked || this.#options.inLink.blocked;
+  }
+
   #nextArrivalUs(byteCount: number): number {
+    if (this.#options.backsOff && this.#isCut) {
+      // Where only the acknowledgements are lost, the first bytes still arrive.
+      const isFirst = this.#stalledSinceUs === undefined;
+      this.#stalledSinceUs ??= this.#queue.nowUs;
+      if (!isFirst) return Number.POSITIVE_INFINITY;
+    }
     this.#lastArrivalUs = Math.max(this.#lastArrivalUs, this.#options.inLink.arrivalUs(byteCount));
     return this.#lastArrivalUs;
   }
@@ -523,7 +543,7 @@ export class StreamEnd implements Stream, LinkUser {
   #isStuck(): boolean {
     const peer = this.#peer;
     const gone = peer !== undefined && peer.#state === 'closed' && !peer.#options.host.powered;
-    return gone || this.#options.outLink.blocked || this.#options.inLink.blocked;
+    return gone || this.#isCut;
   }
 
   #watchForGivingUp(): void {
