@@ -60,6 +60,8 @@ export interface QuorumPeerOptions {
 const IMMEDIATE_RETRIES = 3;
 /** The first back-off. It doubles each time, up to one tick. */
 const BACKOFF_MS_MIN = 50;
+/** An elected leader gives its learners this long to connect, before another voter can call a new election. */
+const ARRIVAL_MS = 1000;
 
 /** Outputs that `QuorumPeer` must see before they are passed on. */
 const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
@@ -80,7 +82,7 @@ type Status =
   | { readonly kind: 'alone'; readonly broadcast: Broadcast }
   | { readonly kind: 'settling'; readonly until: Millis; readonly successor: ServerId | undefined }
   | { readonly kind: 'looking' }
-  | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote }
+  | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote; readonly since: Millis }
   | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote };
 
 /**
@@ -456,12 +458,29 @@ export class QuorumPeer {
     if (status.kind === 'settling' && membership.member(from) !== undefined) this.#unread.set(from, notification);
     if (status.kind !== 'leading' && status.kind !== 'learning') return [];
     if (notification.state !== 'LOOKING') return [];
-    if (status.kind === 'leading' && this.#isHandover && membership.isVoter(from)) {
-      // That voter has missed the handover, or has a longer history (ZOOKEEPER-2746).
+    const isNeeded = status.kind === 'leading' && membership.isVoter(from);
+    if (isNeeded && (this.#isHandover || this.#waitsInVain(status, from, notification, now))) {
+      // After a handover, that voter has missed it, or has a longer history (ZOOKEEPER-2746).
       this.#unread.set(from, notification);
       return this.#intercept(status.leader.abandon(`server ${from} asks for an election`), now);
     }
     return [{ kind: 'notify', to: from, notification: this.#currentVote(status) }];
+  }
+
+  /**
+   * Whether this server was elected, lacks a quorum of learners, and `from` has gone on to a later round. That voter can
+   * neither join nor elect without this server, which would otherwise wait for `initLimit` ticks.
+   */
+  #waitsInVain(
+    status: Extract<Status, { kind: 'leading' }>,
+    from: ServerId,
+    { round }: Notification,
+    now: Millis,
+  ): boolean {
+    const { leader, since } = status;
+    if (leader.isEstablished || round <= this.#election.round || now < since + ARRIVAL_MS) return false;
+    const present = new Set([this.#self, ...[...leader.learners].map(({ id }) => id)]);
+    return !this.membership.hasQuorum((voter) => voter !== from && present.has(voter));
   }
 
   #onVote(from: ServerId, notification: Notification, now: Millis): Output[] {
@@ -551,7 +570,7 @@ export class QuorumPeer {
     this.#earlyLearners.clear();
     if (vote.leader === this.#self) {
       const leader = new Leader({ ...options, counterMax: this.#counterMax });
-      this.#status = { kind: 'leading', leader, vote };
+      this.#status = { kind: 'leading', leader, vote, since: now };
       const outputs = [...leader.start(), ...early.flatMap(([from, message]) => leader.onMessage(from, message, now))];
       return this.#intercept(outputs, now);
     }
