@@ -134,7 +134,7 @@ export class QuotaExceededError extends ZooKeeperError {
   override readonly code = 'QUOTA_EXCEEDED';
 }
 
-/** The server is overloaded and dropped the request without executing it. */
+/** The request was not executed: the server is overloaded, or too many calls of this client wait to be sent. */
 export class ThrottledOpError extends ZooKeeperError {
   override readonly name = 'ThrottledOpError';
   override readonly code = 'THROTTLED_OP';

@@ -4,11 +4,11 @@
  */
 import { isMisreadFlag } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
+import { ITEM_BYTES, WARNED_BYTES_MAX } from './limits.ts';
 import { suggestName } from './name-suggestions.ts';
 
 const warned = new Set<string>();
-/** Warnings that name a path are unbounded in number. Beyond this count, a warning may be repeated. */
-const WARNED_COUNT_MAX = 1000;
+let warnedBytes = 0;
 
 type AnyFunction = (...args: never[]) => unknown;
 
@@ -27,7 +27,12 @@ export function toWarning(message: string, above: AnyFunction): Error {
 export function warnOfMistake(mistake: string | Error, above: AnyFunction = warnOfMistake): void {
   const warning = typeof mistake === 'string' ? toWarning(mistake, above) : mistake;
   if (warned.has(warning.message)) return;
-  if (warned.size === WARNED_COUNT_MAX) warned.clear();
+  // Warnings that name a path are unbounded in number.
+  if (warnedBytes >= WARNED_BYTES_MAX) {
+    warned.clear();
+    warnedBytes = 0;
+  }
+  warnedBytes += ITEM_BYTES + warning.message.length;
   warned.add(warning.message);
   process.emitWarning(warning);
 }

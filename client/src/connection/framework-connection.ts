@@ -41,6 +41,7 @@ import {
   ZooKeeperError,
 } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
+import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { ListenerList } from '../listener-list.ts';
 import { debugLogger, describeError, type Logger, toDetails } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
@@ -130,6 +131,15 @@ const AUTH_FAILED_PAUSE_MS = 5000;
 /** How often the ensemble provider is asked while there is no connection. */
 const ENSEMBLE_POLL_MS = 1000;
 
+/** An earlier attempt may have been applied, so a refusal to try again is not the outcome of the call. */
+function toUncertain(cause: unknown): unknown {
+  if (hasCode(cause, 'NOT_READ_ONLY'))
+    return new ConnectionLossError('connection lost, and the next server is read-only', { cause });
+  if (hasCode(cause, 'THROTTLED_OP'))
+    return new ConnectionLossError('connection lost, and the next attempt was throttled', { cause });
+  return cause;
+}
+
 export class FrameworkConnection {
   readonly clock: Clock;
   readonly random: () => number;
@@ -173,6 +183,8 @@ export class FrameworkConnection {
   #lastDelivered: ConnectionState | undefined;
   /** Callbacks of the calls that wait for a connection. */
   readonly #connectionWaiters = new Set<() => void>();
+  /** The size of the calls that wait for a connection, or for their next attempt. */
+  #waitingBytes = 0;
   /** Each pending promise of this object has a listener here that rejects it. */
   readonly #closeListeners = new ListenerList();
   /** Background tasks that have not started, oldest first. Each failed call adds at most one. */
@@ -613,13 +625,19 @@ export class FrameworkConnection {
    * Each attempt gets the current handle, and fails if there is no connection within the connection timeout. Closing
    * rejects with `ClientClosedError`, aborting with the signal's reason, and `operationTimeoutMs` with
    * `OperationTimeoutError`. None of these waits for a running attempt, so attempts should pass the signal on.
+   * `dataBytes` is the size of the data that the call holds while it waits.
    */
-  retry<T>(attempt: Attempt<T>, { signal }: { signal?: AbortSignal | undefined } = {}): Promise<T> {
+  retry<T>(
+    attempt: Attempt<T>,
+    { signal, dataBytes = 0 }: { signal?: AbortSignal | undefined; dataBytes?: number } = {},
+  ): Promise<T> {
     const { operationTimeoutMs } = this.#options;
     if (this.#lifecycle !== 'STARTED') return this.#refuse();
+    if (!this.connected && !mayWait(this.#waitingBytes, dataBytes))
+      return Promise.reject(new ConnectionLossError(`no connection to ${this.#connectString}, and ${TOO_MANY_WAIT}`));
     return operationTimeoutMs === undefined
-      ? this.#retry(attempt, signal)
-      : this.#retryWithin(operationTimeoutMs, attempt, signal);
+      ? this.#retry(attempt, signal, dataBytes)
+      : this.#retryWithin(operationTimeoutMs, attempt, signal, dataBytes);
   }
 
   async #refuse(): Promise<never> {
@@ -627,7 +645,12 @@ export class FrameworkConnection {
     throw this.#lifecycleError();
   }
 
-  async #retryWithin<T>(operationTimeoutMs: number, attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #retryWithin<T>(
+    operationTimeoutMs: number,
+    attempt: Attempt<T>,
+    signal: AbortSignal | undefined,
+    dataBytes: number,
+  ): Promise<T> {
     checkSignal(signal);
     const limit = new AbortController();
     const timer = startLimit(this.clock, operationTimeoutMs, () =>
@@ -636,7 +659,7 @@ export class FrameworkConnection {
     const stopWaiting = signal && onAbort(signal, () => limit.abort(signal.reason));
     if (signal?.aborted) limit.abort(signal.reason);
     try {
-      return await this.#retry(attempt, limit.signal);
+      return await this.#retry(attempt, limit.signal, dataBytes);
     } finally {
       timer.cancel();
       stopWaiting?.();
@@ -650,18 +673,22 @@ export class FrameworkConnection {
     return new OperationTimeoutError(cause.message, { cause });
   }
 
-  async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined, dataBytes = 0): Promise<T> {
     checkSignal(signal);
     const startedAt = this.clock.now();
     let attemptNumber = 0;
     let needsQuorum = false;
     for (let retryCount = 0; ; retryCount++) {
       try {
-        if (
-          (needsQuorum || !this.connected) &&
-          !(await this.awaitConnection({ timeoutMs: this.connectionTimeoutMs, signal, isOwnLimit: true, needsQuorum }))
-        ) {
-          throw this.connectionLoss(this.connectionTimeoutMs);
+        if (needsQuorum || !this.connected) {
+          const timeoutMs = this.connectionTimeoutMs;
+          this.#waitingBytes += ITEM_BYTES + dataBytes;
+          try {
+            if (!(await this.awaitConnection({ timeoutMs, signal, isOwnLimit: true, needsQuorum })))
+              throw this.connectionLoss(timeoutMs);
+          } finally {
+            this.#waitingBytes -= ITEM_BYTES + dataBytes;
+          }
         }
         attemptNumber++;
         return await this.#interruptible(signal, (resolve, reject) => {
@@ -669,12 +696,8 @@ export class FrameworkConnection {
           return undefined;
         });
       } catch (cause) {
-        // An earlier attempt may have been applied, so a read-only server's refusal is not the outcome of the call.
-        const isUncertain = attemptNumber > 1 && hasCode(cause, 'NOT_READ_ONLY');
-        needsQuorum ||= isUncertain;
-        const error = isUncertain
-          ? new ConnectionLossError('connection lost, and the next server is read-only', { cause })
-          : cause;
+        const error = attemptNumber > 1 ? toUncertain(cause) : cause;
+        needsQuorum ||= attemptNumber > 1 && hasCode(cause, 'NOT_READ_ONLY');
         const elapsedMs = this.clock.now() - startedAt;
         const isGivenUp = signal?.aborted === true && error === signal.reason;
         const delayMs = isGivenUp ? undefined : this.#nextDelayMs({ retryCount, elapsedMs, error });
@@ -685,7 +708,12 @@ export class FrameworkConnection {
         this.#log.write('debug', {
           line: `attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`,
         });
-        await this.#sleep(delayMs, signal);
+        this.#waitingBytes += ITEM_BYTES + dataBytes;
+        try {
+          await this.#sleep(delayMs, signal);
+        } finally {
+          this.#waitingBytes -= ITEM_BYTES + dataBytes;
+        }
       }
     }
   }
@@ -766,7 +794,7 @@ export class FrameworkConnection {
       await this.#retry(attempt, undefined);
     } catch (error) {
       if (isRetryable(error)) return false;
-      if (hasCode(error, 'NOT_READ_ONLY')) return false;
+      if (hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP')) return false;
       if (this.#lifecycle !== 'STOPPED') this.reportError(error);
     }
     return true;

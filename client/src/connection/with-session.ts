@@ -70,7 +70,12 @@ export class BoundSession {
   }
 
   /** The connection's retry loop, in this session alone. Rejects as soon as the session is over. */
-  retry<T>(connection: FrameworkConnection, attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+  retry<T>(
+    connection: FrameworkConnection,
+    attempt: Attempt<T>,
+    signal: AbortSignal | undefined,
+    dataBytes = 0,
+  ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.signal.throwIfAborted();
       const inSession: Attempt<T> = (zk, attemptNumber) => {
@@ -79,7 +84,7 @@ export class BoundSession {
         return Promise.resolve(attempt(zk, attemptNumber));
       };
       const stopWaiting = onAbort(this.signal, () => reject(this.signal.reason));
-      connection.retry(inSession, { signal }).then(
+      connection.retry(inSession, { signal, dataBytes }).then(
         (result) => {
           stopWaiting();
           resolve(result);

@@ -164,7 +164,8 @@ export class CuratorFramework implements AsyncDisposable {
       get zookeeper() {
         return connection.zookeeper;
       },
-      retry: (attempt, signal) => this.#retry((zk) => this.#inNamespace(zk, attempt, signal), signal),
+      retry: (attempt, signal, dataBytes) =>
+        this.#retry((zk) => this.#inNamespace(zk, attempt, signal), signal, dataBytes),
       makeNamespace: (zk, signal) => this.#makeNamespace(zk, signal),
       guarantee: (attempt) => connection.guarantee(attempt),
     };
@@ -341,10 +342,10 @@ export class CuratorFramework implements AsyncDisposable {
     return this.#retry(attempt, checkSignalOption('retry(attempt, options)', options));
   }
 
-  #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined): Promise<T> {
+  #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined, dataBytes = 0): Promise<T> {
     const { session } = this.#parts;
-    if (session !== undefined) return session.retry(this.#connection, attempt, signal);
-    return this.#connection.retry(attempt, { signal });
+    if (session !== undefined) return session.retry(this.#connection, attempt, signal, dataBytes);
+    return this.#connection.retry(attempt, { signal, dataBytes });
   }
 
   /**

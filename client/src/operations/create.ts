@@ -93,7 +93,7 @@ export async function createZnode(scope: OperationScope, path: string, options: 
   const request = { options, mode, data: stored instanceof Uint8Array ? stored : await stored };
   const created = options.protect
     ? await createProtected(scope, target, request)
-    : await scope.retry((zk) => createOnce(scope, zk, target, request), options.signal);
+    : await scope.retry((zk) => createOnce(scope, zk, target, request), options.signal, request.data.length);
   return { path: scope.namespace.toUser(created.path), stat: created.stat };
 }
 
@@ -248,7 +248,7 @@ async function createProtected(scope: OperationScope, path: string, request: Cre
   };
 
   try {
-    return await scope.retry(attempt, signal);
+    return await scope.retry(attempt, signal, request.data.length);
   } catch (error) {
     if (outcomeUnknown) {
       const deleteCreated = ({ path }: CreatedZnode) => scope.guarantee((zk) => deleteIfExists(zk, path));

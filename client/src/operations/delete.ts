@@ -50,7 +50,7 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
     await scope.retry((zk) => deleteOnce(scope, zk, target, options, options.signal), options.signal);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
-    const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY');
+    const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP');
     if (options.guaranteed && !isFinal) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
     throw error;
   }

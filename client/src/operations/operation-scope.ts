@@ -30,8 +30,11 @@ export interface OperationScope {
    * @throws IllegalStateError, ClientClosedError
    */
   readonly zookeeper: ZooKeeper;
-  /** The client's retry loop. It ensures that the namespace's znode has been created before each attempt. */
-  retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
+  /**
+   * The client's retry loop. It ensures that the namespace's znode has been created before each attempt.
+   * @param dataBytes the size of the data that the call holds
+   */
+  retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined, dataBytes?: number): Promise<T>;
   /** Creates the namespace's own znode if it is missing. */
   makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void>;
   /**

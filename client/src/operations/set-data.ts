@@ -44,14 +44,15 @@ export async function setZnodeData(
   scope.schemaSet?.checkWrite({ path, data: toGiven(scope, data), acl: undefined });
   const stored = toStored(scope, path, { data, compressed });
   const bytes = stored instanceof Uint8Array ? stored : await stored;
-  return scope.retry(async (zk) => {
+  const attempt = async (zk: ZooKeeper): Promise<Stat> => {
     try {
       return await zk.setData(target, bytes, { signal, version });
     } catch (error) {
       if (!(idempotent && hasCode<BadVersionError>(error, 'BAD_VERSION'))) throw error;
       return await findWritten(zk, { path: target, bytes, version, signal }, error);
     }
-  }, signal);
+  };
+  return scope.retry(attempt, signal, bytes.length);
 }
 
 /** @throws the refusal, if the znode does not look as if this setData had been applied */

@@ -11,6 +11,7 @@ import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
+import { bytesOfOperations } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
@@ -104,7 +105,11 @@ export async function runTransaction(
     const operation = toMultiOperation(scope, op, `ops[${index}]`);
     multi.push(operation instanceof Promise ? await operation : operation);
   }
-  const results = await scope.retry((zk) => multiInNamespace(scope, zk, multi, signal), signal);
+  const results = await scope.retry(
+    (zk) => multiInNamespace(scope, zk, multi, signal),
+    signal,
+    bytesOfOperations(multi),
+  );
   return results.map((result) =>
     result.kind === 'create' ? { ...result, path: scope.namespace.toUser(result.path) } : result,
   );

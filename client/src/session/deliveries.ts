@@ -6,14 +6,22 @@
  * continuations, so that it cannot overtake the reply. A reply that follows an event need not wait, because listeners
  * run synchronously.
  */
+import { ITEM_BYTES, UNDELIVERED_BYTES_MAX } from '../limits.ts';
 import type { Clock } from './transport.ts';
 
-type Delivery = { readonly kind: 'answer' | 'event'; readonly run: () => void };
+interface Delivery {
+  readonly kind: 'answer' | 'event';
+  readonly run: () => void;
+  /** How many bytes the session had received by then. */
+  readonly receivedBytes: number;
+}
 
 export class Deliveries {
   readonly #clock: Clock;
-  /** In order of arrival. Its length is bounded by what was received or requested. */
-  #waiting: Delivery[] = [];
+  /** In order of arrival. Those before `#next` are delivered, and cleared. */
+  #waiting: (Delivery | undefined)[] = [];
+  #next = 0;
+  #receivedBytes = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,24 +32,39 @@ export class Deliveries {
     return this.#waiting.length > 0;
   }
 
+  /** Whether the session should stop reading. Replies that alternate with events can arrive faster than they leave. */
+  get isOverloaded(): boolean {
+    const oldest = this.#waiting[this.#next];
+    if (oldest === undefined) return false;
+    const count = this.#waiting.length - this.#next;
+    return this.#receivedBytes - oldest.receivedBytes + count * ITEM_BYTES > UNDELIVERED_BYTES_MAX;
+  }
+
+  onReceived(byteCount: number): void {
+    this.#receivedBytes += byteCount;
+  }
+
   /** `run` must not throw. */
   add(kind: Delivery['kind'], run: () => void): void {
-    this.#waiting.push({ kind, run });
+    this.#waiting.push({ kind, run, receivedBytes: this.#receivedBytes });
     if (this.#waiting.length === 1) this.#clock.soon(() => this.#deliver());
   }
 
   #deliver(): void {
     let answered = false;
-    let count = 0;
     // Deliveries added during the loop are appended and delivered too.
-    for (const { kind, run } of this.#waiting) {
+    for (let next = this.#waiting[this.#next]; next !== undefined; next = this.#waiting[this.#next]) {
+      const { kind, run } = next;
       if (kind === 'event' && answered) break;
       answered = answered || kind === 'answer';
       run();
-      count++;
+      this.#waiting[this.#next++] = undefined;
     }
     // Trim the queue only after the loop, so that `add` does not schedule a second turn.
-    this.#waiting = this.#waiting.slice(count);
+    if (2 * this.#next >= this.#waiting.length) {
+      this.#waiting = this.#waiting.slice(this.#next);
+      this.#next = 0;
+    }
     if (this.#waiting.length > 0) this.#clock.soon(() => this.#deliver());
   }
 }

@@ -105,6 +105,14 @@ class Dial implements Connection {
     this.#connection?.write(bytes);
   }
 
+  pause(): void {
+    this.#connection?.pause?.();
+  }
+
+  resume(): void {
+    this.#connection?.resume?.();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#connection?.close();

@@ -121,6 +121,7 @@ export class FakeLink implements Connection {
   readonly writes: Uint8Array[] = [];
   /** By the client. */
   closed = false;
+  isPaused = false;
   /** By the server. */
   ended = false;
   /** For the test: how many requests it has answered. */
@@ -142,6 +143,14 @@ export class FakeLink implements Connection {
 
   close(): void {
     this.closed = true;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
   }
 
   open(): void {

@@ -13,6 +13,10 @@ import type { HostAddress, Ports } from './transport.ts';
 export interface SessionHandler {
   /** Whether received replies or events still wait for their delivery. */
   hasBacklog?(): boolean;
+  /** Whether so many wait that reading should pause. */
+  isOverloaded?(): boolean;
+  /** Called before the replies and events in these bytes are reported. */
+  onReceived?(byteCount: number): void;
   /**
    * Reports each change of connection or session once. Disconnected comes once per outage, and after a failed first
    * attempt.

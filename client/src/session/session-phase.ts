@@ -1,6 +1,7 @@
 /** The phases of a session, each with its own state. */
 
 import type { Xid } from 'zookeeper-protocol-ts';
+import type { ByteQueue } from './byte-queue.ts';
 import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { ReplyReader } from './reply-reader.ts';
@@ -19,6 +20,8 @@ export interface InFlight {
   readonly request: SessionRequest;
   /** When the request was sent. The server cannot have received it earlier. */
   readonly sentAt: number;
+  /** What it counts for in the limit for sent requests. */
+  readonly bytes: number;
 }
 
 export interface Connected {
@@ -32,7 +35,9 @@ export interface Connected {
   /** When the last bytes were sent. */
   lastSent: number;
   /** Requests without an answer, in the order in which they were sent. */
-  readonly inFlight: InFlight[];
+  readonly inFlight: ByteQueue<InFlight>;
+  /** Whether reading has stopped, because too much waits for its delivery. */
+  isPaused: boolean;
   /** When the pings without an answer were sent. */
   readonly pings: number[];
   /** Credentials without an answer, in the order in which they were sent. */

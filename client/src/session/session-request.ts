@@ -8,6 +8,8 @@ export interface SessionRequest {
   readonly opCode: OpCode;
   /** The caller's path, for messages. */
   readonly path: string | undefined;
+  /** The size of the data that it holds. Undefined for the session's own requests, which no limit refuses. */
+  readonly dataBytes?: number;
   /** Present while somebody traces requests. */
   readonly trace?: RequestTrace | undefined;
   /** Raises the session's limit for the reply to this request. */

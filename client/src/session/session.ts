@@ -40,8 +40,11 @@ import {
   ConnectionLossError,
   FrameTooLargeError,
   MarshallingFailedError,
+  ThrottledOpError,
   type ZooKeeperError,
 } from '../errors.ts';
+import { ITEM_BYTES, mayWait, SENT_BYTES_MAX, TOO_MANY_WAIT, WRITE_BYTES_MAX } from '../limits.ts';
+import { ByteQueue } from './byte-queue.ts';
 import { hostName } from './connect-string.ts';
 import { ConnectionLogin } from './connection-login.ts';
 import { Dialer } from './dialer.ts';
@@ -59,8 +62,9 @@ import {
 } from './reconnect-and-ping-timing.ts';
 import { ReplyReader } from './reply-reader.ts';
 import { RequestWriter } from './request-writer.ts';
+import { SessionCredentials } from './session-credentials.ts';
 import type { SessionHandler, SessionKey, SessionOptions } from './session-options.ts';
-import { CLOSED_BY_SERVER, type Connected, type Link, type Phase } from './session-phase.ts';
+import { CLOSED_BY_SERVER, type Connected, type InFlight, type Link, type Phase } from './session-phase.ts';
 import {
   type Credential,
   describe,
@@ -83,8 +87,6 @@ export type SessionState =
   | 'AUTH_FAILED'
   | 'CLOSED';
 
-/** Requests of one tick leave in one write, unless they come to more than this. */
-const WRITE_BYTES_MAX = 1 << 20;
 /**
  * Alternating replies and events need a turn of the event loop for each pair. The requests of this many turns share one
  * write. A higher limit would leave the server idle meanwhile.
@@ -95,6 +97,10 @@ const FLUSH_TURNS_MAX = 32;
  * Header, length and stat around the data of a znode: what could be written in one request can be read in one reply.
  */
 const REPLY_ENVELOPE_BYTES = 16 + 4 + 68;
+
+const bytesOfWaiting = ({ path, dataBytes = 0 }: SessionRequest): number =>
+  ITEM_BYTES + (path?.length ?? 0) + dataBytes;
+const bytesOfSent = ({ bytes }: InFlight): number => bytes;
 
 export class Session {
   readonly #options: SessionOptions;
@@ -129,9 +135,9 @@ export class Session {
   #lastContact = Number.NEGATIVE_INFINITY;
 
   /** Requests that have not been sent, one per waiting call. Every failed connection attempt empties the queue. */
-  #queue: SessionRequest[] = [];
+  readonly #queue = new ByteQueue(bytesOfWaiting);
   #flushAsked = false;
-  readonly #credentials: Credential[] = [];
+  readonly #credentials = new SessionCredentials();
 
   /** Present while connected to a read-only server. */
   #probe: ReadWriteProbe | undefined;
@@ -224,10 +230,13 @@ export class Session {
     return this.#failures;
   }
 
-  /** Sends the request together with the others of this tick, or once there is a connection. */
+  /** Sends the request together with the others of this tick, or once there is a connection and room on it. */
   submit(request: SessionRequest): void {
     const refusal = this.#refusal(request);
     if (refusal !== undefined) return request.onFailure(refusal);
+    const { dataBytes, path } = request;
+    if (dataBytes !== undefined && !mayWait(this.#queue.bytes, dataBytes))
+      return request.onFailure(new ThrottledOpError(`${describe(request)} was not sent: ${TOO_MANY_WAIT}`, { path }));
     this.#queue.push(request);
     this.#askFlush();
   }
@@ -257,9 +266,8 @@ export class Session {
 
   /** Adds an identity to this connection and to all later ones. A refused identity ends the session. */
   addCredential(credential: Credential): void {
-    const refusal = this.#refusal({ opCode: OpCode.auth, path: undefined });
+    const refusal = this.#refusal({ opCode: OpCode.auth, path: undefined }) ?? this.#credentials.add(credential);
     if (refusal !== undefined) return credential.onFailure(refusal);
-    this.#credentials.push(credential);
     if (this.#phase.kind !== 'connected') return;
     this.#writeCredential(this.#phase, credential);
     this.#send(this.#phase);
@@ -389,19 +397,38 @@ export class Session {
   #onBytes(link: Link, bytes: Uint8Array): void {
     if (!this.#isCurrent(link) || this.#dropIfOverdue(this.#ports.clock.now())) return;
     if (this.#phase.kind === 'connected') this.#phase.lastHeard = this.#ports.clock.now();
+    this.#handler.onReceived?.(bytes.length);
     link.replies.push(bytes);
     try {
       // A reply may end the connection.
       while (this.#isCurrent(link)) {
-        const due = this.#phase.kind === 'connected' ? this.#phase.inFlight[0] : undefined;
+        const due = this.#phase.kind === 'connected' ? this.#phase.inFlight.first : undefined;
         const reply = link.replies.next(due?.request.replyBytesMax);
-        if (reply === undefined) return;
+        if (reply === undefined) break;
         this.#onFrame(link, reply);
       }
     } catch (error) {
       // After malformed bytes, the rest of the stream cannot be trusted.
       this.#drop(link, toError(error));
     }
+    const phase = this.#phase;
+    if (phase.kind !== 'connected') return;
+    // The replies may have made room.
+    if (this.#queue.bytes > 0) this.#askFlush();
+    if (!phase.isPaused && this.#handler.isOverloaded?.()) this.#pauseReading(phase);
+  }
+
+  /** Each turn of the event loop delivers some of the backlog, so the pause ends. */
+  #pauseReading(phase: Connected): void {
+    phase.isPaused = true;
+    phase.link.connection.pause?.();
+    const check = (): void => {
+      if (this.#phase !== phase) return;
+      if (this.#handler.isOverloaded?.()) return this.#ports.clock.soon(check);
+      phase.isPaused = false;
+      phase.link.connection.resume?.();
+    };
+    this.#ports.clock.soon(check);
   }
 
   #onFrame(link: Link, frame: JuteReader): void {
@@ -463,7 +490,8 @@ export class Session {
       lastHeard: now,
       lastSent: now,
       graceUntil: now,
-      inFlight: [],
+      inFlight: new ByteQueue(bytesOfSent),
+      isPaused: false,
       pings: [],
       credentials: [],
     };
@@ -473,7 +501,7 @@ export class Session {
     for (const credential of this.#credentials) this.#writeCredential(connected, credential);
     if (this.#closing === undefined) {
       const watches = this.#handler.watchesToRestore(this.#lastZxid);
-      this.#queue = watches.map((each) => this.#toWatchRequest(each)).concat(this.#queue);
+      this.#queue.prepend(watches.map((each) => this.#toWatchRequest(each)));
     }
     this.#flush();
     this.#arm();
@@ -501,7 +529,7 @@ export class Session {
       case SpecialXid.auth:
         return this.#onAuthReply(phase, err);
     }
-    const next = phase.inFlight[0];
+    const next = phase.inFlight.first;
     if (next === undefined || next.xid !== xid) {
       throw new Error(`the server answered xid ${xid} where ${next === undefined ? 'none' : next.xid} was due`);
     }
@@ -545,7 +573,9 @@ export class Session {
   #onAuthReply(phase: Connected, err: number): void {
     const credential = phase.credentials.shift();
     if (err !== ErrorCode.OK) return this.#end('authFailed');
-    credential?.onAccepted();
+    if (credential === undefined) return;
+    this.#credentials.onAccepted(credential);
+    credential.onAccepted();
   }
 
   /**
@@ -569,14 +599,14 @@ export class Session {
     });
   }
 
-  /** Sends all queued requests. */
+  /** Sends the queued requests, as far as {@link SENT_BYTES_MAX} allows. */
   #flush(): void {
     const phase = this.#phase;
     if (phase.kind !== 'connected') return;
     const sentAt = this.#ports.clock.now();
-    const queue = this.#queue;
-    this.#queue = [];
-    for (const request of queue) {
+    while (phase.inFlight.bytes < SENT_BYTES_MAX) {
+      const request = this.#queue.shift();
+      if (request === undefined) break;
       if (!request.settled) this.#writeRequest(phase, request, sentAt);
       if (this.#writer.length >= WRITE_BYTES_MAX) this.#send(phase);
     }
@@ -584,9 +614,11 @@ export class Session {
   }
 
   #writeRequest(phase: Connected, request: SessionRequest, sentAt: number): void {
+    const before = this.#writer.length;
     const xid = this.#writer.writeRequest(request);
     if (typeof xid !== 'number') return request.onFailure(xid);
-    phase.inFlight.push({ xid, request, sentAt });
+    const bytes = ITEM_BYTES + this.#writer.length - before;
+    phase.inFlight.push({ xid, request, sentAt, bytes });
     if (request.trace !== undefined) {
       Object.assign(request.trace, { server: this.server, sessionId: this.#sessionId, xid });
     }
@@ -782,10 +814,9 @@ export class Session {
 
   /** All requests without an answer, in the order in which they were made. */
   #takeUnanswered(): SessionRequest[] {
-    const inFlight = this.#phase.kind === 'connected' ? this.#phase.inFlight.map(({ request }) => request) : [];
-    const unanswered = [...inFlight, ...this.#queue].filter((request) => !request.settled);
-    this.#queue = [];
-    return unanswered;
+    const inFlight =
+      this.#phase.kind === 'connected' ? this.#phase.inFlight.takeAll().map(({ request }) => request) : [];
+    return inFlight.concat(this.#queue.takeAll()).filter((request) => !request.settled);
   }
 
   /** The error for a new request if the session is closing or has ended. */

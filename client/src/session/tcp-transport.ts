@@ -88,6 +88,9 @@ function lookUp(host: string, done: (result: Error | readonly string[]) => void)
   });
 }
 
+/** How long a closed connection may take to send what was written. */
+const LINGER_MS = 10_000;
+
 export class SocketConnection implements Connection {
   readonly #socket: Socket;
   #isOpen = false;
@@ -117,6 +120,14 @@ export class SocketConnection implements Connection {
     if (!this.#closed) this.#socket.write(bytes);
   }
 
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -124,7 +135,8 @@ export class SocketConnection implements Connection {
       this.#socket.destroy();
     } else {
       this.#socket.destroySoon();
-      // A peer that has stopped reading must not keep the process alive.
+      // A peer that has stopped reading must not keep the unsent bytes in memory, or the process alive.
+      if (this.#socket.writableLength > 0) setTimeout(() => this.#socket.destroy(), LINGER_MS).unref();
       letGo(this.#socket);
       this.#socket.unref();
     }

@@ -48,6 +48,9 @@ export interface ConnectionHandler {
 export interface Connection {
   /** Takes over the bytes: they must not be changed afterwards. */
   write(bytes: Uint8Array): void;
+  /** Stops `onBytes` until `resume`. Without these two, nothing limits the replies and events that wait. */
+  pause?(): void;
+  resume?(): void;
   /** Sends what was written and ends the stream; no handler is called any more. May be called twice. */
   close(): void;
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, EventType, KeeperState } from 'zookeeper-protocol-ts';
 import { NoAuthError } from '../errors.ts';
+import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
 import type { FakeServer } from '../operations/fake-server.fixture.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
@@ -65,9 +66,18 @@ describe('a tree that changes faster than it is read', () => {
     return { readAll, tell };
   }
 
-  it('is read anew when events have named more than 10,000 paths: no more than that wait in memory', async () => {
+  it.each([
+    [
+      'many short',
+      Array.from(
+        { length: Math.ceil(STALE_PATHS_BYTES_MAX / (ITEM_BYTES + 6)) + 1 },
+        (_, i) => `/a/${i.toString(36).padStart(3, '0')}`,
+      ),
+    ],
+    ['a few long', paths.slice(0, 12).map((path) => path.padEnd(1_000_000, 'x'))],
+  ])('is read anew when events have named 10 MiB in %s paths', async (_, named) => {
     const { readAll, tell } = await viewed();
-    for (const path of [...paths, '/a/x']) tell(path);
+    for (const path of named) tell(path);
     expect(await readAll()).toEqual(['/a', '/a/0']);
     // Once, and not at each event from then on.
     tell('/a/0');

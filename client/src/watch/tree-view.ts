@@ -15,6 +15,7 @@
  */
 import { EventType, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
+import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { checkMethods } from '../zookeeper/arguments.ts';
 import type { WatchScope } from './watch-stream.ts';
@@ -25,10 +26,9 @@ import type { WatchedPath } from './znode-view.ts';
 
 /** How many reads are under way at a time. */
 const READS_MAX = 64;
-/**
- * If more paths than this await a read, the whole tree is reread. This bounds the backlog however fast others write.
- */
-const NAMED_PATHS_MAX = 10_000;
+
+/** What a path counts for while it awaits a read. */
+const bytesOf = (path: string): number => ITEM_BYTES + path.length;
 
 /** Selects a part of a tree (Curator's `TreeCacheSelector`). The answers for a path must always be the same. */
 export interface TreeSelector {
@@ -107,8 +107,8 @@ export class TreeView implements WatchView<TreeChange> {
   readonly #pending = new Map<string, PendingChange>();
   /** Paths with one-shot watches: the root, and the znodes that existed at their last read. */
   readonly #oneShotPaths = new Set<string>();
-  /** The number of `#stale` entries that come from events and not from a rescan. */
-  #named = 0;
+  /** The size of the `#stale` entries that come from events and not from a rescan. */
+  #namedBytes = 0;
   #isSynced = false;
   /** Whether a `synced` follows the pending changes. */
   #isSyncedDue = false;
@@ -158,7 +158,7 @@ export class TreeView implements WatchView<TreeChange> {
   onContactLost(): void {
     this.#isSynced = false;
     this.#stale.clear();
-    this.#named = 0;
+    this.#namedBytes = 0;
     this.#markStale(this.path, { events: 0, rescan: true });
   }
 
@@ -166,7 +166,7 @@ export class TreeView implements WatchView<TreeChange> {
     const reads: Promise<void>[] = [];
     for (const [path, stale] of this.#stale) {
       this.#stale.delete(path);
-      if (!stale.rescan) this.#named--;
+      if (!stale.rescan) this.#namedBytes -= bytesOf(path);
       if (reads.push(this.#readPath(pass, path, stale)) === READS_MAX) break;
     }
     // Wait for all reads. One that kept running could set a watch that is never removed.
@@ -225,13 +225,13 @@ export class TreeView implements WatchView<TreeChange> {
   #markStale(path: string, { events, rescan }: StalePath): void {
     const stale = this.#stale.get(path);
     if (stale !== undefined) {
-      if (rescan && !stale.rescan) this.#named--;
+      if (rescan && !stale.rescan) this.#namedBytes -= bytesOf(path);
       stale.events += events;
       stale.rescan ||= rescan;
     } else if (rescan) {
       this.#stale.set(path, { events, rescan });
-    } else if (this.#named < NAMED_PATHS_MAX) {
-      this.#named++;
+    } else if (this.#namedBytes < STALE_PATHS_BYTES_MAX) {
+      this.#namedBytes += bytesOf(path);
       this.#stale.set(path, { events, rescan });
     } else {
       this.onContactLost();

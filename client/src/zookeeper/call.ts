@@ -27,6 +27,8 @@ export interface CallPlan<Request, Response, Result> {
   /** The path as the user gave it, for errors. */
   readonly path: string | undefined;
   readonly options: CallOptions;
+  /** The size of the data in the request. Default: 0. */
+  readonly dataBytes?: number;
   readonly replyBytesMax?: number | undefined;
   /** Builds the result and registers any watch, in order with the events. If it throws, the call rejects. */
   readonly onOk: (response: Response) => Result;
@@ -36,6 +38,7 @@ export interface CallPlan<Request, Response, Result> {
 
 export class Call<Request, Response, Result> implements SessionRequest {
   readonly trace: RequestTrace | undefined;
+  readonly dataBytes: number;
   readonly #plan: CallPlan<Request, Response, Result>;
   readonly #deliveries: Deliveries;
   readonly #resolve: (result: Result) => void;
@@ -51,6 +54,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
   ) {
     this.trace = trace;
     this.#plan = plan;
+    this.dataBytes = plan.dataBytes ?? 0;
     this.#deliveries = deliveries;
     this.#resolve = settle.resolve;
     this.#reject = settle.reject;

@@ -41,6 +41,10 @@ export type MultiReadResult =
   | { readonly kind: 'getChildren'; readonly children: string[] }
   | { readonly kind: 'error'; readonly error: ZooKeeperError };
 
+/** About how many bytes of paths and data these operations hold. */
+export const bytesOfOperations = (operations: readonly (MultiOperation | MultiReadOperation)[]): number =>
+  operations.reduce((sum, each) => sum + each.path.length + (('data' in each && each.data?.length) || 0), 0);
+
 /** @throws InvalidArgumentError naming the operation by its index */
 export function toWireOperation(operation: MultiOperation, index: number, chroot: Chroot): WireOperation {
   const at = `operations[${index}]`;

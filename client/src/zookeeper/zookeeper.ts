@@ -79,6 +79,7 @@ import {
 import { Call, type CallOptions, type CallPlan } from './call.ts';
 import { createRefusal } from './create-refusal.ts';
 import {
+  bytesOfOperations,
   type MultiOperation,
   type MultiReadOperation,
   type MultiReadResult,
@@ -252,6 +253,8 @@ export class ZooKeeper implements AsyncDisposable {
         onState: (state) => this.#onState(state),
         onConnectionFailure: (address, error) => this.#onConnectionFailure(hostName(address), error),
         hasBacklog: () => this.#deliveries.hasBacklog,
+        isOverloaded: () => this.#deliveries.isOverloaded,
+        onReceived: (byteCount) => this.#deliveries.onReceived(byteCount),
         onEvent: (event) => this.#watcherCalls.onEvent(event),
         watchesToRestore: (relativeZxid) => {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
@@ -413,11 +416,20 @@ export class ZooKeeper implements AsyncDisposable {
     const onRefused = (code: number) => {
       throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
     };
+    const dataBytes = create.request.data?.length ?? 0;
     if (create.type === OpCode.createTTL) {
-      return this.#call({ operation: operations.createTTL, request: create.request, path, options, onOk, onRefused });
+      return this.#call({
+        operation: operations.createTTL,
+        request: create.request,
+        dataBytes,
+        path,
+        options,
+        onOk,
+        onRefused,
+      });
     }
     const operation = create.type === OpCode.createContainer ? operations.createContainer : operations.create2;
-    return this.#call({ operation, request: create.request, path, options, onOk, onRefused });
+    return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
   }
 
   /** Deletes a znode without children. */
@@ -459,7 +471,8 @@ export class ZooKeeper implements AsyncDisposable {
       data: toBytes(data),
       version: checkVersion(options.version),
     };
-    return this.#call({ operation: operations.setData, request, path, options, onOk: ({ stat }) => stat });
+    const dataBytes = request.data.length;
+    return this.#call({ operation: operations.setData, request, dataBytes, path, options, onOk: ({ stat }) => stat });
   }
 
   /** The names of the znode's children, in no particular order. If the call fails, no watch is set. */
@@ -505,7 +518,8 @@ export class ZooKeeper implements AsyncDisposable {
     if (!Array.isArray(multi)) throw new InvalidArgumentError('operations', 'not a list of operations');
     const request = multi.map((operation: MultiOperation, index) => toWireOperation(operation, index, this.#chroot));
     const onOk = (results: Parameters<typeof toMultiResults>[1]) => toMultiResults(multi, results, this.#chroot);
-    return this.#call({ operation: operations.multi, request, path: undefined, options, onOk });
+    const dataBytes = bytesOfOperations(multi);
+    return this.#call({ operation: operations.multi, request, dataBytes, path: undefined, options, onOk });
   }
 
   /**
@@ -594,7 +608,8 @@ export class ZooKeeper implements AsyncDisposable {
     if (!Array.isArray(reads)) throw new InvalidArgumentError('operations', 'not a list of reads');
     const request = reads.map((read: MultiReadOperation, index) => toWireRead(read, index, this.#chroot));
     const onOk = (results: Parameters<typeof toMultiReadResults>[1]) => toMultiReadResults(reads, results);
-    return this.#call({ operation: operations.multiRead, request, path: undefined, options, onOk });
+    const dataBytes = bytesOfOperations(reads);
+    return this.#call({ operation: operations.multiRead, request, dataBytes, path: undefined, options, onOk });
   }
 
   /** The ephemeral znodes of this session whose paths begin with `prefix`; all of them without it. ZooKeeper 3.6. */

@@ -328,7 +328,12 @@ export class SimulatedNetwork {
       giveUpUs: CONNECT_TIMEOUT_US,
     };
     const client = this.#open(machine, owner, opening);
-    return { write: (bytes) => client.write(bytes), close: () => client.abandon() };
+    return {
+      write: (bytes) => client.write(bytes),
+      pause: () => client.pause(),
+      resume: () => client.resume(),
+      close: () => client.abandon(),
+    };
   }
 
   /** For the server's port. */

@@ -72,7 +72,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index tls',
   ],
   client: [
-    'connection-state errors listener-list name-suggestions',
+    'connection-state errors limits listener-list name-suggestions',
     'call-site logger on-abort retry usage-warnings',
     'event-source schema',
     'session',

@@ -1,0 +1,37 @@
+/** The limits of what a client holds in memory, in bytes. The manual's page about the client lists them. */
+
+const MIB = 1024 * 1024;
+
+/** What a call or an event counts for, beside its path and data. So a limit in bytes also limits their number. */
+export const ITEM_BYTES = 1024;
+
+/** Requests that were sent and have no reply. Further ones wait, so this also limits the socket's buffer. */
+export const SENT_BYTES_MAX = 32 * MIB;
+
+/** Calls that wait to be sent, or for a connection. Further ones are refused. */
+export const WAITING_BYTES_MAX = 2048 * MIB;
+
+/** More room for calls without data. So a program that writes too much can still release its locks. */
+export const WAITING_RESERVE_BYTES = 256 * MIB;
+
+/** Replies and events that wait for their turn. Beyond it, the connection is not read. */
+export const UNDELIVERED_BYTES_MAX = 128 * MIB;
+
+/** Requests of one tick leave in one write, unless they come to more than this. */
+export const WRITE_BYTES_MAX = MIB;
+
+/** The identities of a session, which it sends on each connection. Further ones are refused. */
+export const CREDENTIALS_BYTES_MAX = 16 * MIB;
+
+/** Paths that events have named, and that a watch stream has yet to read. Beyond it, the whole tree is read again. */
+export const STALE_PATHS_BYTES_MAX = 10 * MIB;
+
+/** The warnings that are remembered. Beyond it, a warning may be repeated. */
+export const WARNED_BYTES_MAX = MIB;
+
+/** Whether a call with so many bytes of data may join those that wait. */
+export const mayWait = (waitingBytes: number, dataBytes: number): boolean =>
+  waitingBytes < WAITING_BYTES_MAX + (dataBytes === 0 ? WAITING_RESERVE_BYTES : 0);
+
+/** The end of the message for a call that may not. */
+export const TOO_MANY_WAIT = `${WAITING_BYTES_MAX / MIB} MiB of calls are waiting: await some before you make more`;
