@@ -172,12 +172,12 @@ export class Pipeline implements BatchConsumer {
     if (bytes > SMALL_BYTES_MAX && isFromClient(request) && this.#isOutOfMemory)
       return request.origin.close(`a request of ${bytes} bytes: too many bytes wait for an answer (inboundBytesMax)`);
     this.#waitingBytes += bytes;
-    if (request.arrivedAt < this.#admitsUntil || !isFromClient(request)) {
-      this.#inbox.push(request);
-      return;
-    }
-    this.#held.push(request);
-    this.#sessions.touch(request.sessionId, request.arrivedAt);
+    if (!isFromClient(request)) return void this.#inbox.push(request);
+    const isHeld = request.arrivedAt >= this.#admitsUntil;
+    if (isHeld) this.#held.push(request);
+    else this.#inbox.push(request);
+    // A session must not expire while the server keeps its requests waiting.
+    if (isHeld || this.#throttle.isOn) this.#sessions.touch(request.sessionId, request.arrivedAt);
   }
 
   /** An overloaded server still takes one request of each connection. This is the limit for all of those. */

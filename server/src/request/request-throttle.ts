@@ -34,15 +34,18 @@ export class RequestThrottle {
     this.#limits = limits;
   }
 
+  get isOn(): boolean {
+    return this.#limits.requestThrottleMaxRequests > 0;
+  }
+
   /** Whether the limit is reached. This can't deadlock: an admitted request never waits for a throttled one. */
   isFull(inProcess: number): boolean {
-    const { requestThrottleMaxRequests } = this.#limits;
-    return requestThrottleMaxRequests > 0 && inProcess >= requestThrottleMaxRequests;
+    return this.isOn && inProcess >= this.#limits.requestThrottleMaxRequests;
   }
 
   /** Whether a stale request is dropped rather than executed. */
   get dropsStale(): boolean {
-    return this.#limits.requestThrottleMaxRequests > 0 && this.#limits.requestThrottleDropStale;
+    return this.isOn && this.#limits.requestThrottleDropStale;
   }
 
   /** Whether the client no longer awaits the reply. closeSession and the server's own requests are never stale. */

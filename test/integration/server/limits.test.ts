@@ -115,6 +115,22 @@ describe('the log', () => {
 });
 
 describe('unanswered requests', () => {
+  it('renew their session while they wait for the throttle', () => {
+    const machine = new MemoryMachine({ requestThrottleMaxRequests: 1, tickTimeMs: 500 });
+    const [writer, waiting] = [machine.join(), machine.join()];
+    machine.holdDisk();
+    create(writer, '/a');
+    for (let waitedMs = 0; waitedMs < 15_000; waitedMs += 500) {
+      get(waiting, '/');
+      machine.run();
+      machine.advance(500);
+    }
+    machine.releaseDisk();
+    machine.run();
+    expect(machine.lines.filter((line) => line.endsWith(' expires'))).toHaveLength(1);
+    expect(waiting.isClosed).toBe(false);
+  });
+
   it('are limited in bytes also if they are reads behind a write', () => {
     const machine = new MemoryMachine({ logQueuedBytesMax: 4 * MIB });
     const client = machine.join();

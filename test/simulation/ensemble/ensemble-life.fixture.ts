@@ -132,7 +132,11 @@ class EnsembleLife {
       seed,
       trace: process.env.SIM_TRACE !== undefined,
       observe: (observation) => this.#observe(observation),
-      network: { lossRate: this.#lossRate, chop: valueBytesMax > 0 && chop === 'mixed' ? 'merge' : chop },
+      network: {
+        backsOff: new SeededRandom(seed, 'retransmission').next() < 0.3,
+        lossRate: this.#lossRate,
+        chop: valueBytesMax > 0 && chop === 'mixed' ? 'merge' : chop,
+      },
       disk: this.#disk,
     });
     const story = drawStory(this.#random, process.env.SIM_STORY);
