@@ -178,7 +178,7 @@ describe('a client that comes to a learner with its session', () => {
     expect(old.stream.end, 'a wrong password').toBeUndefined();
     stage.connect(ownOf(SESSION));
     expect(old.stream.end).toBe('closed');
-    expect(stage.sessions.isAttached(SESSION)).toBe(true);
+    expect(stage.sessions.hasComeBack(SESSION, old.connection.stay)).toBe(true);
   });
 
   it('is refused when the leader knows of none', () => {

@@ -153,9 +153,9 @@ export class ClientSessions {
     if (this.#homes.get(sessionId)?.home !== home) this.#homes.set(sessionId, { home });
   }
 
-  /** Whether a connection has this session here, or waits for the leader's consent to resume it. */
-  isAttached(sessionId: SessionId): boolean {
-    return this.#revalidating.has(sessionId) || this.#connections.of(sessionId) !== undefined;
+  /** Whether another connection has asked for the session. @param stay that of a closed connection */
+  hasComeBack(sessionId: SessionId, stay: Stay | undefined): boolean {
+    return stay !== this.#homes.get(sessionId) || this.#connections.of(sessionId) !== undefined;
   }
 
   /** Where the session is now. After a leader change, the first server that asks owns it. */
@@ -379,6 +379,7 @@ export class ClientSessions {
     former?.connection.close('another connection has asked for its session');
     // The leader would accept a late write of the old connection that follows the revalidation.
     this.#closeFormer(sessionId);
+    this.#homes.delete(sessionId);
     this.#revalidating.set(sessionId, {
       connection,
       timeoutMs,

@@ -260,6 +260,11 @@ export class Pipeline implements BatchConsumer {
     }
   }
 
+  /** Calls `send` when the admitted writes have gone to the leader. */
+  afterWrites(send: () => void): void {
+    this.#window.afterWaiting(send);
+  }
+
   /** Stops submitting writes and syncs, even in the middle of a turn. */
   stop(): void {
     this.#window.stop();
@@ -276,7 +281,7 @@ export class Pipeline implements BatchConsumer {
     const { origin } = request;
     if (this.#dropped.size > 0 && this.#dropped.has(origin)) return true;
     // The client has come back on a new connection, and may have written through another server in between.
-    const isSuperseded = origin.isClosed && this.#sessions.isAttached(request.sessionId);
+    const isSuperseded = origin.isClosed && this.#sessions.hasComeBack(request.sessionId, origin.stay);
     if (!isSuperseded && !this.#throttle.isStale(request, now)) return false;
     if (!isSuperseded && !this.#throttle.dropsStale) {
       this.#metrics.counters.stale_requests++;

@@ -119,7 +119,9 @@ export class Serving {
       revalidate:
         leads || isReadOnly
           ? undefined
-          : (sessionId, timeoutMs) => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs }),
+          : // The leader would accept a write of the former connection that came after this.
+            (sessionId, timeoutMs) =>
+              this.pipeline.afterWrites(() => agreement.toLeader({ kind: 'revalidate', sessionId, timeoutMs })),
     });
     const { sessions } = this;
     this.#writes = leads

@@ -23,7 +23,7 @@ export class WriteWindow<R extends Request> {
   readonly #pendingBytesMax: number;
   readonly #logQueuedBytesMax: number;
   readonly #logQueuedBytes: () => number;
-  readonly #waiting = new Fifo<{ readonly request: R; readonly isSync: boolean }>();
+  readonly #waiting = new Fifo<() => void>();
   #isStopped = false;
 
   constructor({ writes, logQueuedBytesMax, logQueuedBytes }: WriteWindowOptions<R>) {
@@ -44,23 +44,33 @@ export class WriteWindow<R extends Request> {
 
   submit(request: R): void {
     if (this.#isStopped) return;
-    if (this.#waiting.length > 0 || this.isFull) this.#waiting.push({ request, isSync: false });
+    if (this.#waiting.length > 0 || this.isFull) this.#holdBack('submit', request);
     else this.#writes.submit(request);
   }
 
   sync(request: R): void {
     if (this.#isStopped) return;
-    if (this.#waiting.length > 0 || this.isFull) this.#waiting.push({ request, isSync: true });
+    if (this.#waiting.length > 0 || this.isFull) this.#holdBack('sync', request);
     else this.#writes.sync(request);
+  }
+
+  /** A method of its own, because a closure would cost each call of the two above an allocation. */
+  #holdBack(kind: 'submit' | 'sync', request: R): void {
+    this.#waiting.push(() => this.#writes[kind](request));
+  }
+
+  /** Calls `send` once the writes that wait now have left. */
+  afterWaiting(send: () => void): void {
+    if (this.#waiting.length === 0) return send();
+    this.#waiting.push(() => {
+      this.flush();
+      send();
+    });
   }
 
   /** Passes on the waiting requests that fit now. */
   release(): void {
-    while (this.mayRelease) {
-      const next = this.#waiting.shift();
-      if (next?.isSync) this.#writes.sync(next.request);
-      else if (next !== undefined) this.#writes.submit(next.request);
-    }
+    while (this.mayRelease) this.#waiting.shift()?.();
   }
 
   flush(): void {
