@@ -72,7 +72,7 @@ class Scanner {
     else if (this.#at > start && this.#take(/\(/y)) parts.push(ANY_TEXT, this.#enclosed('(', ')'));
     while (this.#at < this.#text.length && !this.#isAt(/[\s;|()]|&(?!>)/y)) {
       if (this.#isAt(/<</y)) throw this.#error('a here-document needs a shell: remove it');
-      parts.push(...this.#piece({ isQuoted: false }));
+      for (const part of this.#piece({ isQuoted: false })) parts.push(part);
     }
     return { kind: 'word', parts, source: this.#text.slice(start, this.#at), line: this.#line };
   }
@@ -105,7 +105,7 @@ class Scanner {
     const parts: Part[] = [];
     while (this.#text[this.#at] !== end) {
       if (this.#at >= this.#text.length) throw this.#unclosed(end);
-      parts.push(...this.#piece(quoting));
+      for (const part of this.#piece(quoting)) parts.push(part);
     }
     this.#at++;
     return parts;
