@@ -1,4 +1,5 @@
 /** The AdminServer's port trusts the servers' authority. An x509 identity needs the clients' trust store as well. */
+// @module-tag long
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

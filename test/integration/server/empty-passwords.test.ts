@@ -1,4 +1,5 @@
 /** Every place where a server takes a password. An empty one admits nobody, and the log names it. */
+// @module-tag long
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A reconfiguration moves the client port that the member's line names. It never opens a plain port for a TLS port. */
+// @module-tag long
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Large writes wait while something on their way is slow. Wherever they enter, what is under way stays small. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { World } from '../../support/simulator/world.ts';
