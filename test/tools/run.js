@@ -54,6 +54,8 @@ const LANES = [
   },
   {
     priority: 0,
+    // Its servers get other ports than those of the first lane.
+    laneEnv: { TEST_WORKERS_BEFORE: '5' },
     stages: {
       integration: [{ ...tagged('test/integration'), workers: 2 }],
       recorded,
@@ -67,12 +69,13 @@ const LANES = [
 /** Keeps the standard error output for a failure: many tests cause warnings on purpose. @returns whether it passed */
 async function run(
   { words, env, workers, node = process.env.TEST_NODE ?? process.execPath },
-  { priority = 0, isLive = false },
+  { priority = 0, isLive = false, laneEnv },
 ) {
   const child = spawn(node, workers ? [...words, `--maxWorkers=${workers}`] : words, {
     cwd: root,
     env: {
       ...process.env,
+      ...laneEnv,
       ...env,
       ...(node !== process.execPath && { PATH: dirname(node) + delimiter + process.env.PATH }),
     },
@@ -92,11 +95,11 @@ async function runLong(wanted) {
   const known = LANES.flatMap(({ stages }) => Object.keys(stages));
   if (!wanted.every((name) => known.includes(name))) usage(`the stages are ${known.join(', ')}`);
   const failed = [];
-  const runLane = async ({ priority, stages }) => {
+  const runLane = async ({ priority, laneEnv, stages }) => {
     for (const [name, commands] of Object.entries(stages)) {
       if (wanted.length > 0 && !wanted.includes(name)) continue;
       console.log(`${name} starts at ${seconds()} s`);
-      for (const command of commands) if (!(await run(command, { priority }))) failed.push(name);
+      for (const command of commands) if (!(await run(command, { priority, laneEnv }))) failed.push(name);
       console.log(`${name} ${failed.includes(name) ? 'FAILED' : 'passed'} at ${seconds()} s`);
     }
   };

@@ -47,8 +47,13 @@ export async function writeList(member: EnsembleMember, voters: readonly Ensembl
 export async function untilVoters(voters: readonly EnsembleMember[], servers = voters): Promise<void> {
   const votersAt = async (server: EnsembleMember) =>
     [...(await server.ask('conf')).matchAll(/^server\.(\d+)=.*participant/gm)].map(([, id]) => id).sort();
-  for (const server of servers)
-    await expect.poll(() => votersAt(server)).toEqual(voters.map(({ id }) => String(id)).sort());
+  for (const server of servers) {
+    try {
+      await expect.poll(() => votersAt(server)).toEqual(voters.map(({ id }) => String(id)).sort());
+    } catch (cause) {
+      throw new Error(`server ${server.id} says at last:\n${(await server.output()).slice(-3000)}`, { cause });
+    }
+  }
 }
 
 /** Repeats a change until it is acknowledged. A server may still be synchronizing, or the leader may die. */

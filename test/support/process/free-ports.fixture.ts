@@ -5,7 +5,9 @@
 import { createServer } from 'node:net';
 
 const PORTS_PER_WORKER = 2000;
-const first = 12_000 + (Number(process.env.VITEST_POOL_ID ?? 0) % 10) * PORTS_PER_WORKER;
+/** The long run starts several runners side by side, and each numbers its workers from 1. */
+const worker = Number(process.env.TEST_WORKERS_BEFORE ?? 0) + Number(process.env.VITEST_POOL_ID ?? 0);
+const first = 12_000 + (worker % 10) * PORTS_PER_WORKER;
 /** Random, for two test runs on one machine. */
 let next = Math.floor(Math.random() * PORTS_PER_WORKER);
 
