@@ -9,10 +9,10 @@
  * Each file is replaced atomically, and a list is durable before F names it. A server without a zoo.cfg keeps only the
  * lists, in its data folder. The newest one counts there.
  */
-import { decodeConfig, logicalLines, readKey, readProperties, type ServerId, toError } from 'zookeeper-protocol-ts';
+import { decodeConfig, logicalLines, readKey, readProperties, type ServerId } from 'zookeeper-protocol-ts';
 import type { Ensemble, Member } from '../../ensemble.ts';
 import type { Disk, Done } from '../../ports.ts';
-import { inOrder, replaceFile, type Step } from '../../storage/steps.ts';
+import { inOrder, planned, replaceFile, type Step } from '../../storage/steps.ts';
 import { parseEnsemble } from './ensemble-text.ts';
 
 const LIST_KEY = /^((server|group|weight)\..*|version|peerType|dynamicConfigFile)$/;
@@ -55,13 +55,13 @@ export class DynamicConfigFiles {
   saveCommitted(list: Ensemble, changes: SettingChanges, done: Done): void {
     const name = `${this.#stem}.dynamic.${list.version.toString(16)}`;
     const lines = list.text.split('\n').filter((line) => !line.startsWith('version='));
-    const rewrite: Step = (next) => run(() => this.#pointTo(name, changes), next);
+    const rewrite: Step = (next) => planned(() => this.#pointTo(name, changes), next);
     inOrder([this.#replace(name, Buffer.from(lines.sort().join('\n'))), rewrite], done);
   }
 
   saveProposed(list: Ensemble | undefined, done: Done): void {
     const name = `${this.#stem}.dynamic.next`;
-    run(() => {
+    planned(() => {
       if (list !== undefined) return [this.#replace(name, Buffer.from(list.text.split('\n').sort().join('\n')))];
       return this.#disk.list().includes(name) ? [(next) => this.#disk.remove(name, next)] : [];
     }, done);
@@ -125,17 +125,6 @@ function committedLists(zooCfg: string, names: readonly string[]): { name: strin
 function listIn(file: Uint8Array): Ensemble | undefined {
   const properties = readProperties(decodeConfig(file).text);
   return parseEnsemble(properties.map(({ key, value }) => `${key}=${value}`).join('\n'));
-}
-
-/** Runs the steps that `plan` returns. Planning reads the disk, and so may throw. */
-function run(plan: () => readonly Step[], done: Done): void {
-  let steps: readonly Step[];
-  try {
-    steps = plan();
-  } catch (error) {
-    return done(toError(error));
-  }
-  inOrder(steps, done);
 }
 
 /** Puts `dynamicConfigFile` in place of the list in a zoo.cfg. Other lines keep their bytes, but UTF-16 becomes UTF-8. */
