@@ -122,6 +122,7 @@ export class FakeClient {
   #drawn = 7;
   lifecycle: 'LATENT' | 'STARTED' | 'STOPPED' = 'LATENT';
   state: ConnectionState | undefined;
+  stateChanges = 0;
   sessionId: SessionId = toSessionId(0n);
   leaseEnd = Number.NEGATIVE_INFINITY;
   errorPolicy: 'standard' | 'session' = 'standard';
@@ -190,6 +191,7 @@ export class FakeClient {
 
   enter(state: ConnectionState): void {
     this.state = state;
+    this.stateChanges++;
     this.#events.emit('state', state);
   }
 
@@ -220,6 +222,12 @@ export class FakeClient {
   async sync(): Promise<void> {}
 
   async whenClosed(): Promise<void> {}
+
+  async removeWatches(path: string, { watcher }: { watcher?: Watcher } = {}): Promise<void> {
+    const stays = (watch: Watch) => watch.path !== path || watch.watcher !== watcher;
+    this.#servers.watches = this.#servers.watches.filter(stays);
+    this.#servers.childWatches = this.#servers.childWatches.filter(stays);
+  }
 
   create(): FakeCreateBuilder;
   create(path: string, options: { data: string; protect?: boolean }): Promise<unknown>;

@@ -161,6 +161,7 @@ export class FrameworkConnection {
   /** Filters states before they reach the listeners. Only set with `circuitBreaking`. */
   readonly #breaker: CircuitBreaker | undefined;
   #lifecycle: Lifecycle = 'LATENT';
+  #stateChanges = 0;
   #handle: ZooKeeper | undefined;
   /** Whether the server of a later session may be behind what this client has seen in earlier ones. */
   #mayBeBehind = false;
@@ -212,6 +213,10 @@ export class FrameworkConnection {
 
   get state(): ConnectionState | undefined {
     return this.#chart.state;
+  }
+
+  get stateChanges(): number {
+    return this.#stateChanges;
   }
 
   /** The state that was last delivered to the listeners. */
@@ -503,6 +508,7 @@ export class FrameworkConnection {
   /** Never re-entered from a listener: sessions and timers call back from the event loop alone. */
   #step(input: ConnectionStateInput): void {
     const entered = this.#chart.step(input);
+    this.#stateChanges += entered.length;
     if (entered.includes('SUSPENDED')) this.#suspendedAt = this.clock.now();
     if (entered.includes('LOST')) this.#log.noteLoss(input.kind);
     // Replace the handle before LOST is delivered, so that calls from a listener use the new session.

@@ -216,6 +216,11 @@ export class CuratorFramework implements AsyncDisposable {
     return this.#connection.state;
   }
 
+  /** @internal For recipes: rises with each change of {@link state}. While it stays, events have come in order. */
+  get stateChanges(): number {
+    return this.#connection.stateChanges;
+  }
+
   get connected(): boolean {
     return this.lifecycle === 'STARTED' && this.#connection.connected;
   }

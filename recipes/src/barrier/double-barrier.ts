@@ -35,7 +35,8 @@ import {
 } from '../acquire-timeout.ts';
 import { doneUnlessSlow } from '../closing.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
-import { deleteNowOrLater, OwnedZnode } from '../ownership/owned-znode.ts';
+import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
+import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';

@@ -12,7 +12,8 @@
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { ContenderList } from '../ownership/contender-list.ts';
-import { deleteNowOrLater, OwnedZnode } from '../ownership/owned-znode.ts';
+import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
+import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';

@@ -16,7 +16,7 @@ import {
 import { checkRecipePath } from '../recipe-arguments.ts';
 import { unlessAborted } from '../wake-up.ts';
 import { childrenOf } from './contender-names.ts';
-import { deleteNowOrLater } from './owned-znode.ts';
+import { deleteNowOrLater } from './delete-now-or-later.ts';
 
 export interface PlainNameOption {
   /**

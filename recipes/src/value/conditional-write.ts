@@ -26,7 +26,7 @@ import {
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
-import { deleteNowOrLater } from '../ownership/owned-znode.ts';
+import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 
 export interface ConditionalWrite {
   readonly data: Uint8Array;

@@ -86,6 +86,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   recipes: [
     'outage',
+    'waiting',
     'acquire-timeout closing conflict-backoff diagnostics error-events growing-pause recipe-arguments recipe-state serializer unknown-children waiters wake-up',
     'forgotten-start ownership',
     'barrier cache election lock queue',

@@ -23,7 +23,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
-import { deleteNowOrLater } from '../../ownership/owned-znode.ts';
+import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
 
 /** The prefix of a mark that is stored among the items. It is not an item. */
 export const MARK_PREFIX = 'producer-';

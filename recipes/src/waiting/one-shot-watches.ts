@@ -1,0 +1,63 @@
+/**
+ * The one-shot watches of one wait. It knows which of them are still set, and removes those when the wait is over.
+ *
+ * What must always hold: a watch is recorded before its request is sent, because its event may arrive before the reply.
+ * A read that fails without an answer may still set its watch, so that one is removed too.
+ */
+import {
+  type CuratorFramework,
+  EventType,
+  hasCode,
+  type SessionId,
+  type WatchedEvent,
+  type Watcher,
+} from 'zookeeper-client-ts';
+import { isOutage } from '../outage.ts';
+
+export class OneShotWatches {
+  readonly #client: CuratorFramework;
+  readonly #onEvent: (event: WatchedEvent) => void;
+  /** Path → the session of its watch, or `uncertain` after a read without an answer. One kind of watch for each path. */
+  readonly #watches = new Map<string, SessionId | 'uncertain'>();
+
+  /** @param onEvent receives the events about znodes. The client's state tells the rest. */
+  constructor(client: CuratorFramework, onEvent: (event: WatchedEvent) => void) {
+    this.#client = client;
+    this.#onEvent = onEvent;
+  }
+
+  /** Whether the next change at `path` will be reported. A watch outlives outages, but not its session. */
+  has(path: string): boolean {
+    return this.#watches.get(path) === this.#client.sessionId;
+  }
+
+  /** Runs a read of `path` that sets a watch, and settles as it does. */
+  async read<T>(path: string, read: (watcher: Watcher) => Promise<T>): Promise<T> {
+    this.#watches.set(path, this.#client.sessionId);
+    try {
+      return await read(this.#watcher);
+    } catch (error) {
+      if (hasCode(error, 'NO_NODE', 'NO_AUTH')) this.#watches.delete(path);
+      else if (this.#watches.has(path)) this.#watches.set(path, 'uncertain');
+      throw error;
+    }
+  }
+
+  /** Removes the watches that have not fired, in the background. */
+  removeAll(): void {
+    const client = this.#client;
+    for (const path of client.lifecycle === 'STARTED' ? this.#watches.keys() : []) {
+      client.removeWatches(path, { watcher: this.#watcher, quietly: true }).catch((error: unknown) => {
+        // The server drops a watch with its connection.
+        if (!isOutage(error)) client.reportError(error);
+      });
+    }
+    this.#watches.clear();
+  }
+
+  readonly #watcher = (event: WatchedEvent): void => {
+    if (event.type === EventType.None) return;
+    this.#watches.delete(event.path);
+    this.#onEvent(event);
+  };
+}
