@@ -4,7 +4,7 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { childrenOf } from '../ownership/contender-names.ts';
-import { Waiters } from '../waiters.ts';
+import { Waiters } from '../waiting/waiters.ts';
 
 interface NextList {
   readonly waiters: Waiters<undefined>;

@@ -18,8 +18,8 @@ import {
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { isOutage } from '../outage.ts';
-import { WakeUp } from '../wake-up.ts';
+import { isOutage } from '../waiting/outage.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 
 /** The context of one check of the barrier. */
 export interface BarrierLook {

@@ -33,7 +33,7 @@ import {
   checkAcquireOptions,
   checkTimeout,
 } from '../acquire-timeout.ts';
-import { doneUnlessSlow } from '../closing.ts';
+import { doneUnlessSlow } from '../waiting/closing.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';

@@ -38,8 +38,8 @@ import { warnUnlessStarted } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
-import { Waiters } from '../waiters.ts';
-import { WakeUp } from '../wake-up.ts';
+import { Waiters } from '../waiting/waiters.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 import type { CacheCallOptions } from './cache-view.ts';
 
 /** A cached znode (Curator's `ChildData`). It is immutable: each change creates a new object. */

@@ -17,12 +17,12 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../closing.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { WakeUp } from '../wake-up.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 
 /** How to watch. */
 export interface PersistentWatcherOptions {

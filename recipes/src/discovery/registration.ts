@@ -40,12 +40,12 @@ import {
   type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { doneUnlessOffline } from '../closing.ts';
-import { isOutage } from '../outage.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
-import { Waiters } from '../waiters.ts';
-import { WakeUp } from '../wake-up.ts';
+import { Waiters } from '../waiting/waiters.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from '../znode/own-writes.ts';
 import { ReconnectPause } from './reconnect-pause.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';

@@ -8,7 +8,7 @@ import { checkOptions, onAbort, optionNames, shareClasses, warnOfMistake } from 
 import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { CacheView } from '../cache/cache-view.ts';
 import { RecipeStateError } from '../recipe-state.ts';
-import { WakeUp } from '../wake-up.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
 import { type ProviderStrategy, RoundRobinStrategy } from './provider-strategy.ts';
 import type { ServiceCache } from './service-cache.ts';

@@ -10,7 +10,7 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkWhole } from '../recipe-arguments.ts';
-import { pause } from '../wake-up.ts';
+import { pause } from '../waiting/pause.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
 /** Read the servers' time again after this long, because clocks drift. */

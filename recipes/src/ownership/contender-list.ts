@@ -10,7 +10,7 @@
  * - An outage breaks the order of events, so it discards the list.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { unlessAborted } from '../wake-up.ts';
+import { unlessAborted } from '../waiting/pause.ts';
 import {
   childrenOf,
   isBefore,

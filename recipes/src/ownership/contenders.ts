@@ -36,7 +36,7 @@ import {
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 import { describeContender, toContender } from '../acquire-timeout.ts';
-import { WakeUp } from '../wake-up.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 import { ContenderList, type Waiter } from './contender-list.ts';
 import type { LineName } from './contender-names.ts';
 import { ContenderWarnings } from './contender-warnings.ts';

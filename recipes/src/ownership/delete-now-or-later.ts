@@ -1,6 +1,6 @@
 import { ConnectionLossError, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { canWrite, isOutage } from '../outage.ts';
+import { canWrite, isOutage } from '../waiting/outage.ts';
 
 /** A client's deletions share one signal until it fires, because signals are expensive to create. */
 const outages = new WeakMap<CuratorFramework, AbortController>();

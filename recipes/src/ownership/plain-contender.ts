@@ -14,7 +14,7 @@ import {
   joinPath,
 } from 'zookeeper-client-ts';
 import { checkRecipePath } from '../recipe-arguments.ts';
-import { unlessAborted } from '../wake-up.ts';
+import { unlessAborted } from '../waiting/pause.ts';
 import { childrenOf } from './contender-names.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 

@@ -25,9 +25,9 @@ import {
   startLimit,
 } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
-import { doneUnlessOffline } from '../closing.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
 import { startQueueItem } from '../diagnostics.ts';
-import { canWrite } from '../outage.ts';
+import { canWrite } from '../waiting/outage.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';

@@ -13,12 +13,12 @@
 import { BadVersionError, type CuratorFramework, hasCode, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
 import { checkOptions, checkSignalOption, onAbort, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../acquire-timeout.ts';
-import { Backoff } from '../conflict-backoff.ts';
+import { Backoff } from '../waiting/conflict-backoff.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
-import { pause } from '../wake-up.ts';
+import { pause } from '../waiting/pause.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
 /** After too many conflicts, retry under a lock. The lock excludes only writers that use the same lock. */

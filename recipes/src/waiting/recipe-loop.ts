@@ -11,7 +11,7 @@
  */
 import { ClientClosedError, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { canWrite, isOutage } from '../outage.ts';
+import { canWrite, isOutage } from './outage.ts';
 
 /** What follows a step. */
 export type Next<T> =

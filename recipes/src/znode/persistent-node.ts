@@ -41,15 +41,15 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../closing.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
-import { isOutage } from '../outage.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
-import { Waiters } from '../waiters.ts';
-import { WakeUp } from '../wake-up.ts';
+import { Waiters } from '../waiting/waiters.ts';
+import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from './own-writes.ts';
 
 /** How to keep a znode. */

@@ -85,9 +85,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   recipes: [
-    'outage',
     'waiting',
-    'acquire-timeout closing conflict-backoff diagnostics error-events growing-pause recipe-arguments recipe-state serializer unknown-children waiters wake-up',
+    'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children',
     'forgotten-start ownership',
     'barrier cache election lock queue',
     'rx telemetry value znode',

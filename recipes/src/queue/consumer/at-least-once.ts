@@ -26,7 +26,7 @@ import {
   type ZnodeData,
 } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../../closing.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
 import { refusedAt } from '../item/exactly-once.ts';

@@ -1,6 +1,6 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { isOutage } from '../../outage.ts';
-import { pause } from '../../wake-up.ts';
+import { isOutage } from '../../waiting/outage.ts';
+import { pause } from '../../waiting/pause.ts';
 
 /** The pause between attempts while disconnected, in ms. */
 const PAUSE_MS = 1_000;

@@ -6,11 +6,11 @@
  * waiting for that, so acknowledgements can share a transaction. Closing waits for all of them.
  */
 import { type Clock, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { doneUnlessOffline } from '../../closing.ts';
-import { GrowingPause } from '../../growing-pause.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
+import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isCalledFrom, runHolding } from '../../ownership/reentrancy.ts';
-import { pause } from '../../wake-up.ts';
+import { pause } from '../../waiting/pause.ts';
 import type { QueueMessage, Verdict } from '../item/message.ts';
 import type { StartSpan } from '../item/trace.ts';
 import type { QueueConsumer } from './consumer.ts';

@@ -13,7 +13,7 @@
  * All times are by the monotonic clock.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { Backoff } from '../../conflict-backoff.ts';
+import { Backoff } from '../../waiting/conflict-backoff.ts';
 
 const WIDENING = 4;
 const ATTEMPT_DECAY = 0.9;

@@ -19,7 +19,7 @@ import {
   parentOf,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
-import { WakeUp } from '../../wake-up.ts';
+import { WakeUp } from '../../waiting/wake-up.ts';
 import { removeWatcher } from './child-watch.ts';
 import { MARK_PREFIX } from './exactly-once.ts';
 import { QueueIndex } from './item-index.ts';

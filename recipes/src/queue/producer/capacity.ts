@@ -9,7 +9,7 @@
  * So each further producer exceeds `maxItems` by one small batch at most.
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
-import { WakeUp } from '../../wake-up.ts';
+import { WakeUp } from '../../waiting/wake-up.ts';
 import { removeChildWatch } from '../item/child-watch.ts';
 import { marksFolderOf, refusedAt } from '../item/exactly-once.ts';
 import { bySequence } from '../item/item-names.ts';

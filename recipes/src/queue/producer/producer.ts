@@ -19,7 +19,7 @@ import {
   type TransactionOp,
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../../closing.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
 import { ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
 import { BATCH_ITEMS_MAX, QueueRoom } from './capacity.ts';

@@ -8,8 +8,8 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
-import { Backoff } from '../../conflict-backoff.ts';
-import { pause } from '../../wake-up.ts';
+import { Backoff } from '../../waiting/conflict-backoff.ts';
+import { pause } from '../../waiting/pause.ts';
 import { refusedAt } from '../item/exactly-once.ts';
 import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';

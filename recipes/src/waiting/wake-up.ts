@@ -5,7 +5,6 @@
  * clear, check, and sleep, in this order.
  */
 import type { Clock } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
 
 /** Something to sleep on. A call that comes before the sleep, but after the last `clear`, is not lost. */
 export class WakeUp {
@@ -38,21 +37,4 @@ export class WakeUp {
       };
     });
   }
-}
-
-/** Resolves after `timeoutMs`, or as soon as `signal` fires. */
-export async function pause(clock: Clock, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-  if (signal?.aborted) return;
-  const wakeUp = new WakeUp(clock);
-  const stop = signal && onAbort(signal, wakeUp.call);
-  await wakeUp.sleep({ timeoutMs });
-  stop?.();
-}
-
-/** Settles as `promise` does, unless the signal fires first. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = onAbort(signal, () => reject(signal.reason));
-    promise.then(resolve, reject).finally(stop);
-  });
 }
