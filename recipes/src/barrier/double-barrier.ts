@@ -33,7 +33,6 @@ import {
   checkAcquireOptions,
   checkTimeout,
 } from '../acquire-timeout.ts';
-import { doneUnlessSlow } from '../waiting/closing.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -41,6 +40,7 @@ import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
+import { doneUnlessSlow } from '../waiting/closing.ts';
 import { sharedChildrenOf } from './barrier-listing.ts';
 import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
 

@@ -17,11 +17,11 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../waiting/closing.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 
 /** How to watch. */

@@ -40,10 +40,10 @@ import {
   type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { doneUnlessOffline } from '../waiting/closing.ts';
-import { isOutage } from '../waiting/outage.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from '../znode/own-writes.ts';

@@ -19,7 +19,6 @@ import {
 } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { GrowingPause } from '../waiting/growing-pause.ts';
 import { Contender } from '../ownership/contenders.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
@@ -27,6 +26,7 @@ import { checkPlainName, type PlainNameOption } from '../ownership/plain-contend
 import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { GrowingPause } from '../waiting/growing-pause.ts';
 import { pause } from '../waiting/pause.ts';
 import { type Participant, Participants } from './participant.ts';
 

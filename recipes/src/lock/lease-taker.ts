@@ -4,13 +4,13 @@
  */
 import { CreateMode, type CuratorFramework, EventType, joinPath, nameOf, type WatchedEvent } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { isOutage } from '../waiting/outage.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
 import { Contender } from '../ownership/contenders.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 import type { FairLock } from './fair-lock.ts';
 

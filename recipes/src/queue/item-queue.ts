@@ -25,14 +25,14 @@ import {
   startLimit,
 } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
-import { doneUnlessOffline } from '../waiting/closing.ts';
 import { startQueueItem } from '../diagnostics.ts';
-import { canWrite } from '../waiting/outage.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer, toSerializer } from '../serializer.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { canWrite } from '../waiting/outage.ts';
 import { BacklogGauge, type QueueBacklog } from './backlog.ts';
 import { type ConsumedQueue, QueueConsumer } from './consumer/consumer.ts';
 import type { Delivery } from './consumer/delivery.ts';

@@ -12,10 +12,10 @@
 import { ConnectionLossError, type CuratorFramework, hasCode, joinPath, type Timer } from 'zookeeper-client-ts';
 import { checkSignalOption, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { doneUnlessOffline } from '../waiting/closing.ts';
-import { isOutage } from '../waiting/outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 import { BacklogGauge } from './backlog.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';

@@ -13,11 +13,11 @@
 import { BadVersionError, type CuratorFramework, hasCode, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
 import { checkOptions, checkSignalOption, onAbort, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../acquire-timeout.ts';
-import { Backoff } from '../waiting/conflict-backoff.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
+import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pause } from '../waiting/pause.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 

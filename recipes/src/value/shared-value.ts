@@ -33,12 +33,12 @@ import {
 } from 'zookeeper-client-ts/internal';
 import type { ChildData } from '../cache/curator-cache.ts';
 import { NodeCache } from '../cache/node-cache.ts';
-import { doneUnlessSlow } from '../waiting/closing.ts';
-import { Backoff } from '../waiting/conflict-backoff.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { doneUnlessSlow } from '../waiting/closing.ts';
+import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pause } from '../waiting/pause.ts';
 import { takeTurn } from './atomic-znode.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';

@@ -14,11 +14,11 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
-import { doneUnlessSlow } from '../waiting/closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer.ts';
+import { doneUnlessSlow } from '../waiting/closing.ts';
 import { PersistentNode } from './persistent-node.ts';
 
 /** Options of a {@link GroupMember}. */

@@ -41,13 +41,13 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../waiting/closing.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
-import { isOutage } from '../waiting/outage.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from './own-writes.ts';

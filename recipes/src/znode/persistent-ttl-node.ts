@@ -11,9 +11,9 @@
  */
 import { CreateMode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { isOutage } from '../waiting/outage.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { WakeUp } from '../waiting/wake-up.ts';
 import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 

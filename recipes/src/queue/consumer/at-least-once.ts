@@ -26,8 +26,8 @@ import {
   type ZnodeData,
 } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
 import { refusedAt } from '../item/exactly-once.ts';
 import { decodeAttempts, encodeItems } from '../item/item-format.ts';

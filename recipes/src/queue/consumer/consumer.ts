@@ -22,8 +22,8 @@ import {
   type Timer,
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../../waiting/closing.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { WakeUp } from '../../waiting/wake-up.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';

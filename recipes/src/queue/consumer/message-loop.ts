@@ -6,10 +6,10 @@
  * waiting for that, so acknowledgements can share a transaction. Closing waits for all of them.
  */
 import { type Clock, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { doneUnlessOffline } from '../../waiting/closing.ts';
-import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isCalledFrom, runHolding } from '../../ownership/reentrancy.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
+import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { pause } from '../../waiting/pause.ts';
 import type { QueueMessage, Verdict } from '../item/message.ts';
 import type { StartSpan } from '../item/trace.ts';

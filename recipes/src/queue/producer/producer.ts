@@ -19,8 +19,8 @@ import {
   type TransactionOp,
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
 import { BATCH_ITEMS_MAX, QueueRoom } from './capacity.ts';
 import { createdPath, findStored } from './stored-items.ts';
