@@ -11,20 +11,16 @@ import { isZooKeeperError, type ZooKeeperError } from './errors.ts';
 /** Errors from the network whose stack still holds only the client's own frames. */
 const unclaimed = new WeakSet<ZooKeeperError>();
 
-/**
- * A `catch` handler that replaces the error's stack with the awaiting functions. Foreign errors are rethrown unchanged.
- */
-export function rejectAtCallSite(error: unknown): never {
-  if (isZooKeeperError(error)) {
-    unclaimed.add(error);
-    addFramesAbove(rejectAtCallSite, error);
-  }
-  throw error;
+/** Notes that an error was made while the client read from the network. The callers' frames will replace its own. */
+export function fromNetwork<Reason>(error: Reason): Reason {
+  if (isZooKeeperError(error)) unclaimed.add(error);
+  return error;
 }
 
-/** Appends the awaiting callers of the current function to the stack of an error that it is about to throw. */
-export function addCallers(error: unknown): void {
-  if (isZooKeeperError(error)) addFramesAbove(addCallers, error);
+/** A `catch` handler that adds the awaiting functions to the error's stack. Foreign errors are rethrown unchanged. */
+export function rejectAtCallSite(error: unknown): never {
+  if (isZooKeeperError(error)) addFramesAbove(rejectAtCallSite, error);
+  throw error;
 }
 
 function addFramesAbove(self: (error: unknown) => void, error: ZooKeeperError): void {

@@ -9,7 +9,14 @@ export {
   type ListenerOf,
 } from './event-source.ts';
 export { onAbort } from './on-abort.ts';
+export { BOOKKEEPING, bookkeeping, FATE, type Fate, newFate, ONE_ATTEMPT } from './operations/call-fate.ts';
 export { randomUuid } from './operations/protection.ts';
+export {
+  type AppliedTransaction,
+  type RefusedTransaction,
+  type TransactionOutcome,
+  tryTransaction,
+} from './operations/try-transaction.ts';
 export { PersistentWatchSupport } from './session/persistent-watch-support.ts';
 export { startLimit } from './session/transport.ts';
 export {

@@ -44,7 +44,9 @@ export interface OptionNames extends ReadonlySet<string> {
 }
 
 /** The names of all options of a kind, with `'flag'` for the booleans. The compiler reports a name that is missing. */
-export function optionNames<Name extends PropertyKey>(names: Readonly<Record<Name, true | 'flag'>>): OptionNames {
+export function optionNames<Name extends PropertyKey>(
+  names: Readonly<Record<Exclude<Name, symbol>, true | 'flag'>>,
+): OptionNames {
   const flags = Object.entries(names).flatMap(([name, kind]) => (kind === 'flag' ? [name] : []));
   return Object.assign(new Set(Object.keys(names)), { flags: new Set(flags) });
 }

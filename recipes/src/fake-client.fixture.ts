@@ -4,9 +4,11 @@
  */
 import {
   BadVersionError,
+  ConnectionLossError,
   type ConnectionState,
   CreateMode,
   type CuratorFramework,
+  type DeleteOptions,
   EventType,
   isEphemeral,
   isSequential,
@@ -27,7 +29,7 @@ import {
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
-import { EventSource, onAbort, sequenceSuffix } from 'zookeeper-client-ts/internal';
+import { BOOKKEEPING, EventSource, ONE_ATTEMPT, onAbort, sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
 import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 
@@ -148,6 +150,10 @@ export class FakeClient {
     return this as unknown as CuratorFramework;
   }
 
+  get [BOOKKEEPING](): this {
+    return this;
+  }
+
   get connected(): boolean {
     const isDown = this.state === undefined || this.state === 'SUSPENDED' || this.state === 'LOST';
     return this.lifecycle === 'STARTED' && !isDown;
@@ -261,12 +267,18 @@ export class FakeClient {
   /** As with `guaranteed`: it is done in the end, also when the caller has stopped waiting. */
   delete(
     path: string,
-    { quietly, signal, version = -1 }: { quietly?: boolean; signal?: AbortSignal; version?: number } = {},
+    { quietly, signal, version = -1, [ONE_ATTEMPT]: isOneAttempt }: DeleteOptions = {},
   ): Promise<void> {
     const deleted = this.#execute('delete', path, () => {
       if (!quietly || this.#servers.znodes.has(path)) this.#servers.delete(path, version);
     });
     const aborted = new Promise<void>((_resolve, reject) => {
+      const rejectIfOffline = () => {
+        if (isOneAttempt && (!this.connected || this.state === 'READ_ONLY')) reject(new ConnectionLossError('offline'));
+      };
+      const stop = this.on('state', rejectIfOffline);
+      deleted.then(stop, stop);
+      rejectIfOffline();
       if (signal?.aborted) reject(signal.reason);
       if (signal !== undefined) onAbort(signal, () => reject(signal.reason));
     });

@@ -1,7 +1,7 @@
 /**
  * The state that a client and its namespaced views share (Curator's `CuratorZookeeperClient` and
- * `ConnectionStateManager`): the lifecycle, the current session, the connection state, the retry loop, and background
- * work.
+ * `ConnectionStateManager`): the lifecycle, the current session and the connection state. It tells the pending calls
+ * (`retried-call.ts`) of each change.
  *
  * What must always hold:
  * - A started client has exactly one `ZooKeeper` handle. When its session ends, a new handle replaces it.
@@ -10,22 +10,15 @@
  * - The state changes on the step that decides it. Listeners receive each state, in order, one after the other.
  * - Every wait ends when the client closes or its signal aborts, and leaves no timer behind.
  */
-import {
-  EventType,
-  KeeperState,
-  NO_SESSION,
-  type SaslClientMechanism,
-  type SessionId,
-  shareClasses,
-} from 'zookeeper-protocol-ts';
-import { addCallers } from '../call-site.ts';
+
+import { EventType, KeeperState, NO_SESSION, type SessionId, shareClasses } from 'zookeeper-protocol-ts';
 import {
   type ConnectionState,
   ConnectionStateChart,
   type ConnectionStateInput,
   isConnectedState,
 } from '../connection-state.ts';
-import { publishClient, publishConnectionState, publishRetry } from '../diagnostics.ts';
+import { publishClient, publishConnectionState } from '../diagnostics.ts';
 import type { EnsembleProvider } from '../ensemble/ensemble-provider.ts';
 import { EnsembleTracker } from '../ensemble/ensemble-tracker.ts';
 import {
@@ -33,30 +26,27 @@ import {
   ClientClosedError,
   ConnectionLossError,
   hasCode,
-  InvalidArgumentError,
-  isZooKeeperError,
-  OperationTimeoutError,
   SessionExpiredError,
   type TlsError,
   ZooKeeperError,
 } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
-import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { ListenerList } from '../listener-list.ts';
 import { debugLogger, describeError, type Logger, toDetails } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { isRetryable, type RetryPolicy } from '../retry.ts';
+import type { OperationOptions } from '../operations/operation-options.ts';
+import type { RetryPolicy } from '../retry.ts';
 import { hostName, parseConnectString } from '../session/connect-string.ts';
-import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import { type Clock, type Ports, startLimit, type Timer } from '../session/transport.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { TlsFailures } from '../tls/tls-failures.ts';
 import { optionNames } from '../usage-warnings.ts';
-import { checkSignal } from '../zookeeper/arguments.ts';
-import { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { ZooKeeper, type ZooKeeperOptions } from '../zookeeper/zookeeper.ts';
+import { Background } from './background.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
 import { ConnectionLog } from './connection-log.ts';
 import { type Authorization, Credentials } from './credentials.ts';
+import { type CallTerms, RetriedCalls } from './retried-call.ts';
 
 /** `LATENT` until `start()`, `STARTED` until `close()`, then `STOPPED` for good. */
 export type Lifecycle = 'LATENT' | 'STARTED' | 'STOPPED';
@@ -81,23 +71,22 @@ export class IllegalStateError extends ZooKeeperError {
 
 shareClasses({ IllegalStateError });
 
+type SessionOption =
+  | 'canBeReadOnly'
+  | 'frameBytesMax'
+  | 'replyBytesMax'
+  | 'connectionEvents'
+  | 'persistentWatches'
+  | 'sasl';
+
 export interface FrameworkConnectionOptions {
   readonly ensembleProvider: EnsembleProvider;
   /** Follow the ensemble's own configuration. False by default. */
   readonly ensembleTracker?: boolean | undefined;
   /** Added to every session. None by default. */
   readonly authorization?: readonly Authorization[] | undefined;
-  /** False by default. */
-  readonly canBeReadOnly?: boolean | undefined;
-  /** See `ZooKeeperOptions`. */
-  readonly frameBytesMax?: number | undefined;
-  /** See `ZooKeeperOptions`. */
-  readonly replyBytesMax?: number | undefined;
-  /** See `ZooKeeperOptions`. */
-  readonly connectionEvents?: boolean | undefined;
-  /** Records which servers support persistent watches. All sessions share it. */
-  readonly persistentWatches: PersistentWatchSupport;
-  readonly sasl?: SaslClientMechanism | undefined;
+  /** Passed to every session as they are. */
+  readonly session: Pick<ZooKeeperOptions, SessionOption>;
   readonly sessionTimeoutMs: number;
   readonly connectionTimeoutMs: number;
   /** Time limit for a call, including its retries. None by default. */
@@ -113,17 +102,8 @@ export interface FrameworkConnectionOptions {
 /** One attempt of something that is retried. Numbered from 1. */
 export type Attempt<T> = (zk: ZooKeeper, attemptNumber: number) => Promise<T>;
 
-/**
- * Marks the error of a retry loop that has given up. A loop around another one doesn't start again with such an error,
- * so that nested loops don't multiply their attempts (CURATOR-559). The inner one may be that of another copy of this
- * package.
- */
-const GIVEN_UP = Symbol.for('curator-ts.given-up');
+const UNBOUND: CallTerms = { session: undefined, lasting: 'no' };
 
-/** Limit on concurrent background tasks, so that an outage does not end in a burst of requests. */
-const BACKGROUND_COUNT_MAX = 32;
-/** Pause between two rounds of retries of a background task. */
-const BACKGROUND_PAUSE_MS = 1000;
 /** The longest time that pending calls wait for the session to close before they reject. */
 const CLOSING_MS = 1000;
 /** Pause before the next session after the server has refused the credentials. */
@@ -131,19 +111,12 @@ const AUTH_FAILED_PAUSE_MS = 5000;
 /** How often the ensemble provider is asked while there is no connection. */
 const ENSEMBLE_POLL_MS = 1000;
 
-/** An earlier attempt may have been applied, so a refusal to try again is not the outcome of the call. */
-function toUncertain(cause: unknown): unknown {
-  if (hasCode(cause, 'NOT_READ_ONLY'))
-    return new ConnectionLossError('connection lost, and the next server is read-only', { cause });
-  if (hasCode(cause, 'THROTTLED_OP'))
-    return new ConnectionLossError('connection lost, and the next attempt was throttled', { cause });
-  return cause;
-}
-
 export class FrameworkConnection {
   readonly clock: Clock;
   readonly random: () => number;
   readonly connectionTimeoutMs: number;
+  /** @internal */
+  readonly calls: RetriedCalls;
   /** Emits `watched` once for each znode event. */
   readonly defaultWatcher = (event: WatchedEvent): void => {
     // Connection changes are reported as states.
@@ -182,16 +155,11 @@ export class FrameworkConnection {
   /** When the present SUSPENDED began. */
   #suspendedAt = 0;
   #lastDelivered: ConnectionState | undefined;
-  /** Callbacks of the calls that wait for a connection. */
+  /** Callbacks of the waits for a connection. */
   readonly #connectionWaiters = new Set<() => void>();
-  /** The size of the calls that wait for a connection, or for their next attempt. */
-  #waitingBytes = 0;
-  /** Each pending promise of this object has a listener here that rejects it. */
+  /** Each pending wait has a listener here that rejects it. */
   readonly #closeListeners = new ListenerList();
-  /** Background tasks that have not started, oldest first. Each failed call adds at most one. */
-  readonly #background: Attempt<void>[] = [];
-  /** The number of running background tasks. */
-  #backgroundCount = 0;
+  readonly #background: Background;
 
   constructor(options: FrameworkConnectionOptions) {
     this.#options = options;
@@ -201,6 +169,10 @@ export class FrameworkConnection {
     const { ensembleProvider: provider, ensembleTracker } = options;
     const logger = options.logger ?? debugLogger('zookeeper:framework');
     this.#log = new ConnectionLog(logger, () => ({ handle: this.#handle, state: this.state }));
+    const { retryPolicy, operationTimeoutMs } = options;
+    const logRetry = (line: string) => this.#log.write('debug', { line });
+    this.calls = new RetriedCalls(this, { retryPolicy, operationTimeoutMs, logRetry });
+    this.#background = new Background(this.calls, (error) => this.reportError(error));
     this.#credentials = new Credentials(options.authorization ?? []);
     this.#events = new EventSource(options.logger, this.#onListenerError, EVENTS);
     this.#breaker = this.#newBreaker(options.circuitBreaking);
@@ -281,6 +253,7 @@ export class FrameworkConnection {
     const closed = this.#handle?.close() ?? Promise.resolve();
     this.#closed = closed;
     this.#closedInTime = this.#withinClosingTime(closed);
+    this.calls.review();
     for (const interrupt of this.#closeListeners) interrupt();
     publishClient(() => ({ client: this.#identity, status: 'closed' }));
     this.#events.emit('lifecycle', 'STOPPED');
@@ -318,22 +291,15 @@ export class FrameworkConnection {
   // Sessions and states.
 
   #openHandle(): void {
-    const { logger } = this.#options;
-    const { sessionTimeoutMs, canBeReadOnly, frameBytesMax, replyBytesMax, persistentWatches, ports } = this.#options;
-    const { connectionEvents } = this.#options;
+    const { logger, session, sessionTimeoutMs, ports } = this.#options;
     const connectString = this.#askProvider();
     const handle = new ZooKeeper({
+      ...session,
       connectString,
       namedServers: this.#tracker?.namedServers,
       sessionTimeoutMs,
       connectionTimeoutMs: this.connectionTimeoutMs,
-      canBeReadOnly,
-      frameBytesMax,
-      replyBytesMax,
-      connectionEvents,
-      persistentWatches,
       after: this.#handle,
-      sasl: this.#options.sasl && { mechanism: this.#options.sasl },
       onListenerError: this.#onListenerError,
       ports,
       logger: logger && toDetails(logger),
@@ -513,6 +479,7 @@ export class FrameworkConnection {
     if (entered.includes('LOST')) this.#log.noteLoss(input.kind);
     // Replace the handle before LOST is delivered, so that calls from a listener use the new session.
     if (input.kind === 'expired' || (input.kind === 'leaseEnded' && this.#hasLease())) this.#replaceHandle();
+    this.calls.review();
     if (this.connected) for (const wake of [...this.#connectionWaiters]) wake();
     for (const state of entered) {
       // A listener has closed the client.
@@ -569,25 +536,16 @@ export class FrameworkConnection {
   async awaitConnection({
     timeoutMs,
     signal,
-    isOwnLimit = false,
-    needsQuorum = false,
   }: {
     timeoutMs?: number | undefined;
     signal?: AbortSignal | undefined;
-    /** Whether the client set this time limit, and not the program. See `Clock.limit`. */
-    isOwnLimit?: boolean;
-    /** Whether to keep waiting while the server is read-only. */
-    needsQuorum?: boolean;
   }): Promise<boolean> {
     signal?.throwIfAborted();
-    const isReady = () => this.connected && !(needsQuorum && this.#chart.state === 'READ_ONLY');
-    if (isReady()) return true;
-    const start = (ms: number, run: () => void): Timer =>
-      isOwnLimit ? this.clock.after(ms, run) : startLimit(this.clock, ms, run);
+    if (this.connected) return true;
     return this.#interruptible(signal, (resolve) => {
-      const onConnected = () => isReady() && resolve(true);
+      const onConnected = () => resolve(true);
       this.#connectionWaiters.add(onConnected);
-      const timer = timeoutMs === undefined ? undefined : start(timeoutMs, () => resolve(false));
+      const timer = timeoutMs === undefined ? undefined : startLimit(this.clock, timeoutMs, () => resolve(false));
       return () => {
         this.#connectionWaiters.delete(onConnected);
         timer?.cancel();
@@ -626,194 +584,36 @@ export class FrameworkConnection {
     });
   }
 
-  /**
-   * Retries until an attempt succeeds, the error is not retryable, or the policy gives up. Rejects with the last error.
-   * Each attempt gets the current handle, and fails if there is no connection within the connection timeout. Closing
-   * rejects with `ClientClosedError`, aborting with the signal's reason, and `operationTimeoutMs` with
-   * `OperationTimeoutError`. None of these waits for a running attempt, so attempts should pass the signal on.
-   * `dataBytes` is the size of the data that the call holds while it waits.
-   */
-  retry<T>(
-    attempt: Attempt<T>,
-    { signal, dataBytes = 0 }: { signal?: AbortSignal | undefined; dataBytes?: number } = {},
-  ): Promise<T> {
-    const { operationTimeoutMs } = this.#options;
-    if (this.#lifecycle !== 'STARTED') return this.#refuse();
-    if (!this.connected && !mayWait(this.#waitingBytes, dataBytes))
-      return Promise.reject(new ConnectionLossError(`no connection to ${this.#connectString}, and ${TOO_MANY_WAIT}`));
-    return operationTimeoutMs === undefined
-      ? this.#retry(attempt, signal, dataBytes)
-      : this.#retryWithin(operationTimeoutMs, attempt, signal, dataBytes);
+  /** Runs `attempt` as a retried call. `dataBytes` is the size of the data that the call holds while it waits. */
+  retry<T>(attempt: Attempt<T>, options: OperationOptions & { dataBytes?: number } = {}): Promise<T> {
+    return this.calls.run((zk, caller) => attempt(zk, caller.attemptNumber), options, UNBOUND, options.dataBytes);
   }
 
-  async #refuse(): Promise<never> {
-    if (this.#lifecycle === 'STOPPED') await this.whenClosed();
-    throw this.#lifecycleError();
-  }
-
-  async #retryWithin<T>(
-    operationTimeoutMs: number,
-    attempt: Attempt<T>,
-    signal: AbortSignal | undefined,
-    dataBytes: number,
-  ): Promise<T> {
-    checkSignal(signal);
-    const limit = new AbortController();
-    const timer = startLimit(this.clock, operationTimeoutMs, () =>
-      limit.abort(this.#operationTimeout(operationTimeoutMs)),
-    );
-    const stopWaiting = signal && onAbort(signal, () => limit.abort(signal.reason));
-    if (signal?.aborted) limit.abort(signal.reason);
-    try {
-      return await this.#retry(attempt, limit.signal, dataBytes);
-    } finally {
-      timer.cancel();
-      stopWaiting?.();
-    }
-  }
-
-  #operationTimeout(timeoutMs: number): OperationTimeoutError {
-    const server = this.#handle?.server;
-    if (server !== undefined) return new OperationTimeoutError(`no answer from ${server} within ${timeoutMs} ms`);
-    const cause = this.connectionLoss(timeoutMs);
-    return new OperationTimeoutError(cause.message, { cause });
-  }
-
-  async #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined, dataBytes = 0): Promise<T> {
-    checkSignal(signal);
-    const startedAt = this.clock.now();
-    let attemptNumber = 0;
-    let needsQuorum = false;
-    for (let retryCount = 0; ; retryCount++) {
-      try {
-        if (needsQuorum || !this.connected) {
-          const timeoutMs = this.connectionTimeoutMs;
-          this.#waitingBytes += ITEM_BYTES + dataBytes;
-          try {
-            if (!(await this.awaitConnection({ timeoutMs, signal, isOwnLimit: true, needsQuorum })))
-              throw this.connectionLoss(timeoutMs);
-          } finally {
-            this.#waitingBytes -= ITEM_BYTES + dataBytes;
-          }
-        }
-        attemptNumber++;
-        return await this.#interruptible(signal, (resolve, reject) => {
-          attempt(this.zookeeper, attemptNumber).then(resolve, reject);
-          return undefined;
-        });
-      } catch (cause) {
-        const error = attemptNumber > 1 ? toUncertain(cause) : cause;
-        needsQuorum ||= attemptNumber > 1 && hasCode(cause, 'NOT_READ_ONLY');
-        const elapsedMs = this.clock.now() - startedAt;
-        const isGivenUp = signal?.aborted === true && error === signal.reason;
-        const delayMs = isGivenUp ? undefined : this.#nextDelayMs({ retryCount, elapsedMs, error });
-        if (delayMs === undefined) {
-          addCallers(error);
-          throw error;
-        }
-        this.#log.write('debug', {
-          line: `attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`,
-        });
-        this.#waitingBytes += ITEM_BYTES + dataBytes;
-        try {
-          await this.#sleep(delayMs, signal);
-        } finally {
-          this.#waitingBytes -= ITEM_BYTES + dataBytes;
-        }
-      }
-    }
-  }
-
-  #nextDelayMs(failure: { retryCount: number; elapsedMs: number; error: unknown }): number | undefined {
-    const { error } = failure;
-    if (!isZooKeeperError(error) || !isRetryable(error) || GIVEN_UP in error) return undefined;
-    const delayMs = this.#options.retryPolicy.nextDelayMs({ ...failure, random: this.random });
-    if (delayMs !== undefined && !(delayMs >= 0)) {
-      throw new InvalidArgumentError('retryPolicy', `its nextDelayMs returned ${String(delayMs)}`, { cause: error });
-    }
-    publishRetry(() => ({ attempt: failure.retryCount + 1, elapsedMs: failure.elapsedMs, delayMs, error }));
-    if (delayMs === undefined) Object.defineProperty(error, GIVEN_UP, { value: true });
-    return delayMs;
-  }
-
-  #sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    return this.#interruptible(signal, (resolve) => {
-      const timer = this.clock.after(ms, resolve);
-      return () => timer.cancel();
-    });
+  /** Retries until the attempt succeeds, the server refuses it (an `error` event), or the client closes. */
+  guarantee(attempt: Attempt<void>): void {
+    this.#background.add((zk, caller) => attempt(zk, caller.attemptNumber));
   }
 
   /**
    * A promise that is settled by what `begin` starts, by the signal, or by closing the client. `begin` must not settle
-   * it before it has returned. It may return a cleanup function, which is called exactly once.
+   * it before it has returned. It returns a cleanup function, which is called exactly once.
    */
-  #interruptible<T>(
-    signal: AbortSignal | undefined,
-    begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => (() => void) | undefined,
-  ): Promise<T> {
+  #interruptible<T>(signal: AbortSignal | undefined, begin: (resolve: (value: T) => void) => () => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.assertStarted();
       signal?.throwIfAborted();
       const finish = (): boolean => {
         if (!interruption.remove()) return false;
         stopWaiting?.();
-        cleanUp?.();
+        cleanUp();
         return true;
       };
       const onClose = () =>
         finish() && void this.whenClosed().then(() => reject(new ClientClosedError('the client was closed')));
       const onAborted = () => finish() && reject(signal?.reason);
-      const cleanUp = begin(
-        (value) => finish() && resolve(value),
-        (error) => finish() && reject(error),
-      );
+      const cleanUp = begin((value) => finish() && resolve(value));
       const interruption = this.#closeListeners.add(onClose);
       const stopWaiting = signal === undefined ? undefined : onAbort(signal, onAborted);
-      // `begin` itself may have closed the client or aborted the signal.
-      if (this.#lifecycle === 'STOPPED') onClose();
-      else if (signal?.aborted) onAborted();
     });
-  }
-
-  // In the background.
-
-  /** Retries until the attempt succeeds, the server refuses it (an `error` event), or the client closes. */
-  guarantee(attempt: Attempt<void>): void {
-    if (this.#lifecycle !== 'STARTED') return;
-    this.#background.push(attempt);
-    if (this.#backgroundCount === BACKGROUND_COUNT_MAX) return;
-    this.#backgroundCount++;
-    this.#runBackground()
-      .catch((error) => this.reportError(error))
-      .finally(() => this.#backgroundCount--);
-  }
-
-  async #runBackground(): Promise<void> {
-    for (let attempt = this.#background.shift(); attempt !== undefined; attempt = this.#background.shift()) {
-      while (this.#lifecycle === 'STARTED' && !(await this.#isDone(attempt))) await this.#pauseBackground();
-    }
-  }
-
-  /** False if it is to be tried again. */
-  async #isDone(attempt: Attempt<void>): Promise<boolean> {
-    try {
-      await this.#retry(attempt, undefined);
-    } catch (error) {
-      if (isRetryable(error)) return false;
-      if (hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP')) return false;
-      if (this.#lifecycle !== 'STOPPED') this.reportError(error);
-    }
-    return true;
-  }
-
-  /** Waits for the pause and then for a server with a quorum, regardless of the retry policy (CURATOR-209). */
-  async #pauseBackground(): Promise<void> {
-    try {
-      await this.#sleep(BACKGROUND_PAUSE_MS);
-      await this.awaitConnection({ needsQuorum: true });
-    } catch (error) {
-      // Only closing the client interrupts this wait, and that is not an error.
-      if (!hasCode(error, 'CLIENT_CLOSED')) throw error;
-    }
   }
 }

@@ -4,13 +4,17 @@
  *
  * Invariants: a scope sends requests only in its own session, and at most one run of the work is active.
  */
+
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { rejectAtCallSite } from '../call-site.ts';
 import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { callListener } from '../event-source.ts';
 import { type AbortSignalWith, onAbort } from '../on-abort.ts';
+import type { OperationOptions } from '../operations/operation-options.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
+import type { CallTerms } from './retried-call.ts';
 
 /**
  * The session in which the work started has ended. Its writes may have been applied. Its ephemerals are gone, or will
@@ -48,19 +52,23 @@ export interface WithSessionOptions {
   readonly mode?: 'RETRY' | 'FAIL' | undefined;
   /** Aborting ends the wait for a session. Running work must check the signal itself. */
   readonly signal?: AbortSignal | undefined;
+  /** Limits each wait for a session, but not the work. The client's `operationTimeoutMs` by default. */
+  readonly timeoutMs?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof WithSessionOptions>({ mode: true, signal: true });
+const OPTIONS = optionNames<keyof WithSessionOptions>({ mode: true, signal: true, timeoutMs: true });
 
 /** One session, for as long as the work runs. */
 export class BoundSession {
   readonly id: SessionId;
-  readonly #zookeeper: ZooKeeper;
+  readonly zookeeper: ZooKeeper;
   readonly #over = new AbortController();
   readonly #stopListening: () => void;
 
-  constructor(zookeeper: ZooKeeper) {
-    this.#zookeeper = zookeeper;
+  /** @param onOver ends the calls that are bound to it */
+  constructor(zookeeper: ZooKeeper, onOver: () => void) {
+    this.#over.signal.addEventListener('abort', onOver);
+    this.zookeeper = zookeeper;
     this.id = zookeeper.sessionId;
     this.#stopListening = zookeeper.on('session', (state) => this.#onState(state));
   }
@@ -69,32 +77,15 @@ export class BoundSession {
     return this.#over.signal;
   }
 
-  /** The connection's retry loop, in this session alone. Rejects as soon as the session is over. */
+  /** A retried call in this session alone. Rejects as soon as the session is over. */
   retry<T>(
     connection: FrameworkConnection,
     attempt: Attempt<T>,
     signal: AbortSignal | undefined,
     dataBytes = 0,
   ): Promise<T> {
-    return new Promise<T>((resolve, reject) => {
-      this.signal.throwIfAborted();
-      const inSession: Attempt<T> = (zk, attemptNumber) => {
-        this.#endUnlessIn(zk);
-        this.signal.throwIfAborted();
-        return Promise.resolve(attempt(zk, attemptNumber));
-      };
-      const stopWaiting = onAbort(this.signal, () => reject(this.signal.reason));
-      connection.retry(inSession, { signal, dataBytes }).then(
-        (result) => {
-          stopWaiting();
-          resolve(result);
-        },
-        (error: unknown) => {
-          stopWaiting();
-          reject(error);
-        },
-      );
-    });
+    const terms = { session: this, lasting: 'no' } as const;
+    return connection.calls.run((zk, caller) => attempt(zk, caller.attemptNumber), { signal }, terms, dataBytes);
   }
 
   /** Runs a wait that ends when the caller's signal aborts or the session ends. */
@@ -147,12 +138,12 @@ export class BoundSession {
     if (state === KeeperState.Closed) this.#over.abort(new ClientClosedError('the client was closed'));
     else if (state === KeeperState.Expired || state === KeeperState.AuthFailed) this.#end();
     // A session of a read-only server is replaced by one of the ensemble.
-    else this.#endUnlessIn(this.#zookeeper);
+    else this.#endUnlessIn(this.zookeeper);
   }
 
   /** The session may have ended before its event is delivered. */
   #endUnlessIn(zookeeper: ZooKeeper): void {
-    if (zookeeper !== this.#zookeeper || zookeeper.sessionId !== this.id) this.#end();
+    if (zookeeper !== this.zookeeper || zookeeper.sessionId !== this.id) this.#end();
   }
 
   #end(): void {
@@ -163,21 +154,21 @@ export class BoundSession {
 /**
  * Runs `work` in one session, and again in the next one if it was over before the work was.
  * @param toClient makes the view of the client that is bound to the session
- * @param outer the session that the calling client is bound to, if it is
+ * @param outer the terms of the calling client, which may be bound to a session itself
  */
 export async function withSession<Client, T>(
   connection: FrameworkConnection,
   toClient: (session: BoundSession) => Client,
   work: (scope: SessionScope<Client>) => Promise<T>,
   options: WithSessionOptions,
-  outer: BoundSession | undefined,
+  outer: CallTerms,
 ): Promise<T> {
   checkOptions('withSession(work, options)', options, OPTIONS);
-  const { mode = 'RETRY', signal } = options;
+  const { mode = 'RETRY' } = options;
   if (mode !== 'RETRY' && mode !== 'FAIL')
     throw new InvalidArgumentError('mode', `${String(mode)} is not RETRY or FAIL`);
   for (let attemptNumber = 1; ; attemptNumber++) {
-    const session = new BoundSession(await nextSession(connection, outer, signal));
+    const session = new BoundSession(await nextSession(connection, outer, options), () => connection.calls.review());
     try {
       const { id: sessionId } = session;
       const result = await work({ client: toClient(session), sessionId, signal: session.signal, attemptNumber });
@@ -197,17 +188,11 @@ export async function withSession<Client, T>(
  * A bound client has no next session. It says that it is closed, because callers answer `SessionFailedError` with
  * another try.
  */
-function nextSession(
-  connection: FrameworkConnection,
-  outer: BoundSession | undefined,
-  signal: AbortSignal | undefined,
-): Promise<ZooKeeper> {
-  if (outer === undefined) return connection.retry(async (zk) => zk, { signal });
-  return outer
-    .retry(connection, async (zk) => zk, signal)
+function nextSession(connection: FrameworkConnection, outer: CallTerms, options: OperationOptions): Promise<ZooKeeper> {
+  return connection.calls
+    .run(async (zk) => zk, options, outer)
     .catch((cause: unknown) => {
-      throw hasCode(cause, 'SESSION_FAILED')
-        ? new ClientClosedError('the client has ended with its session', { cause })
-        : cause;
+      if (outer.session === undefined || !hasCode(cause, 'SESSION_FAILED')) return rejectAtCallSite(cause);
+      throw new ClientClosedError('the client has ended with its session', { cause });
     });
 }

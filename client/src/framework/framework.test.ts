@@ -651,7 +651,7 @@ describe('the retry loop', () => {
     const outcome = outcomeOf(client.checkExists('/a', { signal }));
     await server.clock.advance(10_000);
     expect(outcome.current).toEqual({ value: undefined });
-    expect(added.mock.calls.length).toBeGreaterThan(2);
+    expect(added).toHaveBeenCalledOnce();
     expect(removed.mock.calls.map(([, listener]) => listener)).toEqual(
       expect.arrayContaining(added.mock.calls.map(([, listener]) => listener)),
     );

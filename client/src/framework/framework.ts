@@ -9,7 +9,9 @@
  * (`SessionExpiredError`). `ConnectionLossError` means that the outcome is unknown after all retries; it names each
  * host and why it was unreachable.
  */
+
 import { type Acl, OPEN_ACL, type SessionId, type Stat, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { rejectAtCallSite } from '../call-site.ts';
 import {
   type Attempt,
   type FrameworkConnection,
@@ -27,6 +29,7 @@ import { type ConnectionState, isErrorState } from '../connection-state.ts';
 import { hasCode, OperationTimeoutError } from '../errors.ts';
 import { isLogging, type LogEntry, type LogLevel, log } from '../logger.ts';
 import { aclFor } from '../operations/acl-provider.ts';
+import { BOOKKEEPING } from '../operations/call-fate.ts';
 import { fromStored } from '../operations/compression.ts';
 import {
   GetConfigBuilder,
@@ -49,6 +52,7 @@ import {
 } from '../operations/get-children.ts';
 import { GetDataBuilder, type GetDataOptions, getZnodeData, type ZnodeData } from '../operations/get-data.ts';
 import { Namespace } from '../operations/namespace.ts';
+import { type CallAttempt, OPERATION_OPTIONS, type OperationOptions } from '../operations/operation-options.ts';
 import type { OperationScope } from '../operations/operation-scope.ts';
 import type { ReadOptions } from '../operations/read-options.ts';
 import { SetAclBuilder, type SetAclOptions, setZnodeAcl } from '../operations/set-acl.ts';
@@ -65,11 +69,12 @@ import {
 import { ExponentialBackoffRetry, isRefused } from '../retry.ts';
 import type { Clock } from '../session/transport.ts';
 import type { Watcher } from '../session/watch-registry.ts';
-import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../usage-warnings.ts';
+import { checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { type WatchStreamOptions, watchChanges } from '../watch/change-stream.ts';
 import type { WatchScope } from '../watch/watch-stream.ts';
 import type { TreeChange, ZnodeChange } from '../watch/znode-change.ts';
-import { checkSignal } from '../zookeeper/arguments.ts';
+import { checkMs, checkSignal } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { checkIdentity, checkOptionNames, checkState, checkWait } from './arguments.ts';
@@ -136,6 +141,7 @@ export class CuratorFramework implements AsyncDisposable {
   readonly #parts: FrameworkParts;
   readonly #connection: FrameworkConnection;
   readonly #scope: OperationScope;
+  #bookkeeping: CuratorFramework | undefined;
 
   static builder(): CuratorFrameworkBuilder<CuratorFramework> {
     return new CuratorFrameworkBuilder(openFramework);
@@ -161,12 +167,17 @@ export class CuratorFramework implements AsyncDisposable {
       unwantedZnodes: parts.shared.unwantedZnodes,
       defaultWatcher: connection.defaultWatcher,
       watcherRecord: parts.watcherRecord,
+      timeoutMs: parts.lasting === 'no' ? connection.calls.settings.operationTimeoutMs : undefined,
       get zookeeper() {
-        return connection.zookeeper;
+        return liveHandle(parts);
       },
-      retry: (attempt, signal, dataBytes) =>
-        this.#retry((zk) => this.#inNamespace(zk, attempt, signal), signal, dataBytes),
-      makeNamespace: (zk, signal) => this.#makeNamespace(zk, signal),
+      retry: (attempt, options, dataBytes) =>
+        this.#retry(
+          parts.namespace.root === '' ? attempt : (zk, caller) => this.#inNamespace(zk, attempt, caller),
+          options,
+          dataBytes,
+        ),
+      makeNamespace: (zk, caller) => this.#makeNamespace(zk, caller),
       guarantee: (attempt) => connection.guarantee(attempt),
     };
   }
@@ -225,9 +236,13 @@ export class CuratorFramework implements AsyncDisposable {
     return this.lifecycle === 'STARTED' && this.#connection.connected;
   }
 
-  /** The handle of the current session, replaced when that session is lost. It applies no namespace and no retries. */
+  /**
+   * The handle of the current session, replaced when that session is lost. It applies no namespace and no retries. A
+   * client of {@link withSession} keeps the handle of its own session.
+   */
   get zookeeper(): ZooKeeper {
-    return this.#connection.zookeeper;
+    const current = this.#connection.zookeeper;
+    return this.#parts.session?.zookeeper ?? current;
   }
 
   /** 0 without a session. */
@@ -282,7 +297,9 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   #wait<T>(wait: (signal: AbortSignal | undefined) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    return this.#parts.session?.during(wait, signal) ?? wait(signal);
+    const { session, connection } = this.#parts;
+    session?.assertAlive(connection.zookeeper);
+    return session?.during(wait, signal) ?? wait(signal);
   }
 
   /**
@@ -290,14 +307,10 @@ export class CuratorFramework implements AsyncDisposable {
    * accepted it.
    * @throws AuthFailedError if the server refuses it. That ends the session; the next one starts without this identity.
    */
-  async addAuth(
-    scheme: string,
-    auth: Uint8Array | string,
-    options: { signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
-    const signal = checkSignalOption('addAuth(scheme, auth, options)', options);
+  async addAuth(scheme: string, auth: Uint8Array | string, options: OperationOptions = {}): Promise<void> {
+    checkOptions('addAuth(scheme, auth, options)', options, OPERATION_OPTIONS);
     const identity = checkIdentity(scheme, auth);
-    await this.#retry((zk) => this.#connection.addAuth(zk, identity), signal);
+    await this.#retry((zk) => this.#connection.addAuth(zk, identity), options);
   }
 
   /** @internal For recipes: emits a background failure as an `error` event, or logs it if there is no listener. */
@@ -343,14 +356,20 @@ export class CuratorFramework implements AsyncDisposable {
    * current session's handle, which applies no namespace. If a nested operation has exhausted its own retries, this
    * loop adds none.
    */
-  async retry<T>(attempt: Attempt<T>, options: { signal?: AbortSignal | undefined } = {}): Promise<T> {
-    return this.#retry(attempt, checkSignalOption('retry(attempt, options)', options));
+  async retry<T>(attempt: Attempt<T>, options: OperationOptions = {}): Promise<T> {
+    checkOptions('retry(attempt, options)', options, OPERATION_OPTIONS);
+    return await this.#retry((zk, caller) => Promise.resolve(attempt(zk, caller.attemptNumber)), options);
   }
 
-  #retry<T>(attempt: Attempt<T>, signal: AbortSignal | undefined, dataBytes = 0): Promise<T> {
-    const { session } = this.#parts;
-    if (session !== undefined) return session.retry(this.#connection, attempt, signal, dataBytes);
-    return this.#connection.retry(attempt, { signal, dataBytes });
+  #retry<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes = 0): Promise<T> {
+    return this.#connection.calls.run(attempt, options, this.#parts, dataBytes).catch(rejectAtCallSite);
+  }
+
+  /** @internal For recipes: see `bookkeeping`. */
+  get [BOOKKEEPING](): CuratorFramework {
+    if (this.#parts.lasting === 'session') return this;
+    this.#bookkeeping ??= new CuratorFramework({ ...this.#parts, lasting: 'session', isView: true });
+    return this.#bookkeeping;
   }
 
   /**
@@ -363,7 +382,7 @@ export class CuratorFramework implements AsyncDisposable {
     options: WithSessionOptions = {},
   ): Promise<T> {
     const toClient = (session: BoundSession) => new CuratorFramework({ ...this.#parts, session, isView: true });
-    return withSession(this.#connection, toClient, work, options, this.#parts.session);
+    return withSession(this.#connection, toClient, work, options, this.#parts);
   }
 
   // Operations.
@@ -380,7 +399,7 @@ export class CuratorFramework implements AsyncDisposable {
   ): CreateBuilder | Promise<string | CreatedZnode> {
     if (given.length !== 0) {
       const [path, options = {}] = given;
-      return createZnode(this.#scope, path, options).then((created) => (options.storingStat ? created : created.path));
+      return createZnode(this.#scope, path, options, (created) => (options.storingStat ? created : created.path));
     }
     this.#connection.assertStarted();
     return new CreateBuilder(this.#scope, (created) => created.path);
@@ -453,7 +472,7 @@ export class CuratorFramework implements AsyncDisposable {
   ): GetChildrenBuilder | Promise<string[] | ZnodeChildren> {
     if (given.length !== 0) {
       const [path, options = {}] = given;
-      return getZnodeChildren(this.#scope, path, options).then((read) => (options.storingStat ? read : read.children));
+      return getZnodeChildren(this.#scope, path, options, (read) => (options.storingStat ? read : read.children));
     }
     this.#connection.assertStarted();
     return new GetChildrenBuilder(this.#scope, (read) => read.children);
@@ -491,12 +510,9 @@ export class CuratorFramework implements AsyncDisposable {
    * the error of the one that failed, whose `operationCodes` hold the server's code for each operation.
    */
   transaction(): TransactionBuilder;
+  transaction(ops: readonly TransactionOp[], options?: OperationOptions): Promise<MultiResult[]>;
   transaction(
-    ops: readonly TransactionOp[],
-    options?: { readonly signal?: AbortSignal | undefined },
-  ): Promise<MultiResult[]>;
-  transaction(
-    ...given: [] | [ops: readonly TransactionOp[], options?: { readonly signal?: AbortSignal | undefined } | undefined]
+    ...given: [] | [ops: readonly TransactionOp[], options?: OperationOptions | undefined]
   ): TransactionBuilder | Promise<MultiResult[]> {
     if (given.length !== 0) {
       const [ops, options = {}] = given;
@@ -507,10 +523,10 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /** Makes the server catch up with the leader, so that later reads see all earlier writes of any client. */
-  async sync(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
-    const signal = checkSignalOption('sync(path, options)', options);
+  async sync(path: string, options: OperationOptions = {}): Promise<void> {
+    checkOptions('sync(path, options)', options, OPERATION_OPTIONS);
     const target = this.#scope.namespace.toServer(path);
-    await this.#scope.retry((zk) => zk.sync(target, { signal }), signal);
+    await this.#scope.retry((zk, caller) => zk.sync(target, { [CALLER]: caller }), options);
   }
 
   /**
@@ -521,12 +537,12 @@ export class CuratorFramework implements AsyncDisposable {
   }
 
   /** Creates the path and its missing ancestors as containers. */
-  async createContainers(path: string, options: { signal?: AbortSignal | undefined } = {}): Promise<void> {
-    const signal = checkSignalOption('createContainers(path, options)', options);
+  async createContainers(path: string, options: OperationOptions = {}): Promise<void> {
+    checkOptions('createContainers(path, options)', options, OPERATION_OPTIONS);
     const { namespace, containers, aclProvider } = this.#scope;
     const target = namespace.toServer(path === '' ? '/' : path);
     const aclOf = (znode: string) => aclFor(aclProvider, znode);
-    await this.#scope.retry((zk) => createPath(zk, target, { containers, aclOf, signal }), signal);
+    await this.#scope.retry((zk, caller) => createPath(zk, target, { containers, aclOf, caller }), options);
   }
 
   // Persistent watches.
@@ -643,27 +659,26 @@ export class CuratorFramework implements AsyncDisposable {
    * Runs an attempt after the namespace's own znode was created, and again if the server has removed that empty
    * container since.
    */
-  #inNamespace<T>(zk: ZooKeeper, attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  #inNamespace<T>(zk: ZooKeeper, attempt: CallAttempt<T>, caller: Caller): Promise<T> {
     const { root } = this.#scope.namespace;
-    if (root === '') return attempt(zk);
-    const makeAndAttempt = () => this.#makeNamespace(zk, signal).then(() => attempt(zk));
+    const makeAndAttempt = () => this.#makeNamespace(zk, caller).then(() => attempt(zk, caller));
     if (!this.#parts.shared.namespacesMade.has(root)) return makeAndAttempt();
-    return attempt(zk).catch((error: unknown) => {
+    return attempt(zk, caller).catch((error: unknown) => {
       if (hasCode(error, 'NO_NODE') && error.path === root) return makeAndAttempt();
       throw error;
     });
   }
 
   /** Creates the namespace's znode. If the server refuses, the operation is still attempted, as in Curator. */
-  async #makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void> {
+  async #makeNamespace(zk: ZooKeeper, caller: Caller): Promise<void> {
     const { namespacesMade, containers } = this.#parts.shared;
     const { root } = this.#scope.namespace;
     try {
       const aclOf = (path: string) => aclFor(this.#parts.aclProvider, path);
-      await createPath(zk, root, { containers, aclOf, signal });
+      await createPath(zk, root, { containers, aclOf, caller });
       namespacesMade.add(root);
     } catch (error) {
-      if (!isRefused(error)) throw error;
+      if (!isRefused(error) || caller.givenUp !== undefined) throw error;
       this.#connection.reportError(error);
     }
   }
@@ -678,33 +693,52 @@ export class CuratorFramework implements AsyncDisposable {
  * name.
  */
 export class WatcherRemoveCuratorFramework extends CuratorFramework {
-  readonly #connection: FrameworkConnection;
+  readonly #parts: FrameworkParts;
   readonly #record: WatcherRecord;
 
   /** For {@link CuratorFramework.newWatcherRemoveCuratorFramework}. */
   constructor(parts: FrameworkParts) {
     const watcherRecord = new WatcherRecord();
     super({ ...parts, watcherRecord, isView: true });
-    this.#connection = parts.connection;
+    this.#parts = parts;
     this.#record = watcherRecord;
   }
 
   /**
    * Removes all recorded watches that have not fired. Their watchers receive no further changes. Resolves when the
    * server has removed or lost the watches. Failures are `error` events. The view remains usable.
+   * The signal and the time limit end only the wait for the server.
    */
-  async removeWatchers(): Promise<void> {
+  async removeWatchers(options: OperationOptions = {}): Promise<void> {
+    checkOptions('removeWatchers(options)', options, OPERATION_OPTIONS);
+    const { connection } = this.#parts;
+    const { signal, timeoutMs } = options;
+    if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs');
+    checkSignal(signal);
     const left = this.#record.take();
-    if (this.#connection.lifecycle !== 'STARTED') return;
-    const { zookeeper } = this.#connection;
-    const removals = left.map(({ path, type, watcher }) => zookeeper.removeWatches(path, { watcher, type }));
-    for (const removal of await Promise.allSettled(removals)) {
-      if (removal.status === 'rejected' && !isGone(removal.reason)) this.#connection.reportError(removal.reason);
+    if (connection.lifecycle !== 'STARTED') return;
+    const zookeeper = liveHandle(this.#parts);
+    const removals = left.map(({ path, type, watcher }) =>
+      zookeeper.removeWatches(path, { watcher, type, signal, timeoutMs }),
+    );
+    const settled = await Promise.allSettled(removals);
+    signal?.throwIfAborted();
+    for (const removal of settled) {
+      if (removal.status === 'fulfilled' || isGone(removal.reason)) continue;
+      if (hasCode(removal.reason, 'OPERATION_TIMEOUT')) throw removal.reason;
+      connection.reportError(removal.reason);
     }
   }
 }
 
 shareClasses({ CuratorFramework, WatcherRemoveCuratorFramework });
+
+/** The current handle. @throws SessionFailedError for a client whose bound session is over */
+function liveHandle({ connection, session }: FrameworkParts): ZooKeeper {
+  const { zookeeper } = connection;
+  session?.assertAlive(zookeeper);
+  return zookeeper;
+}
 
 /** The watch has been used up meanwhile, or has ended with its session. */
 const isGone = (error: unknown): boolean => hasCode(error, 'NO_WATCHER', 'SESSION_EXPIRED', 'CLIENT_CLOSED');

@@ -1,6 +1,7 @@
 /** Builds the parts of a `CuratorFramework` and its views from the options. */
 
 import { FrameworkConnection } from '../connection/framework-connection.ts';
+import type { CallTerms } from '../connection/retried-call.ts';
 import type { BoundSession } from '../connection/with-session.ts';
 import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
 import { FixedEnsembleProvider } from '../ensemble/ensemble-provider.ts';
@@ -36,6 +37,8 @@ export interface FrameworkParts {
   readonly schemaSet: SchemaSet | undefined;
   /** Set in a view that is bound to one session. */
   readonly session: BoundSession | undefined;
+  /** `session` in the view for bookkeeping. */
+  readonly lasting: CallTerms['lasting'];
   readonly shared: {
     readonly containers: { refused: boolean };
     /** Roots of namespaces whose znodes are known to have been made. */
@@ -68,23 +71,27 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
   // The ensemble's configuration lists only the plain client ports.
   const { ensembleTracker = !options.tls, authorization = [] } = options;
   const persistentWatches = new PersistentWatchSupport(options.zookeeperCompatibility);
+  const { canBeReadOnly, frameBytesMax, replyBytesMax, connectionEvents } = options;
+  const mechanism = toSaslMechanism(options.sasl);
   return {
     connection: new FrameworkConnection({
       ensembleProvider,
       ensembleTracker,
       authorization: checkAuthorization(authorization),
-      sasl: toSaslMechanism(options.sasl),
-      canBeReadOnly: options.canBeReadOnly,
-      frameBytesMax: options.frameBytesMax,
-      replyBytesMax: options.replyBytesMax,
-      connectionEvents: options.connectionEvents,
+      session: {
+        canBeReadOnly,
+        frameBytesMax,
+        replyBytesMax,
+        connectionEvents,
+        persistentWatches,
+        sasl: mechanism && { mechanism },
+      },
       sessionTimeoutMs,
       connectionTimeoutMs,
       operationTimeoutMs: options.operationTimeoutMs,
       retryPolicy: retry,
       circuitBreaking: options.circuitBreaking,
       logger,
-      persistentWatches,
       ports: {
         clock: options.clock ?? ports.clock,
         transport: withTls(ports.transport, options.tls),
@@ -102,6 +109,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
     compression: { provider: compressionProvider, isDefault: enableCompression },
     schemaSet: options.schemaSet,
     session: undefined,
+    lasting: 'no',
     shared: {
       containers: { refused: !useContainerParents },
       namespacesMade: new Set(),

@@ -6,27 +6,26 @@
 import { WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';
 import { Modifiers } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { type ReadOptions, readZnode } from './read-options.ts';
 
-const READ_OPTIONS = optionNames<keyof ReadOptions>({ watcher: true, watched: 'flag', signal: true });
+const READ_OPTIONS = optionNames<keyof ReadOptions>({ watcher: true, watched: 'flag', signal: true, timeoutMs: true });
 
 /** The text of the configuration, and its `Stat`. */
 export async function getEnsembleConfig(scope: OperationScope, options: ReadOptions): Promise<ZnodeData> {
   checkOptions('getConfig(options)', options, READ_OPTIONS);
   const target = { path: CONFIG_PATH, type: WatcherType.Data };
-  return readZnode(scope, target, options, (zk, call) => zk.getConfig(call));
+  return await readZnode(scope, target, options, (zk, watcher, caller) => zk.getConfig({ watcher, [CALLER]: caller }));
 }
 
 /** How to change the members of the ensemble. */
-export interface ReconfigOptions extends Reconfiguration {
-  /** Aborting rejects with the signal's reason. A request already sent is not undone. */
-  readonly signal?: AbortSignal | undefined;
-}
+export interface ReconfigOptions extends Reconfiguration, OperationOptions {}
 
 const OPTIONS = optionNames<keyof ReconfigOptions>({
   joining: true,
@@ -34,6 +33,7 @@ const OPTIONS = optionNames<keyof ReconfigOptions>({
   newMembers: true,
   fromConfig: true,
   signal: true,
+  timeoutMs: true,
 });
 
 /**
@@ -42,7 +42,11 @@ const OPTIONS = optionNames<keyof ReconfigOptions>({
  */
 export async function reconfigEnsemble(scope: OperationScope, options: ReconfigOptions): Promise<ZnodeData> {
   checkOptions('reconfig(options)', options, OPTIONS);
-  return scope.retry((zk) => zk.reconfig(options), options.signal);
+  const { joining, leaving, newMembers, fromConfig } = options;
+  return await scope.retry(
+    (zk, caller) => zk.reconfig({ joining, leaving, newMembers, fromConfig, [CALLER]: caller }),
+    options,
+  );
 }
 
 /** Fluent form of {@link ReadOptions} for the configuration; `forEnsemble` runs it. */

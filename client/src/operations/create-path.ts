@@ -1,6 +1,6 @@
-/** Creates a znode together with its missing ancestors (Curator's `ZKPaths.mkdirs`). */
 import { type Acl, CreateMode, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ContainerSupport } from './operation-scope.ts';
 
@@ -9,7 +9,7 @@ export interface CreatePathOptions {
   readonly containers: ContainerSupport | undefined;
   /** Called for each znode that is created. */
   readonly aclOf: (path: string) => readonly Acl[];
-  readonly signal: AbortSignal | undefined;
+  readonly caller: Caller | undefined;
 }
 
 /**
@@ -33,7 +33,7 @@ export const PARENT_ATTEMPTS = 10;
 const isParentDeleted = (error: unknown): boolean => hasCode(error, 'NO_NODE') && parentOf(error.path ?? '/') !== '/';
 
 async function createMissing(zk: ZooKeeper, path: string, options: CreatePathOptions): Promise<void> {
-  const missing = await missingAncestry(zk, path, options.signal);
+  const missing = await missingAncestry(zk, path, options.caller);
   for (const ancestor of missing.reverse()) {
     try {
       await createEmpty(zk, ancestor, options);
@@ -48,10 +48,10 @@ async function createMissing(zk: ZooKeeper, path: string, options: CreatePathOpt
  * `path` and its missing ancestors, leaf first. Searching upwards needs no permissions on higher ancestors
  * (CURATOR-715).
  */
-async function missingAncestry(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<string[]> {
+async function missingAncestry(zk: ZooKeeper, path: string, caller: Caller | undefined): Promise<string[]> {
   const missing: string[] = [];
   for (let ancestor = path; ancestor !== '/'; ancestor = parentOf(ancestor)) {
-    if ((await zk.exists(ancestor, { signal })) !== undefined) break;
+    if ((await zk.exists(ancestor, { [CALLER]: caller })) !== undefined) break;
     missing.push(ancestor);
   }
   return missing;
@@ -60,9 +60,9 @@ async function missingAncestry(zk: ZooKeeper, path: string, signal: AbortSignal 
 async function createEmpty(
   zk: ZooKeeper,
   path: string,
-  { containers, aclOf, signal }: CreatePathOptions,
+  { containers, aclOf, caller }: CreatePathOptions,
 ): Promise<void> {
-  const options = { signal, acl: aclOf(path), data: EMPTY };
+  const options = { acl: aclOf(path), data: EMPTY, [CALLER]: caller };
   if (containers !== undefined && !containers.refused) {
     try {
       await zk.create(path, { ...options, mode: CreateMode.CONTAINER });

@@ -14,16 +14,18 @@ import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.t
 import { isRefused } from '../retry.ts';
 import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { toGiven, toStored } from './compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
 import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteIfExists, deleteProtected, findProtected, randomUuid, toProtectedPath } from './protection.ts';
 
 /** How to create a znode. */
-export interface CreateOptions extends NewZnodeOptions {
+export interface CreateOptions extends NewZnodeOptions, OperationOptions {
   /** Applies `acl` to created parents too. By default they get the ACL provider's ACL (CURATOR-362). */
   readonly applyAclToParents?: boolean | undefined;
   /** Create missing parents too, as persistent znodes. Tried only when the server says that the parent is missing. */
@@ -63,6 +65,7 @@ const OPTIONS = optionNames<keyof CreateOptions | 'storingStat'>({
   idempotent: 'flag',
   ttlMs: true,
   signal: true,
+  timeoutMs: true,
   storingStat: 'flag',
 });
 
@@ -77,7 +80,12 @@ export interface CreatedZnode {
  * Creates a znode. Without `protect`, a retry after a lost reply may create a second sequential znode or fail with
  * `NodeExistsError`, as in Curator.
  */
-export async function createZnode(scope: OperationScope, path: string, options: CreateOptions): Promise<CreatedZnode> {
+export async function createZnode<Result>(
+  scope: OperationScope,
+  path: string,
+  options: CreateOptions,
+  toResult: (created: CreatedZnode) => Result,
+): Promise<Result> {
   checkOptions('create(path, options)', options, OPTIONS);
   const mode = toCreateMode(options.mode);
   const target = scope.namespace.toServer(path, { sequential: isSequential(mode) });
@@ -91,10 +99,18 @@ export async function createZnode(scope: OperationScope, path: string, options: 
   );
   const stored = toStored(scope, path, options);
   const request = { options, mode, data: stored instanceof Uint8Array ? stored : await stored };
-  const created = options.protect
-    ? await createProtected(scope, target, request)
-    : await scope.retry((zk) => createOnce(scope, zk, target, request), options.signal, request.data.length);
-  return { path: scope.namespace.toUser(created.path), stat: created.stat };
+  const protection = options.protect ? new ProtectedCreate(scope, target, request) : undefined;
+  try {
+    const created = await scope.retry(
+      (zk, caller) => protection?.attempt(zk, caller) ?? createOnce(scope, zk, target, request, caller),
+      options,
+      request.data.length,
+    );
+    return toResult({ path: scope.namespace.toUser(created.path), stat: created.stat });
+  } catch (error) {
+    protection?.undo();
+    throw error;
+  }
 }
 
 const OR_SET_DATA_OPTIONS = optionNames<'version'>({ version: true });
@@ -123,49 +139,60 @@ export function toCreateMode(mode: CreateMode | CreateModeName = CreateMode.PERS
   throw new InvalidArgumentError('mode', `${String(mode)} is not a CreateMode`);
 }
 
-/** One attempt: creates the znode, or uses the existing one if the options allow that. */
-async function createOnce(
+/** One attempt. Only a refusal costs more than one request. */
+function createOnce(
   scope: OperationScope,
   zk: ZooKeeper,
   path: string,
   request: CreateRequest,
+  caller: Caller | undefined,
 ): Promise<CreatedZnode> {
-  for (;;) {
-    try {
-      return await createWithParents(scope, zk, path, request);
-    } catch (error) {
-      // The second create, after the parents, can also find the znode (CURATOR-719).
-      if (!hasCode<NodeExistsError>(error, 'NODE_EXISTS')) throw error;
-      const existing = await useExisting(zk, path, request, error);
-      if (existing !== undefined) return existing;
-    }
-  }
+  return send(scope, zk, path, request, caller).catch((error) => overcome(scope, zk, path, request, caller, error));
 }
 
-/** Creates parents only after the server has reported a missing one. */
-async function createWithParents(
+function send(
   scope: OperationScope,
   zk: ZooKeeper,
   path: string,
   { mode, data, options }: CreateRequest,
+  caller: Caller | undefined,
 ): Promise<CreatedZnode> {
-  const { acl, ttlMs, applyAclToParents, parents, containers, signal } = options;
-  const create = { signal, acl: acl ?? aclFor(scope.aclProvider, path), ttlMs, mode, data };
+  const acl = options.acl ?? aclFor(scope.aclProvider, path);
+  return zk.create(path, { acl, ttlMs: options.ttlMs, mode, data, [CALLER]: caller });
+}
+
+/** Goes on after a create has failed: makes missing parents, or uses the existing znode, as far as the options allow. */
+async function overcome(
+  scope: OperationScope,
+  zk: ZooKeeper,
+  path: string,
+  request: CreateRequest,
+  caller: Caller | undefined,
+  firstError: unknown,
+): Promise<CreatedZnode> {
+  const { acl, applyAclToParents, parents, containers } = request.options;
   const parent = parentOf(path);
   // The namespace's own znode is a container: it may have been deleted since the client made it.
   const isInNamespaceRoot = parent === scope.namespace.root;
   let attempts = parents || containers || isInNamespaceRoot ? PARENT_ATTEMPTS : 0;
-  for (;;) {
-    try {
-      return await zk.create(path, create);
-    } catch (error) {
+  for (let error = firstError; ; ) {
+    // The second create, after the parents, can also find the znode (CURATOR-719).
+    if (hasCode<NodeExistsError>(error, 'NODE_EXISTS')) {
+      const existing = await useExisting(zk, path, request, caller, error);
+      if (existing !== undefined) return existing;
+    } else {
       if (!hasCode(error, 'NO_NODE') || attempts-- === 0) throw error;
+      await createPath(zk, parent, {
+        containers: containers || isInNamespaceRoot ? scope.containers : undefined,
+        aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
+        caller,
+      });
     }
-    await createPath(zk, parent, {
-      containers: containers || isInNamespaceRoot ? scope.containers : undefined,
-      aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
-      signal,
-    });
+    try {
+      return await send(scope, zk, path, request, caller);
+    } catch (nextError) {
+      error = nextError;
+    }
   }
 }
 
@@ -177,20 +204,21 @@ async function useExisting(
   zk: ZooKeeper,
   path: string,
   { mode, data, options }: CreateRequest,
+  caller: Caller | undefined,
   refusal: NodeExistsError,
 ): Promise<CreatedZnode | undefined> {
-  const { orSetData, idempotent, signal } = options;
+  const { orSetData, idempotent } = options;
   try {
     if (orSetData) {
       const version = typeof orSetData === 'object' ? orSetData.version : -1;
-      const stat = await zk.setData(path, data, { version, signal });
+      const stat = await zk.setData(path, data, { version, [CALLER]: caller });
       if (stat.ephemeralOwner !== NO_SESSION && stat.ephemeralOwner !== zk.sessionId) {
         warnOfMistake(`orSetData wrote to ${path}, an ephemeral znode of another session: it ends with its owner`);
       }
       return { path, stat };
     }
     if (idempotent) {
-      const existing = await zk.getData(path, { signal });
+      const existing = await zk.getData(path, { [CALLER]: caller });
       const owner = isEphemeral(mode) ? zk.sessionId : NO_SESSION;
       const { version, ephemeralOwner } = existing.stat;
       if (version === 0 && ephemeralOwner === owner && existing.data.equals(data)) return { path, stat: existing.stat };
@@ -207,54 +235,61 @@ async function useExisting(
  * sent and its outcome is unknown, each further attempt looks for the znode first. An ephemeral znode of an earlier
  * session would vanish with that session, so it is deleted and not reused (CURATOR-498).
  */
-async function createProtected(scope: OperationScope, path: string, request: CreateRequest): Promise<CreatedZnode> {
-  const {
-    mode,
-    options: { signal },
-  } = request;
-  const id = randomUuid(scope.random);
-  const parent = parentOf(path);
-  const target = toProtectedPath(path, id);
-  // The reply is needed even after an abort, because it names the znode to delete.
-  const unsignalled =
-    signal === undefined ? request : { ...request, options: { ...request.options, signal: undefined } };
-  let latest: Promise<CreatedZnode> | undefined;
-  let outcomeUnknown = false;
+class ProtectedCreate {
+  readonly #scope: OperationScope;
+  readonly #request: CreateRequest;
+  readonly #id: string;
+  readonly #target: string;
+  #latest: Promise<CreatedZnode> | undefined;
+  #isOutcomeUnknown = false;
 
-  const attempt = async (zk: ZooKeeper): Promise<CreatedZnode> => {
-    if (outcomeUnknown) {
-      const ours = await findOurs(zk);
-      if (ours !== undefined) return ours;
-    }
-    // Set before sending: an abort ends the call without waiting for what follows.
-    const unknownBefore = outcomeUnknown;
-    outcomeUnknown = true;
-    try {
-      latest = createOnce(scope, zk, target, unsignalled);
-      return await latest;
-    } catch (error) {
-      if (isRefused(error)) outcomeUnknown = unknownBefore;
-      throw error;
-    }
-  };
+  constructor(scope: OperationScope, path: string, request: CreateRequest) {
+    this.#scope = scope;
+    this.#request = request;
+    this.#id = randomUuid(scope.random);
+    this.#target = toProtectedPath(path, this.#id);
+  }
 
-  const findOurs = async (zk: ZooKeeper): Promise<CreatedZnode | undefined> => {
-    const found = await findProtected(zk, parent, id, signal);
+  attempt(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode> {
+    if (!this.#isOutcomeUnknown) return this.#create(zk, caller);
+    return this.#findOurs(zk, caller).then((ours) => ours ?? this.#create(zk, caller));
+  }
+
+  /** After the call has failed: deletes what it may have created, in the background. */
+  undo(): void {
+    if (!this.#isOutcomeUnknown) return;
+    const scope = this.#scope;
+    const deleteCreated = ({ path }: CreatedZnode) => scope.guarantee((zk) => deleteIfExists(zk, path));
+    const search = () => this.#isOutcomeUnknown && deleteProtected(scope, parentOf(this.#target), this.#id);
+    this.#latest?.then(deleteCreated, search);
+  }
+
+  #create(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode> {
+    if (caller.givenUp !== undefined) throw caller.givenUp.reason;
+    const path = this.#target;
+    const wasUnknown = this.#isOutcomeUnknown;
+    // No caller is named: the reply is needed even after an abort, because it names the znode to delete.
+    const sent = send(this.#scope, zk, path, this.#request, undefined);
+    this.#isOutcomeUnknown = true;
+    this.#latest = sent.catch(async (firstError: unknown) => {
+      try {
+        return await overcome(this.#scope, zk, path, this.#request, undefined, firstError);
+      } catch (error) {
+        if (isRefused(error)) this.#isOutcomeUnknown = wasUnknown;
+        throw error;
+      }
+    });
+    return this.#latest;
+  }
+
+  async #findOurs(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode | undefined> {
+    const { mode } = this.#request;
+    const found = await findProtected(zk, parentOf(this.#target), this.#id, caller);
     const isOurs = ({ stat }: CreatedZnode) => !isEphemeral(mode) || stat.ephemeralOwner === zk.sessionId;
     for (const stale of found.filter((znode) => !isOurs(znode))) {
-      scope.guarantee((handle) => deleteIfExists(handle, stale.path));
+      this.#scope.guarantee((handle) => deleteIfExists(handle, stale.path));
     }
     return found.find(isOurs);
-  };
-
-  try {
-    return await scope.retry(attempt, signal, request.data.length);
-  } catch (error) {
-    if (outcomeUnknown) {
-      const deleteCreated = ({ path }: CreatedZnode) => scope.guarantee((zk) => deleteIfExists(zk, path));
-      latest?.then(deleteCreated, () => outcomeUnknown && deleteProtected(scope, parent, id));
-    }
-    throw error;
   }
 }
 
@@ -305,8 +340,8 @@ export class CreateBuilder<Result = string> extends CreateModifiers<CreateOption
   }
 
   /** Creates the znode. Resolves to its path, including any sequence number. */
-  async forPath(path: string, data?: Uint8Array | string): Promise<Result> {
+  forPath(path: string, data?: Uint8Array | string): Promise<Result> {
     const options = data === undefined ? this.options : { ...this.options, data };
-    return this.#toResult(await createZnode(this.#scope, path, options));
+    return createZnode(this.#scope, path, options, this.#toResult);
   }
 }

@@ -175,9 +175,9 @@ describe('guaranteed delete', () => {
     server.fate = ({ operation }) => (operation === 'delete' ? ErrorCode.OPERATION_TIMEOUT : undefined);
     const deleting = settled(server, client.delete('/a', { guaranteed: true }));
     expect(await deleting).toBeInstanceOf(OperationTimeoutError);
-    // Within 30 s: two attempts of the call, then two in each round of 1.1 s.
-    expect(server.received.length).toBeGreaterThan(40);
-    expect(server.received.length).toBeLessThan(60);
+    // Within 30 s: two attempts of the call, two in the background, then one each second.
+    expect(server.received.length).toBeGreaterThan(25);
+    expect(server.received.length).toBeLessThan(35);
   });
 
   it('goes on after an abort', async () => {

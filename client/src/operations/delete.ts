@@ -7,12 +7,14 @@ import type { SchemaViolationError } from '../schema/schema-set.ts';
 import { LONGEST_REPLY_BYTES } from '../session/reply-reader.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { Modifiers } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to delete a znode. */
-export interface DeleteOptions {
+export interface DeleteOptions extends OperationOptions {
   /** The version that its data must have; −1, the default, for any. */
   readonly version?: number | undefined;
   /** Delete what is below it first. */
@@ -25,8 +27,6 @@ export interface DeleteOptions {
    * if the path may be reused, or a late delete may remove another client's new znode.
    */
   readonly guaranteed?: boolean | undefined;
-  /** Aborting rejects with the signal's reason. A request already sent is not undone. */
-  readonly signal?: AbortSignal | undefined;
 }
 
 const OPTIONS = optionNames<keyof DeleteOptions>({
@@ -35,6 +35,7 @@ const OPTIONS = optionNames<keyof DeleteOptions>({
   quietly: 'flag',
   guaranteed: 'flag',
   signal: true,
+  timeoutMs: true,
 });
 
 /**
@@ -47,7 +48,7 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
   checkVersion(options.version);
   scope.schemaSet?.checkDelete(path);
   try {
-    await scope.retry((zk) => deleteOnce(scope, zk, target, options, options.signal), options.signal);
+    await scope.retry((zk, caller) => deleteOnce(scope, zk, target, options, caller), options);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
     const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP');
@@ -56,22 +57,22 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
   }
 }
 
-async function deleteOnce(
+function deleteOnce(
   scope: OperationScope,
   zk: ZooKeeper,
   path: string,
   { version = -1, children = false }: DeleteOptions,
-  signal: AbortSignal | undefined,
+  caller: Caller | undefined,
 ): Promise<void> {
-  try {
-    await zk.delete(path, { signal, version });
-  } catch (error) {
-    if (!(children && hasCode(error, 'NOT_EMPTY'))) throw error;
+  const deleted = zk.delete(path, { version, [CALLER]: caller });
+  if (!children) return deleted;
+  return deleted.catch(async (error: unknown) => {
+    if (!hasCode(error, 'NOT_EMPTY')) throw error;
     if (scope.schemaSet?.schemas.some(({ canBeDeleted }) => canBeDeleted === false)) {
-      await checkTree(scope, zk, path, signal);
+      await checkTree(scope, zk, path, caller);
     }
-    await deleteTree(scope, zk, path, version, signal);
-  }
+    await deleteTree(scope, zk, path, version, caller);
+  });
 }
 
 /** Repeats the delete in the background. The version still applies, and a missing znode counts as success. */
@@ -88,12 +89,12 @@ async function checkTree(
   scope: OperationScope,
   zk: ZooKeeper,
   path: string,
-  signal: AbortSignal | undefined,
+  caller: Caller | undefined,
 ): Promise<void> {
   checkUnprotected(scope, path);
   try {
-    const { children } = await zk.getChildren(path, { signal, replyBytesMax: LONGEST_REPLY_BYTES });
-    for (const child of children) await checkTree(scope, zk, joinPath(path, child), signal);
+    const { children } = await zk.getChildren(path, { replyBytesMax: LONGEST_REPLY_BYTES, [CALLER]: caller });
+    for (const child of children) await checkTree(scope, zk, joinPath(path, child), caller);
   } catch (error) {
     if (!hasCode(error, 'NO_NODE')) throw error;
   }
@@ -117,15 +118,15 @@ async function deleteTree(
   zk: ZooKeeper,
   path: string,
   version: number,
-  signal: AbortSignal | undefined,
+  caller: Caller | undefined,
 ): Promise<void> {
   // A protected znode may have been created since the tree was checked.
   checkUnprotected(scope, path);
   for (;;) {
     try {
-      const { children } = await zk.getChildren(path, { signal, replyBytesMax: LONGEST_REPLY_BYTES });
-      for (const child of children) await deleteTree(scope, zk, joinPath(path, child), -1, signal);
-      await zk.delete(path, { signal, version });
+      const { children } = await zk.getChildren(path, { replyBytesMax: LONGEST_REPLY_BYTES, [CALLER]: caller });
+      for (const child of children) await deleteTree(scope, zk, joinPath(path, child), -1, caller);
+      await zk.delete(path, { version, [CALLER]: caller });
       return;
     } catch (error) {
       if (hasCode(error, 'NO_NODE')) return;

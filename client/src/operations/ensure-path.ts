@@ -1,28 +1,30 @@
 /** ensurePath: creates what is missing of a path (Curator's `ZKPaths.mkdirs`, `mkdirp` of node-zookeeper-client). */
+
 import { type Acl, CreateMode } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl } from '../zookeeper/arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to create the missing znodes of a path. */
-export interface EnsurePathOptions {
+export interface EnsurePathOptions extends OperationOptions {
   /** The ACL of every created znode. By default, the client's ACL provider supplies it. */
   readonly acl?: readonly Acl[] | undefined;
   /** Aborting rejects with the signal's reason. Znodes that were created stay. */
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof EnsurePathOptions>({ acl: true, signal: true });
+const OPTIONS = optionNames<keyof EnsurePathOptions>({ acl: true, signal: true, timeoutMs: true });
 
 /** New znodes are persistent and empty; existing ones stay as they are. Safe to repeat. */
 export async function ensurePath(scope: OperationScope, path: string, options: EnsurePathOptions): Promise<void> {
   checkOptions('ensurePath(path, options)', options, OPTIONS);
-  const { acl, signal } = options;
+  const { acl } = options;
   const target = scope.namespace.toServer(path);
   if (acl !== undefined) checkAcl(acl);
   const aclOf = (znode: string) => acl ?? aclFor(scope.aclProvider, znode);
   scope.schemaSet?.checkCreate({ path, data: new Uint8Array(0), acl: aclOf(target) }, CreateMode.PERSISTENT);
-  await scope.retry((zk) => createPath(zk, target, { containers: undefined, aclOf, signal }), signal);
+  await scope.retry((zk, caller) => createPath(zk, target, { containers: undefined, aclOf, caller }), options);
 }

@@ -1,7 +1,7 @@
-/** exists: whether there is a znode (Curator's `ExistsBuilder`, `checkExists()`). */
 import { type Acl, parentOf, type Stat, WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl } from '../zookeeper/arguments.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
 import type { OperationScope } from './operation-scope.ts';
@@ -25,6 +25,7 @@ const OPTIONS = optionNames<keyof ExistsOptions>({
   containers: 'flag',
   acl: true,
   signal: true,
+  timeoutMs: true,
 });
 
 /** Its `Stat`, or undefined if there is no such znode. A watcher is set in both cases. */
@@ -36,17 +37,16 @@ export async function existsZnode(
   checkOptions('checkExists(path, options)', options, OPTIONS);
   const target = { path: scope.namespace.toServer(path), type: WatcherType.Data };
   scope.schemaSet?.checkWatch(path, isWatching(options));
-  const { parents = false, containers = false, acl, signal } = options;
+  const { parents = false, containers = false, acl } = options;
   if (acl !== undefined) checkAcl(acl);
-  return readZnode(scope, target, options, async (zk, call) => {
-    if (parents || containers) {
-      await createPath(zk, parentOf(target.path), {
-        containers: containers ? scope.containers : undefined,
-        aclOf: (ancestor) => acl ?? aclFor(scope.aclProvider, ancestor),
-        signal,
-      });
-    }
-    return zk.exists(target.path, call);
+  return await readZnode(scope, target, options, (zk, watcher, caller) => {
+    const look = () => zk.exists(target.path, { watcher, [CALLER]: caller });
+    if (!parents && !containers) return look();
+    return createPath(zk, parentOf(target.path), {
+      containers: containers ? scope.containers : undefined,
+      aclOf: (ancestor) => acl ?? aclFor(scope.aclProvider, ancestor),
+      caller,
+    }).then(look);
   });
 }
 

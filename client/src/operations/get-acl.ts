@@ -1,6 +1,9 @@
 /** getACL: reads a znode's ACL (Curator's `GetACLBuilder`). */
+
 import type { Acl, Stat } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { CALLER } from '../zookeeper/call.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** A znode's ACL and `Stat`, read atomically. */
@@ -9,19 +12,15 @@ export interface ZnodeAcl {
   readonly stat: Stat;
 }
 
-export interface GetAclOptions {
-  /** Aborting rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-}
+export interface GetAclOptions extends OperationOptions {}
 
-const OPTIONS = optionNames<keyof GetAclOptions>({ signal: true });
+const OPTIONS = optionNames<keyof GetAclOptions>({ signal: true, timeoutMs: true });
 
 /** Needs the READ or ADMIN permission. Without ADMIN, password hashes are masked. */
 export async function getZnodeAcl(scope: OperationScope, path: string, options: GetAclOptions): Promise<ZnodeAcl> {
   checkOptions('getACL(path, options)', options, OPTIONS);
-  const { signal } = options;
   const target = scope.namespace.toServer(path);
-  return scope.retry((zk) => zk.getACL(target, { signal }), signal);
+  return await scope.retry((zk, caller) => zk.getACL(target, { [CALLER]: caller }), options);
 }
 
 /** Fluent form of {@link GetAclOptions}; `forPath` runs it. */

@@ -1,6 +1,6 @@
-/** getChildren: the names of a znode's children (Curator's `GetChildrenBuilder`). */
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
@@ -24,21 +24,24 @@ const OPTIONS = optionNames<keyof GetChildrenOptions | 'storingStat'>({
   watched: 'flag',
   storingStat: 'flag',
   signal: true,
+  timeoutMs: true,
 });
 
 /** Rejects with `NoNodeError`, and sets no watch, if there is no such znode. */
-export async function getZnodeChildren(
+export async function getZnodeChildren<Result>(
   scope: OperationScope,
   path: string,
   options: GetChildrenOptions,
-): Promise<ZnodeChildren> {
+  toResult: (read: ZnodeChildren) => Result,
+): Promise<Result> {
   checkOptions('getChildren(path, options)', options, OPTIONS);
   const target = { path: scope.namespace.toServer(path), type: WatcherType.Children };
   scope.schemaSet?.checkWatch(path, isWatching(options));
   const { replyBytesMax } = options;
-  return await readZnode(scope, target, options, (zk, { watcher, signal }) =>
-    zk.getChildren(target.path, { watcher, signal, replyBytesMax }),
+  const read = await readZnode(scope, target, options, (zk, watcher, caller) =>
+    zk.getChildren(target.path, { watcher, replyBytesMax, [CALLER]: caller }),
   );
+  return toResult(read);
 }
 
 /** Fluent form of {@link ReadOptions} for getChildren; `forPath` runs it. */
@@ -55,7 +58,7 @@ export class GetChildrenBuilder<Result = string[]> extends ReadBuilder<ReadOptio
     return new GetChildrenBuilder(this.scope, (read) => read, this.options);
   }
 
-  async forPath(path: string): Promise<Result> {
-    return this.#toResult(await getZnodeChildren(this.scope, path, this.options));
+  forPath(path: string): Promise<Result> {
+    return getZnodeChildren(this.scope, path, this.options, this.#toResult);
   }
 }

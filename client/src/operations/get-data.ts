@@ -1,6 +1,6 @@
-/** getData: a znode's data (Curator's `GetDataBuilder`). */
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import { fromStored } from './compression.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
@@ -27,6 +27,7 @@ const OPTIONS = optionNames<keyof GetDataOptions>({
   watched: 'flag',
   decompressed: 'flag',
   signal: true,
+  timeoutMs: true,
 });
 
 /** Rejects with `NoNodeError`, and sets no watch, if there is no such znode. */
@@ -35,7 +36,9 @@ export async function getZnodeData(scope: OperationScope, path: string, options:
   const { decompressed = scope.compression.isDefault } = options;
   const target = { path: scope.namespace.toServer(path), type: WatcherType.Data };
   scope.schemaSet?.checkWatch(path, isWatching(options));
-  const read = await readZnode(scope, target, options, (zk, call) => zk.getData(target.path, call));
+  const read = await readZnode(scope, target, options, (zk, watcher, caller) =>
+    zk.getData(target.path, { watcher, [CALLER]: caller }),
+  );
   return decompressed ? { data: await fromStored(scope, path, read.data), stat: read.stat } : read;
 }
 

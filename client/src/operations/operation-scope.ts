@@ -1,12 +1,15 @@
 /**
  * What an operation works with: its client's retry loop, namespace and defaults. One scope for each view of a client.
  */
+
 import type { SchemaSet } from '../schema/schema-set.ts';
 import type { Watcher } from '../session/watch-registry.ts';
+import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ACLProvider } from './acl-provider.ts';
 import type { Compression } from './compression.ts';
 import type { Namespace } from './namespace.ts';
+import type { CallAttempt, OperationOptions } from './operation-options.ts';
 import type { WatcherRecord } from './watcher-record.ts';
 
 export interface OperationScope {
@@ -27,16 +30,18 @@ export interface OperationScope {
   readonly watcherRecord: WatcherRecord | undefined;
   /**
    * The current session, for operations that need no connection.
-   * @throws IllegalStateError, ClientClosedError
+   * @throws IllegalStateError, ClientClosedError, SessionFailedError
    */
   readonly zookeeper: ZooKeeper;
+  /** The time limit of a call that names none. */
+  readonly timeoutMs: number | undefined;
   /**
-   * The client's retry loop. It ensures that the namespace's znode has been created before each attempt.
+   * Runs a retried call. It ensures that the namespace's znode has been created before each attempt.
    * @param dataBytes the size of the data that the call holds
    */
-  retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined, dataBytes?: number): Promise<T>;
+  retry<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes?: number): Promise<T>;
   /** Creates the namespace's own znode if it is missing. */
-  makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void>;
+  makeNamespace(zk: ZooKeeper, caller: Caller): Promise<void>;
   /**
    * Continues a failed call in the background until it succeeds, the server refuses (an `error` event) or the client
    * closes.

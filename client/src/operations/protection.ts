@@ -1,11 +1,6 @@
-/**
- * Protected znodes (Curator's `ProtectedUtils`). The creator puts an id in the name, so that it can find the znode
- * after a lost reply. Java programs on the same path rely on the form:
- *
- *     protected-name = "_c_" uuid "-" name          ; uuid: 36 characters, lower case
- */
 import { joinPath, nameOf, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { OperationScope } from './operation-scope.ts';
 
@@ -23,18 +18,19 @@ export const toProtectedPath = (path: string, id: string): string =>
 
 /** A random UUID (version 4). The randomness is injected, so that simulations are reproducible. */
 export function randomUuid(random: () => number): string {
-  const codes: number[] = [];
+  let end = 0;
   for (let at = 0; at < 32; at++) {
-    const digit = Math.floor(random() * 16);
-    if (at === 8 || at === 12 || at === 16 || at === 20) codes.push(DASH);
+    const digit = (random() * 16) | 0;
+    if (at === 8 || at === 12 || at === 16 || at === 20) end++;
     // The digits of the version and the variant.
-    codes.push(HEX_DIGITS.charCodeAt(at === 12 ? 4 : at === 16 ? 8 + (digit & 3) : digit));
+    uuidBytes[end++] = HEX_DIGITS.charCodeAt(at === 12 ? 4 : at === 16 ? 8 + (digit & 3) : digit);
   }
-  return Buffer.from(codes).toString('latin1');
+  return uuidBytes.toString('latin1');
 }
 
 const HEX_DIGITS = '0123456789abcdef';
-const DASH = '-'.charCodeAt(0);
+/** Each UUID overwrites the digits, and leaves the dashes. */
+const uuidBytes = Buffer.alloc(36, '-');
 
 /** A znode that was found by its id. */
 export interface ProtectedZnode {
@@ -50,11 +46,11 @@ export async function findProtected(
   zk: ZooKeeper,
   parent: string,
   id: string,
-  signal: AbortSignal | undefined,
+  caller: Caller | undefined,
 ): Promise<ProtectedZnode[]> {
   const found: ProtectedZnode[] = [];
-  for (const path of await listProtected(zk, parent, new Set([id]), signal)) {
-    const stat = await zk.exists(path, { signal });
+  for (const path of await listProtected(zk, parent, new Set([id]), caller)) {
+    const stat = await zk.exists(path, { [CALLER]: caller });
     if (stat !== undefined) found.push({ path, stat });
   }
   return found;
@@ -88,12 +84,12 @@ async function listProtected(
   zk: ZooKeeper,
   parent: string,
   ids: ReadonlySet<string>,
-  signal: AbortSignal | undefined,
+  caller: Caller | undefined,
 ): Promise<string[]> {
   try {
     // The create may have gone to another server. This server must catch up, or it may not know the znode.
-    await zk.sync(parent, { signal });
-    const { children } = await zk.getChildren(parent, { signal });
+    await zk.sync(parent, { [CALLER]: caller });
+    const { children } = await zk.getChildren(parent, { [CALLER]: caller });
     return children.filter((name) => ids.has(protectedIdOf(name) ?? '')).map((name) => joinPath(parent, name));
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return [];

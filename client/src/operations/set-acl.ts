@@ -3,18 +3,18 @@
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import { Modifiers } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's ACL. */
-export interface SetAclOptions {
+export interface SetAclOptions extends OperationOptions {
   /** The version that its ACL must have (`stat.aversion`); −1, the default, for any. */
   readonly version?: number | undefined;
-  /** Aborting rejects with the signal's reason. A request already sent is not undone. */
-  readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof SetAclOptions>({ version: true, signal: true });
+const OPTIONS = optionNames<keyof SetAclOptions>({ version: true, signal: true, timeoutMs: true });
 
 /** Replaces a znode's ACL, of that znode alone: nothing is inherited. Resolves to its new `Stat`. */
 export async function setZnodeAcl(
@@ -24,12 +24,12 @@ export async function setZnodeAcl(
   options: SetAclOptions,
 ): Promise<Stat> {
   checkOptions('setACL(path, acl, options)', options, OPTIONS);
-  const { version = -1, signal } = options;
+  const { version = -1 } = options;
   const target = scope.namespace.toServer(path);
   checkVersion(version);
   checkAcl(acl);
   scope.schemaSet?.checkWrite({ path, data: undefined, acl });
-  return scope.retry((zk) => zk.setACL(target, acl, { signal, version }), signal);
+  return await scope.retry((zk, caller) => zk.setACL(target, acl, { version, [CALLER]: caller }), options);
 }
 
 /** Fluent form of {@link SetAclOptions}; `forPath` runs it. */

@@ -4,20 +4,20 @@ import type { Stat } from 'zookeeper-protocol-ts';
 import { type BadVersionError, hasCode } from '../errors.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toGiven, toStored } from './compression.ts';
 import { type NewDataOptions, SetDataModifiers } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's data. */
-export interface SetDataOptions extends NewDataOptions {
+export interface SetDataOptions extends NewDataOptions, OperationOptions {
   /**
    * Succeeds if the znode has the same data at the next version, so that a retry does not fail on its own first
    * attempt. Success does not prove that this call wrote the data.
    */
   readonly idempotent?: boolean | undefined;
-  /** Aborting rejects with the signal's reason. A request already sent is not undone. */
-  readonly signal?: AbortSignal | undefined;
 }
 
 const OPTIONS = optionNames<keyof SetDataOptions>({
@@ -25,6 +25,7 @@ const OPTIONS = optionNames<keyof SetDataOptions>({
   compressed: 'flag',
   idempotent: 'flag',
   signal: true,
+  timeoutMs: true,
 });
 
 /**
@@ -38,35 +39,30 @@ export async function setZnodeData(
   options: SetDataOptions,
 ): Promise<Stat> {
   checkOptions('setData(path, data, options)', options, OPTIONS);
-  const { version = -1, compressed, idempotent = false, signal } = options;
+  const { version = -1, compressed, idempotent = false } = options;
   const target = scope.namespace.toServer(path);
   checkVersion(version);
   scope.schemaSet?.checkWrite({ path, data: toGiven(scope, data), acl: undefined });
   const stored = toStored(scope, path, { data, compressed });
   const bytes = stored instanceof Uint8Array ? stored : await stored;
-  const attempt = async (zk: ZooKeeper): Promise<Stat> => {
-    try {
-      return await zk.setData(target, bytes, { signal, version });
-    } catch (error) {
-      if (!(idempotent && hasCode<BadVersionError>(error, 'BAD_VERSION'))) throw error;
-      return await findWritten(zk, { path: target, bytes, version, signal }, error);
-    }
+  const attempt = (zk: ZooKeeper, caller: Caller): Promise<Stat> => {
+    const written = zk.setData(target, bytes, { version, [CALLER]: caller });
+    if (!idempotent) return written;
+    return written.catch((error: unknown) => {
+      if (!hasCode<BadVersionError>(error, 'BAD_VERSION')) throw error;
+      return findWritten(zk, { path: target, bytes, version, caller }, error);
+    });
   };
-  return scope.retry(attempt, signal, bytes.length);
+  return await scope.retry(attempt, options, bytes.length);
 }
 
 /** @throws the refusal, if the znode does not look as if this setData had been applied */
 async function findWritten(
   zk: ZooKeeper,
-  {
-    path,
-    bytes,
-    version,
-    signal,
-  }: { path: string; bytes: Uint8Array; version: number; signal: AbortSignal | undefined },
+  { path, bytes, version, caller }: { path: string; bytes: Uint8Array; version: number; caller: Caller | undefined },
   refusal: BadVersionError,
 ): Promise<Stat> {
-  const { data, stat } = await zk.getData(path, { signal });
+  const { data, stat } = await zk.getData(path, { [CALLER]: caller });
   // The server's counter is a signed 32-bit number that wraps.
   if (stat.version === ((version + 1) | 0) && data.equals(bytes)) return stat;
   throw refusal;

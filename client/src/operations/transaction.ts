@@ -8,8 +8,9 @@
 
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
-import { checkOptions, checkSignalOption, optionNames, warnOfMistake } from '../usage-warnings.ts';
+import { checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
 import { bytesOfOperations } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -23,6 +24,7 @@ import {
   type NewZnodeOptions,
   SetDataModifiers,
 } from './modifiers.ts';
+import { OPERATION_OPTIONS, type OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to create a znode in a transaction. Its parent must exist, or be created by an earlier operation. */
@@ -94,9 +96,9 @@ export const transactionOp = {
 export async function runTransaction(
   scope: OperationScope,
   ops: readonly TransactionOp[],
-  options: { readonly signal?: AbortSignal | undefined },
+  options: OperationOptions,
 ): Promise<MultiResult[]> {
-  const signal = checkSignalOption('transaction(ops, options)', options);
+  checkOptions('transaction(ops, options)', options, OPERATION_OPTIONS);
   if (!Array.isArray(ops)) throw new InvalidArgumentError('ops', 'not a list of operations');
   if (ops.length === 0) throw new InvalidArgumentError('ops', 'a transaction needs at least one operation');
   const multi: MultiOperation[] = [];
@@ -106,8 +108,8 @@ export async function runTransaction(
     multi.push(operation instanceof Promise ? await operation : operation);
   }
   const results = await scope.retry(
-    (zk) => multiInNamespace(scope, zk, multi, signal),
-    signal,
+    (zk, caller) => multiInNamespace(scope, zk, multi, caller),
+    options,
     bytesOfOperations(multi),
   );
   return results.map((result) =>
@@ -120,15 +122,15 @@ async function multiInNamespace(
   scope: OperationScope,
   zk: ZooKeeper,
   multi: readonly MultiOperation[],
-  signal: AbortSignal | undefined,
+  caller: Caller,
 ): Promise<MultiResult[]> {
   try {
-    return await zk.multi(multi, { signal });
+    return await zk.multi(multi, { [CALLER]: caller });
   } catch (error) {
     const failed = hasCode(error, 'NO_NODE') ? multi[error.operationCodes?.indexOf('NO_NODE') ?? -1] : undefined;
     if (failed?.kind !== 'create' || parentOf(failed.path) !== scope.namespace.root) throw error;
-    await scope.makeNamespace(zk, signal);
-    return await zk.multi(multi, { signal });
+    await scope.makeNamespace(zk, caller);
+    return await zk.multi(multi, { [CALLER]: caller });
   }
 }
 
@@ -215,7 +217,7 @@ export class TransactionBuilder {
   }
 
   /** Applies all operations or none. May be called only once. */
-  async commit(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<MultiResult[]> {
+  async commit(options: OperationOptions = {}): Promise<MultiResult[]> {
     this.#assertOpen();
     this.#committed = true;
     return runTransaction(this.#scope, this.#ops, options);

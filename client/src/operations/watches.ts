@@ -7,19 +7,19 @@ import { hasCode, InvalidArgumentError } from '../errors.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkWatcher } from '../zookeeper/arguments.ts';
+import { CALLER } from '../zookeeper/call.ts';
 import { Modifiers } from './modifiers.ts';
+import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';
 
 /** The options of a persistent watch. */
-export interface AddWatchOptions {
+export interface AddWatchOptions extends OperationOptions {
   /** Also watches all descendants. Each child then has its own events. */
   readonly recursive?: boolean | undefined;
-  /** Aborting rejects with the signal's reason. The watch may have been set. */
-  readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: true });
+const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: true, timeoutMs: true });
 
 /**
  * Sets a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it
@@ -32,17 +32,17 @@ export async function addWatch(
   options: AddWatchOptions,
 ): Promise<void> {
   checkOptions('addWatch(path, watcher, options)', options, OPTIONS);
-  const { recursive = false, signal } = options;
+  const { recursive = false } = options;
   const target = scope.namespace.toServer(path);
   checkWatcher(watcher, { isRequired: true });
   scope.schemaSet?.checkWatch(path, true);
   // Persistent watches are not recorded. The caller removes them explicitly, as in Curator.
   const onServer = toServerWatcher(scope, watcher);
-  await scope.retry((zk) => zk.addWatch(target, onServer, { recursive, signal }), signal);
+  await scope.retry((zk, caller) => zk.addWatch(target, onServer, { recursive, [CALLER]: caller }), options);
 }
 
 /** Which watches of a path to remove. */
-export interface RemoveWatchesOptions {
+export interface RemoveWatchesOptions extends OperationOptions {
   /** The watcher to remove. By default, all watchers of the path. */
   readonly watcher?: Watcher | undefined;
   /** `WatcherType.Any` by default. */
@@ -61,6 +61,7 @@ const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
   local: true,
   quietly: 'flag',
   signal: true,
+  timeoutMs: true,
 });
 
 /**
@@ -70,12 +71,12 @@ const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
  */
 export async function removeWatches(scope: OperationScope, path: string, options: RemoveWatchesOptions): Promise<void> {
   checkOptions('removeWatches(path, options)', options, REMOVE_OPTIONS);
-  const { watcher, type, local, quietly = false, signal } = options;
+  const { watcher, type, local, quietly = false, signal, timeoutMs = scope.timeoutMs } = options;
   const target = scope.namespace.toServer(path);
   checkWatcher(watcher);
   const onServer = watcher && toServerWatcher(scope, watcher);
   try {
-    await scope.zookeeper.removeWatches(target, { watcher: onServer, type, local, signal });
+    await scope.zookeeper.removeWatches(target, { watcher: onServer, type, local, signal, timeoutMs });
   } catch (error) {
     if (!(quietly && hasCode(error, 'NO_WATCHER'))) throw error;
   }

@@ -211,11 +211,14 @@ export class WatchRegistry {
       if (isOneShot(kind)) addAll(new Set(removeFrom(this.#lost[kind], path, watcher)), leaving);
       if (leaving.size > 0) removed.push({ type: REMOVED_EVENTS[kind], watchers: [...leaving] });
     }
-    return { removed, unneeded: this.#unneeded(path) };
+    return { removed, unneeded: this.unneeded(path) };
   }
 
-  /** The server keeps one table for data and one for children; persistent watches are in both. */
-  #unneeded(path: string): RemovedWatches['unneeded'] {
+  /**
+   * The type of watch that the server may drop at a path, if any. It keeps one table for data and one for children;
+   * persistent watches are in both.
+   */
+  unneeded(path: string): RemovedWatches['unneeded'] {
     const isWatched = (...kinds: WatchKind[]) => kinds.some((kind) => this.#watches[kind].has(path));
     if (isWatched('persistent', 'persistentRecursive')) return undefined;
     this.#madeRecursive.delete(path);

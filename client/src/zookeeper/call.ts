@@ -2,13 +2,28 @@
  * Connects a session request to the user's promise. The promise settles exactly once: by the answer, by the end of the
  * connection or the session, by the call's own timeout, or by its signal.
  */
+
 import { ErrorCode, type JuteReader, type JuteWriter, type OpCode, type Operation } from 'zookeeper-protocol-ts';
+import { fromNetwork } from '../call-site.ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type { Deliveries } from '../session/deliveries.ts';
 import type { RequestTrace } from '../session/request-trace.ts';
 import type { SessionRequest } from '../session/session-request.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+
+/** The option that names the {@link Caller} of a request. */
+export const CALLER: unique symbol = Symbol('caller');
+
+/** The retried call that a request belongs to. It does the work of a signal, without the cost of a listener. */
+export interface Caller {
+  /** Counted from 1. */
+  readonly attemptNumber: number;
+  /** Present once it wants no further requests. */
+  readonly givenUp: { readonly reason: unknown } | undefined;
+  /** Its latest request. */
+  request: { giveUp(reason: unknown): void } | undefined;
+}
 
 /** The options that every call accepts. */
 export interface CallOptions {
@@ -19,6 +34,8 @@ export interface CallOptions {
    * withdrawn. Without a limit, the call waits until the connection, or the next attempt to connect, fails.
    */
   readonly timeoutMs?: number | undefined;
+  /** @internal */
+  readonly [CALLER]?: Caller | undefined;
 }
 
 export interface CallPlan<Request, Response, Result> {
@@ -30,10 +47,15 @@ export interface CallPlan<Request, Response, Result> {
   /** The size of the data in the request. Default: 0. */
   readonly dataBytes?: number;
   readonly replyBytesMax?: number | undefined;
-  /** Builds the result and registers any watch, in order with the events. If it throws, the call rejects. */
-  readonly onOk: (response: Response) => Result;
+  /**
+   * Builds the result and registers any watch, in order with the events. If it throws, the call rejects.
+   * `isAwaited` is false if the call was given up before.
+   */
+  readonly onOk: (response: Response, isAwaited: boolean) => Result;
   /** The same for a code other than OK. Without it, the call rejects with the error for that code. */
-  readonly onRefused?: (code: number) => Result;
+  readonly onRefused?: (code: number, isAwaited: boolean) => Result;
+  /** Called once, when the call is answered, has failed, or is given up. */
+  readonly onSettled?: (() => void) | undefined;
 }
 
 export class Call<Request, Response, Result> implements SessionRequest {
@@ -58,11 +80,12 @@ export class Call<Request, Response, Result> implements SessionRequest {
     this.#deliveries = deliveries;
     this.#resolve = settle.resolve;
     this.#reject = settle.reject;
-    const { signal, timeoutMs } = plan.options;
+    const { signal, timeoutMs, [CALLER]: caller } = plan.options;
+    if (caller !== undefined) caller.request = this;
     if (timeoutMs !== undefined)
-      this.#timer = startLimit(clock, timeoutMs, () => this.#giveUp(this.#timeoutError(timeoutMs)));
+      this.#timer = startLimit(clock, timeoutMs, () => this.giveUp(fromNetwork(this.#timeoutError(timeoutMs))));
     if (signal !== undefined) {
-      this.#stopWaiting = onAbort(signal, () => this.#giveUp(signal.reason));
+      this.#stopWaiting = onAbort(signal, () => this.giveUp(signal.reason));
     }
   }
 
@@ -91,19 +114,19 @@ export class Call<Request, Response, Result> implements SessionRequest {
     if (err === ErrorCode.OK) {
       // Decode outside `#answer`, so that the session handles a malformed reply.
       const response = operation.response.read(body);
-      this.#answer(() => onOk(response));
+      this.#answer(() => onOk(response, !this.#settled));
     } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
       const limits = 'connectionWatchBytesMax or watchBytesMax';
       this.onFailure(new QuotaExceededError(`the watch would exceed the server's ${limits}: ${path}`, { path }));
     } else if (onRefused !== undefined) {
-      this.#answer(() => onRefused(err));
+      this.#answer(() => onRefused(err, !this.#settled));
     } else {
       this.onFailure(errorFromCode(err, path));
     }
   }
 
   onFailure(error: ZooKeeperError): void {
-    this.#settle(() => this.#reject(error));
+    this.#settle(() => this.#reject(fromNetwork(error)));
   }
 
   #answer(toResult: () => Result): void {
@@ -111,7 +134,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
       const result = toResult();
       this.#settle(() => this.#resolve(result));
     } catch (error) {
-      this.#settle(() => this.#reject(error));
+      this.#settle(() => this.#reject(fromNetwork(error)));
     }
   }
 
@@ -122,7 +145,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
     this.#deliveries.add('answer', run);
   }
 
-  #giveUp(reason: unknown): void {
+  giveUp(reason: unknown): void {
     if (this.#settled) return;
     this.#release();
     this.#reject(reason);
@@ -132,6 +155,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
     this.#settled = true;
     this.#timer?.cancel();
     this.#stopWaiting?.();
+    this.#plan.onSettled?.();
   }
 
   #timeoutError(timeoutMs: number): OperationTimeoutError {

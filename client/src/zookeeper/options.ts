@@ -55,7 +55,7 @@ const BY_OPERATION: ReadonlyMap<OpCode, ReadonlySet<string>> = new Map([
   [OpCode.exists, WATCH],
   [OpCode.getData, WATCH],
   [OpCode.getChildren2, optionNames<keyof ListOptions>({ ...CALL, watcher: true, replyBytesMax: true })],
-  [OpCode.addWatch, optionNames<keyof WatchOptions | 'recursive'>({ ...CALL, watcher: true, recursive: true })],
+  [OpCode.addWatch, optionNames<keyof CallOptions | 'recursive'>({ ...CALL, recursive: true })],
   [OpCode.removeWatches, optionNames<keyof RemoveWatchesOptions>({ ...CALL, watcher: true, type: true, local: true })],
   [
     OpCode.reconfig,
@@ -69,5 +69,8 @@ const BY_OPERATION: ReadonlyMap<OpCode, ReadonlySet<string>> = new Map([
   ],
 ]);
 
+/** What messages call each operation. Built once, because every call checks its options. */
+const CALL_NAMES = new Map(Object.values(OpCode).map((opCode) => [opCode, `the call of ${opCodeName(opCode)}`]));
+
 export const checkCallOptions = (opCode: OpCode, options: CallOptions): void =>
-  checkOptions(`the call of ${opCodeName(opCode)}`, options, BY_OPERATION.get(opCode) ?? PLAIN);
+  checkOptions(CALL_NAMES.get(opCode) ?? 'the call', options, BY_OPERATION.get(opCode) ?? PLAIN);

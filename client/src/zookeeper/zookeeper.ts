@@ -27,7 +27,7 @@ import {
   WatcherType,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { rejectAtCallSite } from '../call-site.ts';
+import { fromNetwork, rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
 import {
   type AuthFailedError,
@@ -52,7 +52,7 @@ import { Session, type SessionState } from '../session/session.ts';
 import { logConnectionFailure, logSessionState } from '../session/session-log.ts';
 import { systemPorts } from '../session/tcp-transport.ts';
 import type { Clock, HostAddress, Ports } from '../session/transport.ts';
-import { toSingleRequest, type Watcher, type WatchKind, WatchRegistry } from '../session/watch-registry.ts';
+import { toSingleRequest, type Watcher, WatchRegistry } from '../session/watch-registry.ts';
 import { WatcherCalls } from '../session/watcher-calls.ts';
 import { TlsFailures } from '../tls/tls-failures.ts';
 import type { ClientTls } from '../tls/tls-options.ts';
@@ -76,7 +76,7 @@ import {
   toServerList,
   toWireCreate,
 } from './arguments.ts';
-import { Call, type CallOptions, type CallPlan } from './call.ts';
+import { CALLER, Call, type CallOptions, type CallPlan } from './call.ts';
 import { createRefusal } from './create-refusal.ts';
 import {
   bytesOfOperations,
@@ -98,6 +98,7 @@ import {
 } from './options.ts';
 import { PersistentWatchProbe } from './persistent-watch-probe.ts';
 import { toSaslMechanism } from './sasl-option.ts';
+import { ServerWatches } from './server-watches.ts';
 
 export interface ZooKeeperOptions {
   /** `host[:port],host[:port],…[/chroot]`. The chroot is not created. */
@@ -204,8 +205,10 @@ export class ZooKeeper implements AsyncDisposable {
   #isInOutage = false;
   #connectString: string;
   #closed: Promise<void> | undefined;
-  /** Server path → the number of pending calls that set a watch there. The server may have set it already. */
-  readonly #watching = new Map<string, number>();
+  readonly #serverWatches = new ServerWatches(this.#watches, {
+    isConnected: () => this.server !== undefined,
+    remove: (path, type, options) => this.#removeOnServer(path, type, options),
+  });
 
   /**
    * Starts connecting, as in Java. Nothing is called back before it has returned.
@@ -255,7 +258,10 @@ export class ZooKeeper implements AsyncDisposable {
         hasBacklog: () => this.#deliveries.hasBacklog,
         isOverloaded: () => this.#deliveries.isOverloaded,
         onReceived: (byteCount) => this.#deliveries.onReceived(byteCount),
-        onEvent: (event) => this.#watcherCalls.onEvent(event),
+        onEvent: (event) => {
+          this.#watcherCalls.onEvent(event);
+          this.#serverWatches.onEvent(event.path);
+        },
         watchesToRestore: (relativeZxid) => {
           if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
           return this.#watches.toRequests(relativeZxid);
@@ -369,7 +375,7 @@ export class ZooKeeper implements AsyncDisposable {
         scheme,
         auth: bytes,
         onAccepted: () => this.#deliveries.add('answer', resolve),
-        onFailure: (error) => this.#deliveries.add('answer', () => reject(error)),
+        onFailure: (error) => this.#deliveries.add('answer', () => reject(fromNetwork(error))),
       });
     }).catch(rejectAtCallSite);
   }
@@ -407,119 +413,128 @@ export class ZooKeeper implements AsyncDisposable {
    * After an unknown outcome, a repeated create finds the znode if the first one was applied (`NodeExistsError`), or
    * makes a second one if it is sequential.
    */
-  async create(path: string, options: CallOptions & CreateOptions = {}): Promise<{ path: string; stat: Stat }> {
-    const create = toWireCreate(path, options, this.#chroot);
-    const onOk = (created: { path: string; stat: Stat }) => ({
-      path: this.#chroot.toClient(created.path),
-      stat: created.stat,
-    });
-    const onRefused = (code: number) => {
-      throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
-    };
-    const dataBytes = create.request.data?.length ?? 0;
-    if (create.type === OpCode.createTTL) {
-      return this.#call({
-        operation: operations.createTTL,
-        request: create.request,
-        dataBytes,
-        path,
-        options,
-        onOk,
-        onRefused,
+  create(path: string, options: CallOptions & CreateOptions = {}): Promise<{ path: string; stat: Stat }> {
+    return rejecting(() => {
+      const create = toWireCreate(path, options, this.#chroot);
+      const onOk = (created: { path: string; stat: Stat }) => ({
+        path: this.#chroot.toClient(created.path),
+        stat: created.stat,
       });
-    }
-    const operation = create.type === OpCode.createContainer ? operations.createContainer : operations.create2;
-    return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
+      const onRefused = (code: number) => {
+        throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
+      };
+      const dataBytes = create.request.data?.length ?? 0;
+      if (create.type === OpCode.createTTL) {
+        const operation = operations.createTTL;
+        return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
+      }
+      const operation = create.type === OpCode.createContainer ? operations.createContainer : operations.create2;
+      return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
+    });
   }
 
   /** Deletes a znode without children. */
-  async delete(path: string, options: VersionOptions = {}): Promise<void> {
-    const request = { path: this.#toServer(path), version: checkVersion(options.version) };
-    return this.#call({ operation: operations.delete, request, path, options, onOk: () => undefined });
+  delete(path: string, options: VersionOptions = {}): Promise<void> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path), version: checkVersion(options.version) };
+      return this.#call({ operation: operations.delete, request, path, options, onOk: () => undefined });
+    });
   }
 
   /** The znode's stat, or undefined if there is no such znode. The watch is set in both cases. */
-  async exists(path: string, options: WatchOptions = {}): Promise<Stat | undefined> {
-    const { watcher } = options;
-    const request = this.#toRead('data', this.#toServer(path), watcher);
-    return this.#callWatching<ReadRequest, { stat: Stat }, Stat | undefined>({
-      operation: operations.exists,
-      request,
-      path,
-      options,
-      onOk: ({ stat }) => {
-        this.#watchRead('data', request, watcher);
-        return stat;
-      },
-      onRefused: (code) => {
-        if (code !== ErrorCode.NO_NODE) throw errorFromCode(code, path);
-        this.#watchRead('exist', request, watcher);
-        return undefined;
-      },
+  exists(path: string, options: WatchOptions = {}): Promise<Stat | undefined> {
+    return rejecting(() => {
+      const { watcher } = options;
+      const request = this.#toRead('data', this.#toServer(path), watcher);
+      return this.#call<ReadRequest, { stat: Stat }, Stat | undefined>({
+        operation: operations.exists,
+        request,
+        path,
+        options,
+        onOk: ({ stat }, isAwaited) => {
+          this.#watchRead('data', request, watcher, isAwaited);
+          return stat;
+        },
+        onRefused: (code, isAwaited) => {
+          if (code !== ErrorCode.NO_NODE) throw errorFromCode(code, path);
+          this.#watchRead('exist', request, watcher, isAwaited);
+          return undefined;
+        },
+        onSettled: watcher && this.#serverWatches.beginSetting(request.path),
+      });
     });
   }
 
   /** The znode's data, empty if it has none. If the call fails, no watch is set. */
-  async getData(path: string, options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
-    return this.#readData(this.#toServer(path), path, options);
+  getData(path: string, options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
+    return rejecting(() => this.#readData(this.#toServer(path), path, options));
   }
 
   /** Replaces the znode's data. Bytes are not copied: they must not be changed before the call has settled. */
-  async setData(path: string, data: Uint8Array | string, options: VersionOptions = {}): Promise<Stat> {
-    const request = {
-      path: this.#toServer(path),
-      data: toBytes(data),
-      version: checkVersion(options.version),
-    };
-    const dataBytes = request.data.length;
-    return this.#call({ operation: operations.setData, request, dataBytes, path, options, onOk: ({ stat }) => stat });
+  setData(path: string, data: Uint8Array | string, options: VersionOptions = {}): Promise<Stat> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path), data: toBytes(data), version: checkVersion(options.version) };
+      const dataBytes = request.data.length;
+      return this.#call({ operation: operations.setData, request, dataBytes, path, options, onOk: ({ stat }) => stat });
+    });
   }
 
   /** The names of the znode's children, in no particular order. If the call fails, no watch is set. */
-  async getChildren(path: string, options: ListOptions = {}): Promise<{ children: string[]; stat: Stat }> {
-    const { watcher } = options;
-    const request = this.#toRead('child', this.#toServer(path), watcher);
-    return this.#callWatching({
-      operation: operations.getChildren2,
-      replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
-      request,
-      path,
-      options,
-      onOk: ({ children, stat }) => {
-        this.#watchRead('child', request, watcher);
-        return { children: [...children], stat };
-      },
+  getChildren(path: string, options: ListOptions = {}): Promise<{ children: string[]; stat: Stat }> {
+    return rejecting(() => {
+      const { watcher } = options;
+      const request = this.#toRead('child', this.#toServer(path), watcher);
+      return this.#call({
+        operation: operations.getChildren2,
+        replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
+        request,
+        path,
+        options,
+        onOk: ({ children, stat }, isAwaited) => {
+          this.#watchRead('child', request, watcher, isAwaited);
+          return { children: [...children], stat };
+        },
+        onSettled: watcher && this.#serverWatches.beginSetting(request.path),
+      });
     });
   }
 
   /** The znode's ACL. */
-  async getACL(path: string, options: CallOptions = {}): Promise<{ acl: readonly Acl[]; stat: Stat }> {
-    const request = { path: this.#toServer(path) };
-    const onOk = ({ acl, stat }: { acl: readonly Acl[] | null; stat: Stat }) => ({ acl: acl ?? [], stat });
-    return this.#call({ operation: operations.getACL, request, path, options, onOk });
+  getACL(path: string, options: CallOptions = {}): Promise<{ acl: readonly Acl[]; stat: Stat }> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path) };
+      const onOk = ({ acl, stat }: { acl: readonly Acl[] | null; stat: Stat }) => ({ acl: acl ?? [], stat });
+      return this.#call({ operation: operations.getACL, request, path, options, onOk });
+    });
   }
 
   /** Replaces the znode's ACL. The version is that of the ACL (`stat.aversion`). */
-  async setACL(path: string, acl: readonly Acl[], options: VersionOptions = {}): Promise<Stat> {
-    const request = { path: this.#toServer(path), acl: checkAcl(acl), version: checkVersion(options.version) };
-    return this.#call({ operation: operations.setACL, request, path, options, onOk: ({ stat }) => stat });
+  setACL(path: string, acl: readonly Acl[], options: VersionOptions = {}): Promise<Stat> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path), acl: checkAcl(acl), version: checkVersion(options.version) };
+      return this.#call({ operation: operations.setACL, request, path, options, onOk: ({ stat }) => stat });
+    });
   }
 
   /** Resolves when the server has caught up with the leader. Later reads see everything committed before this call. */
-  async sync(path: string, options: CallOptions = {}): Promise<void> {
-    const request = { path: this.#toServer(path) };
-    return this.#call({ operation: operations.sync, request, path, options, onOk: () => undefined });
+  sync(path: string, options: CallOptions = {}): Promise<void> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path) };
+      return this.#call({ operation: operations.sync, request, path, options, onOk: () => undefined });
+    });
   }
 
   /**
    * Applies all of the operations as one transaction, or none: then it rejects with the error of the one that failed.
    */
-  async multi(multi: readonly MultiOperation[], options: CallOptions = {}): Promise<MultiResult[]> {
-    if (!Array.isArray(multi)) throw new InvalidArgumentError('operations', 'not a list of operations');
-    const request = multi.map((operation: MultiOperation, index) => toWireOperation(operation, index, this.#chroot));
-    const onOk = (results: Parameters<typeof toMultiResults>[1]) => toMultiResults(multi, results, this.#chroot);
-    const dataBytes = bytesOfOperations(multi);
-    return this.#call({ operation: operations.multi, request, dataBytes, path: undefined, options, onOk });
+  multi(multi: readonly MultiOperation[], options: CallOptions = {}): Promise<MultiResult[]> {
+    return rejecting(() => {
+      if (!Array.isArray(multi)) throw new InvalidArgumentError('operations', 'not a list of operations');
+      const request = multi.map((operation: MultiOperation, index) => toWireOperation(operation, index, this.#chroot));
+      const onOk = (results: Parameters<typeof toMultiResults>[1]) => toMultiResults(multi, results, this.#chroot);
+      const dataBytes = bytesOfOperations(multi);
+      return this.#call({ operation: operations.multi, request, dataBytes, path: undefined, options, onOk });
+    });
   }
 
   /**
@@ -544,16 +559,18 @@ export class ZooKeeper implements AsyncDisposable {
     const mode = this.#watches.modeFor(serverPath, recursive);
     const endAsking = this.#watches.beginAsking(kind, serverPath);
     try {
-      await this.#callWatching({
+      await this.#call({
         operation: operations.addWatch,
         request: { path: serverPath, mode },
         path,
-        options: { ...options, watcher },
-        onOk: () => {
+        options,
+        onOk: (_, isAwaited) => {
           this.#persistentWatches.onAnswer(this.server, ErrorCode.OK);
           this.#watches.noteMode(serverPath, mode);
-          this.#watch(kind, serverPath, watcher);
+          if (isAwaited) this.#watches.add(kind, serverPath, watcher);
+          else this.#serverWatches.dropSurplus(serverPath);
         },
+        onSettled: this.#serverWatches.beginSetting(serverPath),
         onRefused: (code) => {
           throw this.#persistentWatches.onAnswer(this.server, code)
             ? persistentWatchRefusal(path)
@@ -590,172 +607,164 @@ export class ZooKeeper implements AsyncDisposable {
     checkBoolean(local, 'local');
     if (options.timeoutMs !== undefined) checkMs(options.timeoutMs, 'timeoutMs');
     const serverPath = this.#toServer(path);
-    const { removed, unneeded } = this.#watches.remove(serverPath, type, watcher);
+    const { removed } = this.#watches.remove(serverPath, type, watcher);
     if (removed.length === 0) throw new NoWatcherError(`no such watch: ${path}`, { path });
     const { state } = this;
     const isConnected = state === 'CONNECTED' || state === 'CONNECTED_READ_ONLY';
     const keeperState = isConnected ? KeeperState.SyncConnected : KeeperState.Disconnected;
     this.#watcherCalls.onRemoved(removed, { path, state: keeperState });
-    // Without a connection no request is needed. The next connection restores only the remaining watches.
-    if (local || !isConnected || unneeded === undefined || this.#watching.has(serverPath)) return;
-    await this.#forgetOnServer(path, unneeded, options);
+    if (!local) await this.#serverWatches.remove(serverPath, options);
   }
 
   /**
    * Runs several reads against the same state of the tree. A read that fails doesn't fail the others. ZooKeeper 3.6.
    */
-  async multiRead(reads: readonly MultiReadOperation[], options: CallOptions = {}): Promise<MultiReadResult[]> {
-    if (!Array.isArray(reads)) throw new InvalidArgumentError('operations', 'not a list of reads');
-    const request = reads.map((read: MultiReadOperation, index) => toWireRead(read, index, this.#chroot));
-    const onOk = (results: Parameters<typeof toMultiReadResults>[1]) => toMultiReadResults(reads, results);
-    const dataBytes = bytesOfOperations(reads);
-    return this.#call({ operation: operations.multiRead, request, dataBytes, path: undefined, options, onOk });
+  multiRead(reads: readonly MultiReadOperation[], options: CallOptions = {}): Promise<MultiReadResult[]> {
+    return rejecting(() => {
+      if (!Array.isArray(reads)) throw new InvalidArgumentError('operations', 'not a list of reads');
+      const request = reads.map((read: MultiReadOperation, index) => toWireRead(read, index, this.#chroot));
+      const onOk = (results: Parameters<typeof toMultiReadResults>[1]) => toMultiReadResults(reads, results);
+      const dataBytes = bytesOfOperations(reads);
+      return this.#call({ operation: operations.multiRead, request, dataBytes, path: undefined, options, onOk });
+    });
   }
 
   /** The ephemeral znodes of this session whose paths begin with `prefix`; all of them without it. ZooKeeper 3.6. */
-  async getEphemerals(prefix = '/', options: CallOptions = {}): Promise<string[]> {
-    return this.#call({
-      operation: operations.getEphemerals,
-      request: { prefixPath: this.#toServer(prefix) },
-      path: prefix,
-      options,
-      // The server compares bytes: `/app` is the beginning of `/application` too.
-      onOk: ({ ephemerals }) =>
-        ephemerals.filter((path) => this.#chroot.contains(path)).map((path) => this.#chroot.toClient(path)),
+  getEphemerals(prefix = '/', options: CallOptions = {}): Promise<string[]> {
+    return rejecting(() => {
+      return this.#call({
+        operation: operations.getEphemerals,
+        request: { prefixPath: this.#toServer(prefix) },
+        path: prefix,
+        options,
+        // The server compares bytes: `/app` is the beginning of `/application` too.
+        onOk: ({ ephemerals }) =>
+          ephemerals.filter((path) => this.#chroot.contains(path)).map((path) => this.#chroot.toClient(path)),
+      });
     });
   }
 
   /** How many znodes there are below a path, at any depth. ZooKeeper 3.6. */
-  async getAllChildrenNumber(path: string, options: CallOptions = {}): Promise<number> {
-    const request = { path: this.#toServer(path) };
-    const operation = operations.getAllChildrenNumber;
-    return this.#call({ operation, request, path, options, onOk: ({ totalNumber }) => totalNumber });
+  getAllChildrenNumber(path: string, options: CallOptions = {}): Promise<number> {
+    return rejecting(() => {
+      const request = { path: this.#toServer(path) };
+      const operation = operations.getAllChildrenNumber;
+      return this.#call({ operation, request, path, options, onOk: ({ totalNumber }) => totalNumber });
+    });
   }
 
   /** The identities that the server has for this connection. For `digest`, only the user name. ZooKeeper 3.7. */
-  async whoAmI(options: CallOptions = {}): Promise<readonly ClientInfo[]> {
-    const operation = operations.whoAmI;
-    const onOk = ({ clientInfo }: { clientInfo: readonly ClientInfo[] }) => clientInfo;
-    return this.#call({ operation, request: undefined, path: undefined, options, onOk });
+  whoAmI(options: CallOptions = {}): Promise<readonly ClientInfo[]> {
+    return rejecting(() => {
+      const operation = operations.whoAmI;
+      const onOk = ({ clientInfo }: { clientInfo: readonly ClientInfo[] }) => clientInfo;
+      return this.#call({ operation, request: undefined, path: undefined, options, onOk });
+    });
   }
 
   /** The configuration of the ensemble: the data of `/zookeeper/config`, which lies in no chroot. */
-  async getConfig(options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
-    return this.#readData(CONFIG_PATH, CONFIG_PATH, options);
+  getConfig(options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
+    return rejecting(() => {
+      return this.#readData(CONFIG_PATH, CONFIG_PATH, options);
+    });
   }
 
   /**
    * Changes the members of the ensemble; resolves to the new configuration. The servers must allow it, and the client
    * needs the rights on `/zookeeper/config`. After an unknown outcome, look at the configuration.
    */
-  async reconfig(options: CallOptions & ReconfigOptions): Promise<{ data: Buffer; stat: Stat }> {
-    const { joining, leaving, newMembers, fromConfig = -1n } = options;
-    if (newMembers !== undefined && (joining ?? leaving) !== undefined) {
-      throw new InvalidArgumentError('newMembers', 'with all the members there is no joining or leaving');
-    }
-    if (typeof fromConfig !== 'bigint') throw new InvalidArgumentError('fromConfig', 'a version is a bigint');
-    const request = {
-      joiningServers: toServerList(joining, 'joining'),
-      leavingServers: toServerList(leaving, 'leaving'),
-      newMembers: toServerList(newMembers, 'newMembers'),
-      configId: fromConfig,
-    };
-    const onOk = ({ data, stat }: { data: Buffer | null; stat: Stat }) => ({ data: Buffer.from(data ?? []), stat });
-    return this.#call({ operation: operations.reconfig, request, path: CONFIG_PATH, options, onOk });
+  reconfig(options: CallOptions & ReconfigOptions): Promise<{ data: Buffer; stat: Stat }> {
+    return rejecting(() => {
+      const { joining, leaving, newMembers, fromConfig = -1n } = options;
+      if (newMembers !== undefined && (joining ?? leaving) !== undefined) {
+        throw new InvalidArgumentError('newMembers', 'with all the members there is no joining or leaving');
+      }
+      if (typeof fromConfig !== 'bigint') throw new InvalidArgumentError('fromConfig', 'a version is a bigint');
+      const request = {
+        joiningServers: toServerList(joining, 'joining'),
+        leavingServers: toServerList(leaving, 'leaving'),
+        newMembers: toServerList(newMembers, 'newMembers'),
+        configId: fromConfig,
+      };
+      const onOk = ({ data, stat }: { data: Buffer | null; stat: Stat }) => ({ data: Buffer.from(data ?? []), stat });
+      return this.#call({ operation: operations.reconfig, request, path: CONFIG_PATH, options, onOk });
+    });
   }
 
   // Internals.
 
   /** Asks the server for a watch only where no persistent one does its work. */
   #toRead(kind: 'data' | 'child', path: string, watcher: Watcher | undefined): ReadRequest {
-    return { path, watch: watcher !== undefined && !this.#watches.covers(kind, path) };
+    return { path, watch: checkWatcher(watcher) !== undefined && !this.#watches.covers(kind, path) };
   }
 
   /** The data of `serverPath`, which the user calls `path`. */
   #readData(serverPath: string, path: string, options: WatchOptions): Promise<{ data: Buffer; stat: Stat }> {
     const { watcher } = options;
     const request = this.#toRead('data', serverPath, watcher);
-    return this.#callWatching({
+    return this.#call({
       operation: operations.getData,
       request,
       path,
       options,
-      onOk: ({ data, stat }) => {
-        this.#watchRead('data', request, watcher);
+      onOk: ({ data, stat }, isAwaited) => {
+        this.#watchRead('data', request, watcher, isAwaited);
         // Copy the data, so that it does not keep the larger receive buffer alive.
         return { data: data === null ? Buffer.alloc(0) : Buffer.from(data), stat };
       },
+      onSettled: watcher && this.#serverWatches.beginSetting(serverPath),
     });
   }
 
   #call<Request, Response, Result>(plan: CallPlan<Request, Response, Result>): Promise<Result> {
-    checkCallOptions(plan.operation.opCode, plan.options);
-    const { signal, timeoutMs } = plan.options;
-    if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs');
-    if (signal !== undefined) checkSignal(signal)?.throwIfAborted();
+    try {
+      checkCallOptions(plan.operation.opCode, plan.options);
+      const { signal, timeoutMs, [CALLER]: caller } = plan.options;
+      if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs');
+      if (signal !== undefined) checkSignal(signal)?.throwIfAborted();
+      if (caller?.givenUp !== undefined) throw caller.givenUp.reason;
+    } catch (error) {
+      plan.onSettled?.();
+      throw error;
+    }
     if (!isTracingRequests()) return this.#submit(plan);
     const operation = opCodeName(plan.operation.opCode);
     return traceRequest({ operation, path: plan.path, clock: this.clock }, (trace) => this.#submit(plan, trace));
   }
 
   #submit<Request, Response, Result>(plan: CallPlan<Request, Response, Result>, trace?: RequestTrace): Promise<Result> {
-    return new Promise<Result>((resolve, reject) => {
+    const answer = new Promise<Result>((resolve, reject) => {
       const context = { clock: this.clock, deliveries: this.#deliveries, trace };
       this.#session.submit(new Call(plan, context, { resolve, reject }));
-    }).catch(rejectAtCallSite);
+    });
+    // A retried call adds the frames of its own callers.
+    return plan.options[CALLER] === undefined ? answer.catch(rejectAtCallSite) : answer;
   }
 
-  /** Like `#call`, for a call that sets a watch on the path of its request. */
-  #callWatching<Request extends { readonly path: string }, Response, Result>(
-    plan: CallPlan<Request, Response, Result> & { readonly options: WatchOptions },
-  ): Promise<Result> {
-    if (plan.options.watcher === undefined) return this.#call(plan);
-    checkWatcher(plan.options.watcher);
-    const { path } = plan.request;
-    this.#watching.set(path, (this.#watching.get(path) ?? 0) + 1);
-    const onSettled = (): void => {
-      const left = (this.#watching.get(path) ?? 0) - 1;
-      if (left > 0) this.#watching.set(path, left);
-      else this.#watching.delete(path);
-    };
-    // `finally` would create two more promises.
-    return this.#call(plan).then(
-      (result) => {
-        onSettled();
-        return result;
-      },
-      (error: unknown) => {
-        onSettled();
-        throw error;
-      },
-    );
-  }
-
-  async #forgetOnServer(path: string, type: WatcherType, options: CallOptions): Promise<void> {
-    try {
-      const request = { path: this.#toServer(path), type };
-      await this.#call({ operation: operations.removeWatches, request, path, options, onOk: () => undefined });
-    } catch (error) {
-      // The server no longer has the watch: it has just fired, or it ended with the connection.
-      if (!hasCode(error, 'NO_WATCHER', 'CONNECTION_LOSS')) throw error;
-    }
+  #removeOnServer(serverPath: string, type: WatcherType, options: CallOptions): Promise<void> {
+    const request = { path: serverPath, type };
+    const path = this.#chroot.toClient(serverPath);
+    return this.#call({ operation: operations.removeWatches, request, path, options, onOk: () => undefined });
   }
 
   #toServer(path: string): string {
     return this.#chroot.toServer(checkPath(path));
   }
 
-  #watch(kind: WatchKind, serverPath: string, watcher: Watcher | undefined): void {
-    if (watcher !== undefined) this.#watches.add(kind, serverPath, watcher);
-  }
-
   /**
    * Registers the watch of a read. Sets it on the server if the read relied on a persistent watch that was then
-   * refused.
+   * refused. A read that was given up leaves no watch.
    */
-  #watchRead(kind: 'data' | 'exist' | 'child', { path, watch }: ReadRequest, watcher: Watcher | undefined): void {
-    this.#watch(kind, path, watcher);
-    if (watcher === undefined || watch || this.#watches.covers(kind === 'child' ? kind : 'data', path)) return;
+  #watchRead(
+    kind: 'data' | 'exist' | 'child',
+    { path, watch }: ReadRequest,
+    watcher: Watcher | undefined,
+    isAwaited: boolean,
+  ): void {
+    if (watcher === undefined) return;
+    if (!isAwaited) return this.#serverWatches.dropSurplus(path);
+    this.#watches.add(kind, path, watcher);
+    if (watch || this.#watches.covers(kind === 'child' ? kind : 'data', path)) return;
     this.#session.leaveWatches([toSingleRequest(kind, path, this.lastZxid)]);
   }
 
@@ -780,6 +789,7 @@ export class ZooKeeper implements AsyncDisposable {
     this.#isInOutage = state === KeeperState.Disconnected;
     if (!this.#isInOutage) this.#tlsFailures.clear();
     this.#watchProbe.reset();
+    if (this.server === undefined) this.#serverWatches.onDisconnected();
     logSessionState(this.#logger, state, this);
     const { sessionId, server, connectString } = this;
     publishSession(() => ({ state: keeperStateName(state), sessionId, server, connectString }));
@@ -788,6 +798,15 @@ export class ZooKeeper implements AsyncDisposable {
 }
 
 shareClasses({ ZooKeeper });
+
+/** Turns a refusal of the arguments into a rejection. An async function would cost two more promises for each call. */
+function rejecting<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return call();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
 
 /** A read that may leave a watch. */
 interface ReadRequest {

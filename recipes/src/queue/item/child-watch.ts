@@ -22,6 +22,6 @@ export async function removeWatcher(
     await client.removeWatches(path, { watcher, type, quietly: true });
   } catch (error) {
     // The watch has ended with the session.
-    if (!hasCode(error, 'CLIENT_CLOSED', 'SESSION_EXPIRED')) report(error);
+    if (!hasCode(error, 'CLIENT_CLOSED', 'SESSION_EXPIRED', 'SESSION_FAILED')) report(error);
   }
 }

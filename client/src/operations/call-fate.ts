@@ -1,0 +1,31 @@
+/**
+ * What recipes may ask of a retried call, and learn from it. The keys are symbols, so they are no public options. All
+ * copies of this package share them.
+ */
+
+/** The option under which a call reports to a {@link Fate}. */
+export const FATE: unique symbol = Symbol.for('curator-ts.fate');
+
+/**
+ * The option for a call that neither waits nor retries. It rejects with `ConnectionLossError` as soon as the client has
+ * no server with a quorum.
+ */
+export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
+
+/** The member of a client that holds its view for bookkeeping. */
+export const BOOKKEEPING: unique symbol = Symbol.for('curator-ts.bookkeeping');
+
+/** What has become of a call's requests so far. It may be read while the call is pending. */
+export interface Fate {
+  /** Set when an attempt ends without an answer. That attempt may have been applied, and a later one may conflict with it. */
+  wasResent: boolean;
+}
+
+export const newFate = (): Fate => ({ wasResent: false });
+
+/**
+ * The view of a client for a recipe's own bookkeeping, such as a release or an acknowledgement. Its calls outlast any
+ * outage that their session outlasts: they ignore `operationTimeoutMs` and the retry policy, and wait for a server with
+ * a quorum. Once the session is lost, the retry policy decides.
+ */
+export const bookkeeping = <Client>(client: { readonly [BOOKKEEPING]: Client }): Client => client[BOOKKEEPING];

@@ -1,0 +1,24 @@
+import { optionNames } from '../usage-warnings.ts';
+import type { Caller } from '../zookeeper/call.ts';
+import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';
+
+/** The options that every operation of `CuratorFramework` accepts. */
+export interface OperationOptions {
+  /** Aborting rejects with the signal's reason. A request already sent is not undone. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Rejects with {@link OperationTimeoutError} this many ms after the call, retries included. A request already sent is
+   * not undone. The client's `operationTimeoutMs` by default.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** @internal */
+  readonly [FATE]?: Fate | undefined;
+  /** @internal */
+  readonly [ONE_ATTEMPT]?: boolean | undefined;
+}
+
+export const OPERATION_OPTIONS = optionNames<keyof OperationOptions>({ signal: true, timeoutMs: true });
+
+/** One attempt of an operation. It makes one request at a time, and names `caller` in each. */
+export type CallAttempt<T> = (zk: ZooKeeper, caller: Caller) => Promise<T>;

@@ -1,0 +1,57 @@
+/** A transaction for recipes, which have to know what became of it. They never guess that, and never count operations. */
+
+import { isZooKeeperError, type ZooKeeperError } from '../errors.ts';
+import type { MultiResult } from '../zookeeper/multi.ts';
+import { FATE, type Fate, newFate } from './call-fate.ts';
+import type { OperationOptions } from './operation-options.ts';
+import type { TransactionOp } from './transaction.ts';
+
+export interface AppliedTransaction {
+  readonly kind: 'applied';
+  /** The result of one of the operations. */
+  resultOf(op: TransactionOp): MultiResult | undefined;
+}
+
+export interface RefusedTransaction {
+  readonly kind: 'refused';
+  /** The caller's own object for the operation that the server refused. */
+  readonly op: TransactionOp;
+  /** The code of `error`. */
+  readonly code: string;
+  readonly error: ZooKeeperError;
+  /** Whether an earlier attempt got no answer. It may have been applied, and may have caused this refusal. */
+  readonly wasResent: boolean;
+}
+
+export type TransactionOutcome = AppliedTransaction | RefusedTransaction;
+
+interface TransactionClient {
+  transaction(ops: readonly TransactionOp[], options: OperationOptions): Promise<MultiResult[]>;
+}
+
+export interface TryOptions extends Pick<OperationOptions, 'signal' | 'timeoutMs'> {
+  /** For a caller that needs the fate before the outcome. */
+  readonly fate?: Fate | undefined;
+}
+
+/** Rejects if the outcome is unknown, or if the transaction is refused as a whole, for example for its size. */
+export async function tryTransaction(
+  client: TransactionClient,
+  ops: readonly TransactionOp[],
+  { signal, timeoutMs, fate = newFate() }: TryOptions = {},
+): Promise<TransactionOutcome> {
+  try {
+    const results = await client.transaction(ops, { signal, timeoutMs, [FATE]: fate });
+    let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;
+    const resultOf = (op: TransactionOp) => {
+      byOp ??= new Map(ops.map((each, index) => [each, results[index]]));
+      return byOp.get(op);
+    };
+    return { kind: 'applied', resultOf };
+  } catch (error) {
+    if (!isZooKeeperError(error)) throw error;
+    const op = ops[error.operationCodes?.findIndex((code) => code !== 'OK') ?? -1];
+    if (op === undefined) throw error;
+    return { kind: 'refused', op, code: error.code, error, wasResent: fate.wasResent };
+  }
+}
