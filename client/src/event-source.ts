@@ -3,6 +3,7 @@
  * (by default to `DEBUG=zookeeper:listener`) and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
+import { outsideLocks } from './async-scopes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { ListenerList } from './listener-list.ts';
 import { debugLogger, describeError, type Logger, log } from './logger.ts';
@@ -92,7 +93,7 @@ export interface Hearing {
 }
 
 /**
- * Calls a user function. Its error or rejection is reported and does not propagate.
+ * Calls a user function, outside the locks of whoever caused the event. Its error or rejection is reported and does not propagate.
  * @returns for an async function, a promise that resolves when it has finished
  */
 export function callListener<Args extends readonly unknown[]>(
@@ -105,7 +106,7 @@ export function callListener<Args extends readonly unknown[]>(
     else report(error);
   };
   try {
-    const result: unknown = listener(...args);
+    const result: unknown = outsideLocks(() => listener(...args));
     if (!isPromise(result)) return undefined;
     return Promise.resolve(result).then(
       () => undefined,

@@ -1,6 +1,7 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
 export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export { AsyncScopes, lockScopes, outsideLocks } from './async-scopes.ts';
 export {
   type EventArguments,
   type EventArgumentsOf,

@@ -25,7 +25,7 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * After this time the call rejects with {@link AcquireTimeoutError}. A lock first deletes its znode, but rejects
-   * within a second even if the server is silent. 0: waits for no other holder.
+   * within a second even if the server is silent. 0: waits for no other holder, and a lock waits up to 5 s for a server.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -97,10 +97,14 @@ interface Limit<T> extends AcquireOptions {
   readonly path: string;
   /**
    * Gives back a result that arrives after the call has rejected. With it, the call rejects at most {@link GRACE_MS}
-   * after its limit or signal, and the wait cleans up in the background. A limit of 0 then leaves the wait that long
-   * for one attempt.
+   * after its limit or signal, and the wait cleans up in the background. A limit of 0 then leaves the wait
+   * `attemptMs` for one attempt.
    */
   readonly undo?: ((result: T) => void) | undefined;
+  /** Default: {@link GRACE_MS}. */
+  readonly attemptMs?: number | undefined;
+  /** Reads whom the wait was for, for the error of a time-out. Needs `undo`. */
+  readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
 }
 
 /** With a client, the error says why no server could be asked. Programs may have only a clock. */
@@ -115,42 +119,113 @@ const GRACE_MS = 750;
  * @throws InvalidArgumentError if `timeoutMs` is negative or not a number
  */
 export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const { path, signal, timeoutMs, undo } = limit;
   const client = 'client' in limit ? limit.client : undefined;
   const clock = 'client' in limit ? limit.client.clock : limit.clock;
-  const limitMs = checkTimeout(timeoutMs);
-  signal?.throwIfAborted();
-  const toTimeout = (cause = client && whyOffline(client)) => new AcquireTimeoutError(path, limitMs, cause);
-  const timers: Timer[] = [];
-  let stopListening: (() => void) | undefined;
+  const limitMs = checkTimeout(limit.timeoutMs);
+  limit.signal?.throwIfAborted();
   try {
-    if (signal === undefined && limitMs === Number.POSITIVE_INFINITY) return await wait(silentSignalOf(clock));
-    const controller = new AbortController();
-    return await new Promise<T>((resolve, reject) => {
-      let deliver: ((result: T) => void) | undefined = resolve;
-      const abandon = (): void => {
-        deliver = undo;
-        const reason = signal?.aborted ? signal.reason : toTimeout(new Error('the server does not answer'));
-        controller.abort(reason);
-        reject(reason);
-      };
-      const giveUp = (reason: unknown): void => {
-        if (undo !== undefined) timers.push(clock.after(GRACE_MS, abandon));
-        controller.abort(reason);
-      };
-      stopListening = signal && onAbort(signal, () => giveUp(signal.reason));
-      if (limitMs === 0 && undo !== undefined) timers.push(clock.after(GRACE_MS, abandon));
-      else if (Number.isFinite(limitMs)) timers.push(startLimit(clock, limitMs, () => giveUp(toTimeout())));
-      wait(controller.signal).then((result) => deliver?.(result), reject);
-    });
+    if (limit.signal === undefined && limitMs === Number.POSITIVE_INFINITY) return await wait(silentSignalOf(clock));
+    return await new Promise<T>((resolve, reject) =>
+      new LimitedWait({ limit, client, clock, limitMs, resolve, reject }).run(wait),
+    );
   } catch (error) {
     if (hasCode(error, 'CLIENT_CLOSED')) await client?.whenClosed();
     throw error;
-  } finally {
-    stopListening?.();
-    for (const timer of timers) timer.cancel();
   }
 }
+
+interface LimitedCall<T> {
+  readonly limit: Limit<T>;
+  readonly client: Client | undefined;
+  readonly clock: Clock;
+  readonly limitMs: number;
+  readonly resolve: (result: T) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A wait is given up by its signal or its limit. If it then does not end in time, it is abandoned. */
+class LimitedWait<T> {
+  readonly #call: LimitedCall<T>;
+  readonly #controller = new AbortController();
+  #phase: 'waiting' | 'givenUp' | 'settled' = 'waiting';
+  /** The limit, and later the grace. */
+  #timer: Timer | undefined;
+  #stopListening: (() => void) | undefined;
+  /** The look-up starts before the waiter deletes its znode, so as a rule its answer arrives first and delays nothing. */
+  #finding: Promise<FirstInLine | undefined> | undefined;
+
+  constructor(call: LimitedCall<T>) {
+    this.#call = call;
+  }
+
+  run(wait: (signal: AbortSignal) => Promise<T>): void {
+    const { limit, clock, limitMs } = this.#call;
+    const { signal, undo, attemptMs = GRACE_MS } = limit;
+    this.#stopListening = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    if (limitMs === 0 && undo !== undefined) this.#timer = clock.after(attemptMs, () => this.#abandon());
+    else if (Number.isFinite(limitMs)) this.#timer = startLimit(clock, limitMs, () => this.#onLimit());
+    try {
+      wait(this.#controller.signal).then(
+        (result) => (this.#settle() ? this.#call.resolve(result) : undo?.(result)),
+        (error: unknown) => this.#onFailure(error),
+      );
+    } catch (error) {
+      this.#reject(error);
+    }
+  }
+
+  #onLimit(): void {
+    const { client } = this.#call;
+    this.#giveUp(this.#toTimeout(client && whyOffline(client)));
+  }
+
+  #giveUp(reason: unknown): void {
+    if (this.#phase !== 'waiting') return;
+    this.#phase = 'givenUp';
+    this.#timer?.cancel();
+    const { client, clock, limit } = this.#call;
+    if (limit.undo !== undefined) this.#timer = clock.after(GRACE_MS, () => this.#abandon());
+    // The limit may be that of a multi lock. If the look-up fails, the time-out is still the error to report.
+    if (client?.connected && isTimeout(reason)) this.#finding = limit.findFirst?.().catch(() => undefined);
+    this.#controller.abort(reason);
+  }
+
+  #abandon(): void {
+    const { client, limit } = this.#call;
+    const cause = (client && whyOffline(client)) ?? new Error('the server does not answer');
+    const reason = limit.signal?.aborted ? limit.signal.reason : this.#toTimeout(cause);
+    this.#reject(reason);
+    this.#controller.abort(reason);
+  }
+
+  #onFailure(error: unknown): void {
+    if (this.#finding === undefined || !isTimeout(error)) return this.#reject(error);
+    const { path = '', timeoutMs } = error;
+    void this.#finding.then((first) =>
+      this.#reject(first ? new AcquireTimeoutError(path, timeoutMs, undefined, first) : error),
+    );
+  }
+
+  #toTimeout(cause: Error | undefined): AcquireTimeoutError {
+    return new AcquireTimeoutError(this.#call.limit.path, this.#call.limitMs, cause);
+  }
+
+  #reject(error: unknown): void {
+    if (this.#settle()) this.#call.reject(error);
+  }
+
+  /** False if the call has settled before. */
+  #settle(): boolean {
+    if (this.#phase === 'settled') return false;
+    this.#phase = 'settled';
+    this.#timer?.cancel();
+    this.#stopListening?.();
+    return true;
+  }
+}
+
+const isTimeout = (error: unknown): error is AcquireTimeoutError =>
+  hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT');
 
 const silentSignals = new WeakMap<Clock, AbortSignal>();
 

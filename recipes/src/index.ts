@@ -63,6 +63,13 @@ export type {
   LockOptions,
 } from './lock/fair-lock.ts';
 export type { Held, InterProcessLock } from './lock/lock.ts';
+export {
+  type Lock,
+  type LockManager,
+  type LockManagerSnapshot,
+  type LockRequestOptions,
+  lockManager,
+} from './lock/lock-manager.ts';
 export { InterProcessMultiLock, type MultiLockOptions } from './lock/multi-lock.ts';
 export { InterProcessMutex, type MutexOptions } from './lock/mutex.ts';
 export {

@@ -26,6 +26,7 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   retryPolicy: true,
   namespace: true,
   defaultData: true,
+  reentrant: true,
   circuitBreaking: true,
   schemaSet: true,
   connectionStateErrorPolicy: true,
@@ -54,6 +55,7 @@ const BOOLEANS = [
   'useContainerParents',
   'ensembleTracker',
   'connectionEvents',
+  'reentrant',
 ] as const;
 
 export const checkOptionNames = (options: FrameworkOptions): void =>

@@ -346,6 +346,11 @@ export class CuratorFramework implements AsyncDisposable {
     return this.#parts.lockData;
   }
 
+  /** @internal For recipes: the client's option. */
+  get reentrant(): boolean | undefined {
+    return this.#parts.reentrant;
+  }
+
   /** @internal Whether recipes should give up what they hold. */
   isErrorState(state: ConnectionState): boolean {
     return isErrorState(this.#parts.errorPolicy, state);

@@ -32,6 +32,8 @@ export interface FrameworkOptions {
   readonly namespace?: string | undefined;
   /** What create and setData write when they are given no data. Empty by default (in Curator: the host's address). */
   readonly defaultData?: Uint8Array | string | undefined;
+  /** The default of the locks' option `reentrant`: whether code inside a lock's `using` re-enters that lock. */
+  readonly reentrant?: boolean | undefined;
   /**
    * After a lost connection, reports the next one only if it lasts until the end of a pause. This policy sets the
    * length and number of the pauses. Calls, SUSPENDED and LOST are not delayed. None by default.
@@ -200,6 +202,10 @@ export class CuratorFrameworkBuilder<Client> {
 
   defaultData(defaultData: Uint8Array | string): this {
     return this.#with({ defaultData });
+  }
+
+  reentrant(reentrant: boolean): this {
+    return this.#with({ reentrant });
   }
 
   connectionStateErrorPolicy(connectionStateErrorPolicy: ConnectionStateErrorPolicy): this {

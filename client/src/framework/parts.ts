@@ -28,6 +28,7 @@ export interface FrameworkParts {
   readonly namespace: Namespace;
   readonly defaultData: Uint8Array;
   readonly lockData: Uint8Array;
+  readonly reentrant: boolean | undefined;
   readonly recipeLogger: Logger;
   /** For the few lines that a program without a logger must show too. */
   readonly noticeLogger: Logger;
@@ -102,6 +103,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
     namespace: new Namespace(namespace),
     defaultData: Buffer.from(defaultData),
     lockData: Buffer.from(options.defaultData ?? ports.processName ?? ''),
+    reentrant: options.reentrant,
     recipeLogger: logger ?? debugLogger('zookeeper:recipe'),
     noticeLogger: logger ?? debugLogger('zookeeper:recipe', 'info'),
     errorPolicy: connectionStateErrorPolicy,

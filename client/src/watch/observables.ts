@@ -3,6 +3,7 @@
  * ends.
  */
 import { Observable } from 'rxjs';
+import { outsideLocks } from '../async-scopes.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
@@ -83,8 +84,9 @@ export function states(client: WatchingClient): Observable<ConnectionState> {
   return new Observable((subscriber) => {
     const { connection } = scope;
     // Start with the last delivered state. The current state may be ahead of it, which would skip or repeat a state.
-    if (connection.lifecycle === 'STOPPED') return subscriber.complete();
-    if (connection.lastDelivered !== undefined) subscriber.next(connection.lastDelivered);
+    if (connection.lifecycle === 'STOPPED') return outsideLocks(() => subscriber.complete());
+    const { lastDelivered } = connection;
+    if (lastDelivered !== undefined) outsideLocks(() => subscriber.next(lastDelivered));
     const unsubscribes = [
       connection.on('state', (state) => subscriber.next(state)),
       connection.on('lifecycle', (lifecycle) => {
@@ -128,12 +130,14 @@ function toValues<T>(
 function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Change>): Observable<Change> {
   return new Observable((subscriber) => {
     const subscription = new WatchSubscription(scope, makeView(), {
-      onUpdate: () => {
-        for (let change = subscription.take(); change !== undefined; change = subscription.take()) {
-          subscriber.next(change);
-        }
-      },
-      onFailure: (error) => (hasCode(error, 'CLIENT_CLOSED') ? subscriber.complete() : subscriber.error(error)),
+      onUpdate: () =>
+        outsideLocks(() => {
+          for (let change = subscription.take(); change !== undefined; change = subscription.take()) {
+            subscriber.next(change);
+          }
+        }),
+      onFailure: (error) =>
+        outsideLocks(() => (hasCode(error, 'CLIENT_CLOSED') ? subscriber.complete() : subscriber.error(error))),
     });
     return () => {
       // Never rejects; nobody can wait for it.

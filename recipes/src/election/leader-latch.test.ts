@@ -383,12 +383,12 @@ describe('LeaderLatch', () => {
   });
 
   it('closed at any moment between the grant and the news of it, it does not lead', async () => {
-    for (let microtasks = 0; microtasks < 20; microtasks++) {
+    for (let microtasks = 0; microtasks < 40; microtasks++) {
       const servers = new FakeServers();
       const { client, latch } = latchOf(servers.newClient().start(), { closeMode: 'NOTIFY_LEADER' });
       let isClosed = false;
       client.onAnswer = (operation) => {
-        if (operation !== 'getData') return;
+        if (operation !== 'getChildren') return;
         void afterMicrotasks(microtasks, () => {
           isClosed = true;
           void latch.close();

@@ -24,11 +24,11 @@ import {
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
-import { Contender } from '../ownership/contenders.ts';
+import { Contender } from '../ownership/contender.ts';
 import { type Ownership, whenEnded } from '../ownership/ownership.ts';
 import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
-import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
+import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { type Participant, Participants } from './participant.ts';
@@ -337,7 +337,7 @@ export class LeaderLatch implements AsyncDisposable {
       this.#stopWaitingForListeners = resolve;
       unsubscribe = this.#client.on('lifecycle', () => resolve());
     });
-    const done = runHolding(this, leadership, () => this.#events.emitAndWait('notLeader', leadership));
+    const done = runCallback(this, () => this.#events.emitAndWait('notLeader', leadership));
     await Promise.race([done, interrupted]);
     unsubscribe?.();
   }

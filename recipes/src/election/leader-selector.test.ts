@@ -280,7 +280,7 @@ describe('LeaderSelector', () => {
   });
 
   it('closed at any moment after the grant, it does not begin to lead', async () => {
-    for (let microtasks = 0; microtasks < 20; microtasks++) {
+    for (let microtasks = 0; microtasks < 40; microtasks++) {
       const servers = new FakeServers();
       const client = servers.newClient().start();
       let isClosed = false;
@@ -292,7 +292,7 @@ describe('LeaderSelector', () => {
         },
       });
       client.onAnswer = (operation) => {
-        if (operation !== 'getData') return;
+        if (operation !== 'getChildren') return;
         void afterMicrotasks(microtasks, () => {
           isClosed = true;
           void selector.close();
@@ -344,7 +344,7 @@ describe('LeaderSelector', () => {
 
   it('without autoRequeue, ends the round with what kept it from leading', async () => {
     const { client, selector, errors } = selectorOf(oneClient());
-    const failure = new ConnectionLossError('gone');
+    const failure = new NoAuthError('not permitted');
     client.onRequest = (operation) => {
       if (operation === 'create') throw failure;
     };

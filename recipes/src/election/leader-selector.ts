@@ -19,11 +19,11 @@ import {
 } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { Contender } from '../ownership/contenders.ts';
+import { Contender } from '../ownership/contender.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
-import { isCalledFrom, runHolding } from '../ownership/reentrancy.ts';
+import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { GrowingPause } from '../waiting/growing-pause.ts';
@@ -251,7 +251,7 @@ export class LeaderSelector implements AsyncDisposable {
     try {
       // The selector may have been closed since the grant.
       this.#closing.signal.throwIfAborted();
-      await runHolding(this, leadership, () => this.#listener.takeLeadership(this.#client, leadership));
+      await runCallback(this, () => this.#listener.takeLeadership(this.#client, leadership));
       outcome = 'takeLeadership returned';
       this.#growingPause.reset();
     } catch (error) {

@@ -4,7 +4,8 @@
  *
  * What must always hold:
  * - Each `acquire` is a separate contender with its own znode, unless the caller already owns the lock and re-enters
- *   it. A caller proves that with a handle, or by running inside `using` of any object for the same lock.
+ *   it. A caller proves that with a handle, or, unless `reentrant` is false, by running inside `using` of any object for
+ *   the same lock.
  * - Releasing the last handle deletes the znode. A lost handle must be released too: only its holder knows when the
  *   work has stopped.
  * - Only what was acquired can be released (CURATOR-337): only the handle has `release`.
@@ -21,18 +22,19 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { ContenderList } from '../ownership/contender-list.ts';
+import { Contender } from '../ownership/contender.ts';
 import { childrenOf, type LineName, lineNameOf, lineUp } from '../ownership/contender-names.ts';
-import { Contender } from '../ownership/contenders.ts';
+import { Line } from '../ownership/line.ts';
+import { namingOf } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
-import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
+import { Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import type { PlainNameOption } from '../ownership/plain-contender.ts';
-import { heldInScope, runHolding, type ScopeGrant } from '../ownership/reentrancy.ts';
+import { heldInScope, runHolding, type ScopeGrant, warnOfReentry } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
-import { readContender, waitForLock } from './lock-wait.ts';
+import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
 import { isRevocation } from './revocation.ts';
 
 export interface LockOptions {
@@ -41,9 +43,15 @@ export interface LockOptions {
    * `host:pid`. If somebody listens for `revoke`, the default is empty, as in Curator.
    */
   readonly data?: Uint8Array | string | undefined;
+  /**
+   * Whether code with the async context of the lock's `using` re-enters it. If false, only an explicit `owner` does.
+   * Default: the client's option. Without either, such code re-enters, with a warning: unrelated work can inherit the
+   * context from a shared limiter or queue.
+   */
+  readonly reentrant?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof LockOptions>({ data: true });
+const OPTIONS = optionNames<keyof LockOptions>({ data: true, reentrant: 'flag' });
 
 export const checkLockOptions = (call: string, options: LockOptions): void => checkOptions(call, options, OPTIONS);
 
@@ -71,6 +79,7 @@ interface FairLockOptions extends LockOptions, PlainNameOption {
   readonly placeFor?: (options: LockAcquireOptions) => Promise<OwnedZnode> | undefined;
 }
 
+/** What a lock knows of one of its handles. */
 class LockGrant {
   readonly znode: OwnedZnode;
   readonly lock: FairLock;
@@ -83,18 +92,29 @@ class LockGrant {
   }
 }
 
-/** Undefined unless `held` is the handle of a lock. */
 const grantOf = (held: Ownership | undefined): LockGrant | undefined =>
   held?.origin instanceof LockGrant ? held.origin : undefined;
 
-/** Returns the lock that the holder of `held` may re-enter. */
-export function scopesOf(held: Ownership | undefined): ScopeGrant[] {
+/** Makes `lease` stand for the lock that it depends on: the lease of a semaphore mutex also holds that. */
+export function standFor(lease: Ownership, base: Ownership | undefined): void {
+  lease.origin = base;
+}
+
+/** The lock behind a handle, with its own handle. None if `held` holds no lock. */
+function grantsOf(held: Ownership | undefined): (ScopeGrant & { readonly lock: FairLock })[] {
+  if (held?.origin instanceof Ownership) return grantsOf(held.origin);
   const lock = grantOf(held)?.lock;
   return held === undefined || lock === undefined ? [] : [{ lock, held }];
 }
 
+/** Those of {@link grantsOf} that the async context may re-enter. */
+export const scopesOf = (held: Ownership | undefined): ScopeGrant[] =>
+  grantsOf(held).filter(({ lock }) => lock.reentrant !== false);
+
 export class FairLock implements InterProcessLock<Ownership> {
   readonly path: string;
+  /** @internal The option, or else the client's. */
+  readonly reentrant: boolean | undefined;
   readonly #client: CuratorFramework;
   readonly #options: FairLockOptions;
   readonly #recipe: GrantingRecipe | undefined;
@@ -108,6 +128,8 @@ export class FairLock implements InterProcessLock<Ownership> {
     this.path = path;
     this.#client = client;
     this.#options = options;
+    const reentrant = options.reentrant ?? client.reentrant;
+    this.reentrant = reentrant === undefined ? undefined : Boolean(reentrant);
     const { recipe } = options;
     this.#recipe = recipe === undefined ? undefined : { recipe, kind: 'lock', path, id: '' };
   }
@@ -124,7 +146,9 @@ export class FairLock implements InterProcessLock<Ownership> {
    * Returns a function that removes the listener.
    */
   on<Name extends PropertyKey>(name: EventName<LockEvents, Name>, listener: ListenerOf<LockEvents, Name>): () => void {
-    return this.#openEvents().on(name, listener);
+    const stop = this.#openEvents().on(name, listener);
+    if (name === 'revoke') for (const held of this.#held) grantOf(held)?.znode.followData();
+    return stop;
   }
 
   /**
@@ -138,21 +162,23 @@ export class FairLock implements InterProcessLock<Ownership> {
     return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
-  /** Resolves to undefined, leaving no znode, if the call would have to wait for a holder or a connection. */
-  async tryAcquire(options: Omit<LockAcquireOptions, 'timeoutMs'> = {}): Promise<Ownership | undefined> {
+  /** See {@link InterProcessLock.tryAcquire}. It leaves no znode unless it gets the lock. */
+  async tryAcquire(options: LockAcquireOptions = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
-    const { signal, owner } = options;
-    return this.#wait('tryAcquire', { signal, owner });
+    return await tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner: options.owner }));
   }
 
   /**
-   * Acquires, runs `work`, and releases; settles as `work` does. Whatever `work` calls and awaits owns the lock: its
-   * own `acquire` and `using` of this lock re-enter it. If the lock is lost, `held.signal` fires, and `work` goes on
-   * until it returns.
+   * Acquires, runs `work`, and releases; settles as `work` does. Unless `reentrant` is false, whatever `work` calls and
+   * awaits owns the lock: its own `acquire` and `using` of this lock re-enter it. If the lock is lost, `held.signal`
+   * fires, and `work` goes on until it returns.
    */
   async using<T>(work: (held: Ownership) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
-    return runAndRelease(held, { work: () => runHolding(this, held, () => work(held)), report: this.#report });
+    return await runAndRelease(held, {
+      work: () => runHolding(scopesOf(held), () => work(held)),
+      report: this.#report,
+    });
   }
 
   /** Lists the znodes of all holders and waiters, in order. A side of a read-write lock lists only that side. */
@@ -167,10 +193,21 @@ export class FairLock implements InterProcessLock<Ownership> {
 
   /** Returns the caller's ownership of this lock, from `owner` or from the enclosing `using`. */
   holdOf(owner: Ownership | undefined): Ownership | undefined {
-    if (owner === undefined) return heldInScope(this, (other) => other instanceof FairLock && other.#admitsTo(this));
+    if (owner === undefined) {
+      if (this.reentrant === false) return undefined;
+      return heldInScope((other) => #admitsTo in other && other.#admitsTo(this));
+    }
     const grant = grantOf(owner);
     if (grant === undefined) return undefined;
     return grant.lock.#admitsTo(this) ? owner : undefined;
+  }
+
+  /** @internal The handle that re-enters this lock, or else one of the other side of it. */
+  ownerAmong(handles: readonly Ownership[]): Ownership | undefined {
+    const grants = handles
+      .flatMap(grantsOf)
+      .filter(({ lock }) => lock.#client === this.#client && lock.path === this.path);
+    return (grants.find(({ lock }) => lock.#admitsTo(this)) ?? grants[0])?.held;
   }
 
   /**
@@ -198,8 +235,8 @@ export class FairLock implements InterProcessLock<Ownership> {
   }
 
   async #findFirst(): Promise<FirstInLine | undefined> {
-    const view = ContenderList.of(this.#client, this.path, this.#options.plainName);
-    return view?.readFirst((name) => readContender(this.#client, this.path, name));
+    const { key } = namingOf(this.#client, this.path, { ...this.#options, report: this.#report });
+    return Line.of(this.#client, key)?.readFirst((name) => readContender(this.#client, this.path, name));
   }
 
   /** Grants the lock to a caller that owns it already. Undefined for other callers. */
@@ -208,16 +245,24 @@ export class FairLock implements InterProcessLock<Ownership> {
     const grant = grantOf(own);
     if (own !== undefined && grant !== undefined) {
       own.signal.throwIfAborted();
+      this.#noteReentry(options);
       const again = grant.znode.share();
       grant.log?.addHandle(again);
       return Promise.resolve(this.#note(again, new LockGrant(grant.znode, this, grant.log)));
     }
     const placing = this.#options.placeFor?.(options);
-    if (placing !== undefined) return placing.then((place) => this.#grantAtOnce(place, askedAt));
+    if (placing !== undefined) {
+      this.#noteReentry(options);
+      return placing.then((place) => this.#grantAtOnce(place, askedAt));
+    }
     if (options.owner === undefined) return undefined;
     throw new RecipeStateError(`${options.owner.path} is not an owner of the lock at ${this.path}`, {
       path: this.path,
     });
+  }
+
+  #noteReentry({ owner }: LockAcquireOptions): void {
+    if (owner === undefined && this.reentrant === undefined) warnOfReentry(this.#client, this.path);
   }
 
   async #grantAtOnce(place: OwnedZnode, askedAt: number): Promise<Ownership> {
@@ -249,6 +294,7 @@ export class FairLock implements InterProcessLock<Ownership> {
     const ownership = await contender[method]({ signal });
     if (ownership !== undefined && contender.znode !== undefined) {
       granted = this.#noteWon(contender.znode, ownership, askedAt);
+      if (this.#events?.has('revoke')) contender.znode.followData();
       tellIfRevoked();
     }
     return ownership;

@@ -2,17 +2,18 @@
  * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. `semaphore.ts` has the layout
  * and the rules.
  */
-import { CreateMode, type CuratorFramework, EventType, joinPath, nameOf, type WatchedEvent } from 'zookeeper-client-ts';
+import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
+import { Contender } from '../ownership/contender.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
-import { Contender } from '../ownership/contenders.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
-import { isOutage } from '../waiting/outage.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
-import type { FairLock } from './fair-lock.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
+import { type FairLock, standFor } from './fair-lock.ts';
+import { LeaseOffers, type LeaseWaiter } from './lease-offers.ts';
 
 /** A limit that may change: a `SharedCount`, say. */
 export interface SharedCountReader {
@@ -32,121 +33,101 @@ export interface LeaseTakerParts {
 export interface LeaseRequest {
   readonly quantity: number;
   readonly signal: AbortSignal;
-  /** Whether the call may wait for leases, its turn and a connection. */
+  /** Whether the call may wait for leases and its turn. It always waits for a server. */
   readonly mayWait: boolean;
 }
 
+type Leases = readonly Ownership[];
+
 /** The state of one acquire. */
-export class LeaseTaker {
+export class LeaseTaker implements LeaseWaiter {
   readonly #parts: LeaseTakerParts;
   readonly #request: LeaseRequest;
   readonly #leasesPath: string;
-  readonly #line: Contender;
-  readonly #wakeUp: WakeUp;
+  readonly #turnsPath: string;
+  readonly #contender: Contender;
+  readonly #loop: RecipeLoop;
+  readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
   #turn: Ownership | undefined;
   /** Leases that are created but not granted yet. */
   #leases: OwnedZnode[] = [];
   /** The leases in the latest list, oldest first. */
   #listed: readonly string[] = [];
-  /** The number of free leases in the latest list. */
-  #room = 0;
-  /** Whether the call is waiting for its turn. */
-  #isWaitingForTurn = false;
-  /** An attempt before our turn, started because another caller found free leases. */
-  #early: Promise<readonly Ownership[] | undefined> | undefined;
-  /** Ends the wait for our turn. */
-  #enough = new AbortController();
+  /** Present while the call waits for its turn. `early` is an attempt before that, which aborts `enough` if it succeeds. */
+  #waiting: { readonly enough: AbortController; early: Promise<Leases | undefined> | undefined } | undefined;
 
   constructor(parts: LeaseTakerParts, request: LeaseRequest) {
+    const { client, path, report } = parts;
     this.#parts = parts;
     this.#request = request;
-    this.#leasesPath = joinPath(parts.path, LEASES);
-    this.#line = new Contender(parts.client, joinPath(parts.path, 'locks'), {
-      lineName: 'lock-',
-      id: '',
-      report: parts.report,
-      beforeJoining: () => this.#giveBack(),
-      onRoom: (room) => {
-        if (this.#isWaitingForTurn && room >= this.#request.quantity) this.#early ??= this.#takeEarly();
-      },
-    });
-    this.#wakeUp = new WakeUp(parts.client.clock);
-    this.#notice = new WaitNotice(parts.client, parts.path);
+    this.#leasesPath = joinPath(path, LEASES);
+    this.#turnsPath = joinPath(path, 'locks');
+    this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', report });
+    this.#loop = new RecipeLoop(client, path);
+    this.#watches = new OneShotWatches(client, this.#loop.wake);
+    this.#notice = new WaitNotice(client, path);
   }
 
   /** Resolves to undefined if the call would have to wait and may not. */
-  async take(): Promise<readonly Ownership[] | undefined> {
-    const { client, limit } = this.#parts;
-    const stop = [
-      client.on('state', this.#wakeUp.call),
-      client.on('lifecycle', this.#wakeUp.call),
-      limit.on('change', this.#wakeUp.call),
-      onAbort(this.#request.signal, this.#wakeUp.call),
-    ];
+  async take(): Promise<Leases | undefined> {
+    const { client, limit, report } = this.#parts;
+    const stopListening = limit.on('change', this.#loop.wake);
+    const offers = LeaseOffers.enter(client, this.#turnsPath, this);
+    let granted: Leases | undefined;
     try {
-      for (;;) {
-        const granted = await this.#takeAndLeave();
-        if (granted === undefined || granted.every((lease) => lease.isHeld())) return granted;
-        // The leases were lost while we gave up our turn: start again.
-        await this.#giveBack();
-        if (!this.#request.mayWait) return undefined;
-      }
-    } finally {
-      this.#notice.stop();
-      for (const each of stop) each();
-    }
-  }
-
-  /** Always gives up the turn afterwards, and deletes any leases that were not granted. */
-  async #takeAndLeave(): Promise<readonly Ownership[] | undefined> {
-    let granted: readonly Ownership[] | undefined;
-    try {
-      granted = await this.#takeInTurn();
+      granted = await this.#loop.run(() => this.#step(offers), this.#request);
       return granted;
     } finally {
+      stopListening();
+      offers.exit(this);
+      this.#notice.stop();
+      this.#watches.removeAll();
       if (granted === undefined) await this.#giveBack();
-      await this.#line.leave().catch(this.#parts.report);
+      await this.#contender.leave().catch(report);
     }
   }
 
-  async #takeInTurn(): Promise<readonly Ownership[] | undefined> {
+  async #step(offers: LeaseOffers): Promise<Next<Leases | undefined>> {
     const { signal, mayWait } = this.#request;
-    for (;;) {
-      this.#wakeUp.clear();
-      signal.throwIfAborted();
-      // A lost connection ends the turn too. Acquiring it again waits through the outage.
-      if (!this.#turn?.isHeld()) {
-        const early = mayWait ? await this.#awaitTurn() : undefined;
-        if (early !== undefined) return early;
-        if (!mayWait) this.#turn = await this.#line.tryAcquire({ signal });
-        if (this.#turn === undefined) return undefined;
-      }
-      try {
-        if ((await this.#makeLeases()) && (await this.#exclude())) {
-          // Without the turn, a waiter's lease may be older than our exclusion, and its token lower than ours.
-          if (this.#parts.exclusion !== undefined && !this.#turn?.isHeld()) {
-            await this.#giveBack();
-            continue;
-          }
-          const granted = this.#grant();
-          if (granted !== undefined) {
-            // Short leases end faster than turns pass, so offer the free ones to this client's waiters.
-            if (this.#room > 0) this.#line.offerLeases(this.#room);
-            return granted;
-          }
-        } else if (!mayWait) {
-          return undefined;
-        } else if (!(await this.#hasRoom({ watcher: this.#onReturned }))) {
-          this.#notice.waitFor(this.#describeHolders);
-          await this.#wakeUp.sleep();
-        }
-      } catch (error) {
-        signal.throwIfAborted();
-        if (!mayWait || !isOutage(error)) throw error;
-        await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-      }
+    // A lost connection ends the turn too. If its znode has survived, it is ours again at once.
+    if (!this.#turn?.isHeld() && (!mayWait || this.#leases.length > 0)) {
+      this.#turn = await this.#contender.tryAcquire({ signal });
     }
+    if (!this.#turn?.isHeld()) {
+      // Leases that wait without a turn could block the caller whose turn it is.
+      await this.#giveBack();
+      if (!mayWait) return this.#turn === undefined ? done(undefined) : AGAIN;
+      const early = await this.#awaitTurn();
+      if (early !== undefined) return this.#finish(early);
+    }
+    if (!(await this.#makeLeases()) || !(await this.#exclude())) return mayWait ? this.#awaitRoom() : done(undefined);
+    // Without the turn, a waiter's lease may be older than our exclusion, and its token lower than ours.
+    if (this.#parts.exclusion !== undefined && !this.#turn?.isHeld()) return this.#startOver();
+    const granted = this.#grant();
+    if (granted === undefined) return AGAIN;
+    offers.offer(this.#room, this.turnName ?? '');
+    return this.#finish(granted);
+  }
+
+  /** Passes the turn on. Starts again if the leases were lost meanwhile. */
+  async #finish(granted: Leases): Promise<Next<Leases>> {
+    await this.#contender.leave().catch(this.#parts.report);
+    return granted.every((lease) => lease.isHeld()) ? done(granted) : this.#startOver();
+  }
+
+  async #startOver(): Promise<Next<never>> {
+    await this.#giveBack();
+    return AGAIN;
+  }
+
+  async #awaitRoom(): Promise<Next<never>> {
+    const { signal } = this.#request;
+    const path = this.#leasesPath;
+    this.#note(await this.#watches.read(path, (watcher) => childrenOf(this.#parts.client, path, { signal, watcher })));
+    if (this.#room >= 0 || !this.#areListed) return AGAIN;
+    this.#notice.waitFor(this.#describeHolders);
+    return SLEEP;
   }
 
   /**
@@ -157,50 +138,48 @@ export class LeaseTaker {
     const { exclusion } = this.#parts;
     const { signal, mayWait } = this.#request;
     const [lease] = this.#leases;
-    if (exclusion === undefined || lease === undefined || lease.hasBase) return true;
+    if (exclusion === undefined || lease === undefined || lease.base?.isHeld()) return true;
     const place = mayWait ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
     if (place !== undefined) lease.dependOn(place);
     return place !== undefined;
   }
 
   /** Waits until it is our turn. Resolves to leases if we got them before that. */
-  async #awaitTurn(): Promise<readonly Ownership[] | undefined> {
+  async #awaitTurn(): Promise<Leases | undefined> {
     const { signal } = this.#request;
-    const enough = new AbortController();
-    this.#enough = enough;
-    this.#early = undefined;
-    this.#isWaitingForTurn = true;
-    const stop = onAbort(signal, () => enough.abort(signal.reason));
-    try {
-      this.#turn = await this.#line.acquire({ signal: enough.signal });
-      this.#isWaitingForTurn = false;
-      return await this.#early;
-    } catch (error) {
-      this.#isWaitingForTurn = false;
-      const granted = await this.#early;
-      signal.throwIfAborted();
-      if (granted === undefined) throw error;
+    signal.throwIfAborted();
+    const waiting = { enough: new AbortController(), early: undefined as Promise<Leases | undefined> | undefined };
+    this.#waiting = waiting;
+    const stop = onAbort(signal, () => waiting.enough.abort(signal.reason));
+    const [turn] = await Promise.allSettled([this.#contender.acquire({ signal: waiting.enough.signal })]);
+    this.#waiting = undefined;
+    stop();
+    const granted = await waiting.early;
+    if (turn.status === 'fulfilled') this.#turn = turn.value;
+    else if (granted === undefined || signal.aborted) throw turn.reason;
+    return granted;
+  }
+
+  get turnName(): string | undefined {
+    return this.#contender.znode?.name;
+  }
+
+  onRoom(room: number): void {
+    const waiting = this.#waiting;
+    if (waiting === undefined || room < this.#request.quantity) return;
+    waiting.early ??= this.#takeEarly().then((granted) => {
+      if (granted === undefined) waiting.early = undefined;
+      else waiting.enough.abort();
       return granted;
-    } finally {
-      stop();
-    }
+    });
   }
 
   /** Resolves to undefined, leaving no lease, if there was no room after all. */
-  async #takeEarly(): Promise<readonly Ownership[] | undefined> {
-    let granted: readonly Ownership[] | undefined;
-    try {
-      if (await this.#makeLeases()) granted = this.#grant();
-    } catch {
-      // A lasting error occurs again in our turn, and is thrown then.
-    }
-    if (granted !== undefined) {
-      this.#enough.abort();
-      return granted;
-    }
-    await this.#giveBack();
-    this.#early = undefined;
-    return undefined;
+  async #takeEarly(): Promise<Leases | undefined> {
+    // A lasting error occurs again in our turn, and is thrown then.
+    const granted = (await this.#makeLeases().catch(() => false)) ? this.#grant() : undefined;
+    if (granted === undefined) await this.#giveBack();
+    return granted;
   }
 
   /**
@@ -210,75 +189,59 @@ export class LeaseTaker {
   async #makeLeases(): Promise<boolean> {
     const { client, data } = this.#parts;
     const { quantity, signal } = this.#request;
-    const making = Array.from({ length: quantity - this.#leases.length }, () =>
-      client
-        .create()
-        .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
-        .creatingParentContainersIfNeeded()
-        .withProtection()
-        .withSignal(signal)
-        .storingStat()
-        .forPath(joinPath(this.#leasesPath, LEASE), data),
-    );
-    const listing = this.#listLeases();
-    // If a create fails, the list does not matter.
-    listing.catch(() => undefined);
-    for (const made of await Promise.allSettled(making)) {
-      if (made.status === 'fulfilled') this.#leases.push(new OwnedZnode(client, made.value, { id: '' }));
+    const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
+    const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
+    for (;;) {
+      const making = Array.from({ length: quantity - this.#leases.length }, async () => {
+        const made = await client.create(joinPath(this.#leasesPath, LEASE), options);
+        this.#leases.push(new OwnedZnode(client, made, { id: '' }));
+      });
+      const listing = childrenOf(client, this.#leasesPath, { signal });
+      // Each lease that is made must be recorded before a failure ends the call.
+      await Promise.allSettled([listing, ...making]);
+      await Promise.all(making);
+      this.#note(await listing);
+      // If a create was retried or needed parents, the list is older than the leases.
+      if (!this.#areListed) this.#note(await childrenOf(client, this.#leasesPath, { signal }));
+      if (this.#areListed) return this.#room >= 0;
+      await this.#giveBack();
     }
-    // Settled above: this rejects with the first failure, if there is one.
-    await Promise.all(making);
-    const names = await listing;
-    // If a create was retried or needed parents, the list is older than the leases.
-    return this.#areListed(names) ? this.#isRoomFor(names) : this.#hasRoom();
   }
 
-  /**
-   * Whether all leases, including ours, fit the limit. If one of ours is missing, deletes the rest so that all are
-   * recreated.
-   */
-  async #hasRoom(options: { readonly watcher?: (event: WatchedEvent) => void } = {}): Promise<boolean> {
-    const names = await this.#listLeases(options);
-    if (!this.#areListed(names)) await this.#giveBack();
-    return this.#isRoomFor(names);
-  }
-
-  async #listLeases({
-    watcher,
-  }: {
-    readonly watcher?: (event: WatchedEvent) => void;
-  } = {}): Promise<readonly string[]> {
-    const { client, report } = this.#parts;
-    const { signal } = this.#request;
-    const { names, strangers } = lineUp(await childrenOf(client, this.#leasesPath, { signal, watcher }), LEASE);
-    reportUnknownChildren(report, UnknownContenderError, this.#leasesPath, strangers);
-    return names;
-  }
-
-  #areListed(names: readonly string[]): boolean {
-    const { sessionId } = this.#parts.client;
-    const listed = new Set(names);
-    return this.#leases.every((lease) => lease.sessionId === sessionId && listed.has(nameOf(lease.path)));
-  }
-
-  #isRoomFor(names: readonly string[]): boolean {
+  #note(children: readonly string[]): void {
+    const { names, strangers } = lineUp(children, LEASE);
+    reportUnknownChildren(this.#parts.report, UnknownContenderError, this.#leasesPath, strangers);
     this.#listed = names;
-    this.#room = this.#parts.limit.getCount() - names.length;
-    return this.#room >= 0;
+  }
+
+  /** Whether the latest list shows all our leases, and they belong to the present session. */
+  get #areListed(): boolean {
+    const listed = new Set(this.#listed);
+    return this.#leases.every((lease) => lease.isOfThisSession && listed.has(lease.name));
+  }
+
+  /** The number of free leases in the latest list. Negative if ours don't fit. */
+  get #room(): number {
+    return this.#parts.limit.getCount() - this.#listed.length;
   }
 
   readonly #describeHolders = (): string => {
-    const own = new Set(this.#leases.map(({ path }) => nameOf(path)));
+    const own = new Set(this.#leases.map(({ name }) => name));
     const others = this.#listed.filter((name) => !own.has(name));
     const taken = `${others.length} of ${this.#parts.limit.getCount()} are taken`;
     return `a lease: ${taken}${others[0] === undefined ? '' : `, the oldest is ${joinPath(this.#leasesPath, others[0])}`}`;
   };
 
   /** Returns undefined if a lease is lost or uncertain. */
-  #grant(): readonly Ownership[] | undefined {
-    if (this.#leases.length < this.#request.quantity) return undefined;
-    const granted = this.#leases.map((lease) => lease.grant()).filter((ownership) => ownership !== undefined);
-    return granted.length === this.#leases.length && granted.every((each) => each.isHeld()) ? granted : undefined;
+  #grant(): Leases | undefined {
+    const granted: Ownership[] = [];
+    for (const lease of this.#leases) {
+      const held = lease.grant();
+      if (!held?.isHeld()) return undefined;
+      standFor(held, lease.base);
+      granted.push(held);
+    }
+    return granted;
   }
 
   async #giveBack(): Promise<void> {
@@ -286,15 +249,7 @@ export class LeaseTaker {
     this.#leases = [];
     await Promise.all(leases.map((lease) => lease.delete().catch(this.#parts.report)));
   }
-
-  readonly #onReturned = (event: WatchedEvent): void => {
-    // The state listener handles connection events.
-    if (event.type !== EventType.None) this.#wakeUp.call();
-  };
 }
 
 export const LEASES = 'leases';
 export const LEASE = 'lease-';
-
-/** The pause before a retry when no event is certain to arrive, in ms. */
-const PAUSE_MS = 1_000;

@@ -1,9 +1,9 @@
 /** One `acquire` or `tryAcquire` of a lock: its time limit, its span, and an error that names the holder. */
-import { type Clock, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { onAbort, withJson } from 'zookeeper-client-ts/internal';
+import { ConnectionLossError, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { withJson } from 'zookeeper-client-ts/internal';
 import {
   type AcquireOptions,
-  AcquireTimeoutError,
+  type AcquireTimeoutError,
   type FirstInLine,
   toContender,
   withinTime,
@@ -14,61 +14,40 @@ import { traceWait } from '../ownership/ownership-log.ts';
 export interface LockWait<Grant> extends AcquireOptions {
   readonly client: CuratorFramework;
   readonly path: string;
-  /** Undefined for a lock that is part of another recipe, which reports the wait itself. */
-  readonly recipe: GrantingRecipe | undefined;
+  /** Undefined for a lock that is part of another recipe, or made of others. They report the wait. */
+  readonly recipe?: GrantingRecipe | undefined;
   /** Releases a grant that arrives after the call has rejected. */
   readonly undo: (granted: Grant) => void;
-  readonly findFirst: () => Promise<FirstInLine | undefined>;
+  readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
 }
 
-/** {@link withinTime} for a lock. */
+/** How long a call that waits for no holder waits for a server. Only a server can say whether the lock is taken. */
+const ATTEMPT_MS = 5_000;
+
+/** {@link withinTime} for a lock. With `timeoutMs` 0, `wait` must not wait for a holder. */
 export function waitForLock<Grant>(
-  options: LockWait<Grant>,
+  { client, path, recipe, signal, timeoutMs, undo, findFirst }: LockWait<Grant>,
   wait: (signal: AbortSignal) => Promise<Grant>,
 ): Promise<Grant> {
-  const { recipe, signal, timeoutMs } = options;
-  if (recipe === undefined) return withinTime(options, wait);
-  if (signal === undefined && timeoutMs === undefined)
-    return traceWait(recipe, signal, () => withinTime(options, wait));
-  return traceWait(recipe, signal, () => withinTime(options, (limit) => nameFirstOnTimeout(options, limit, wait)));
+  const limit = { client, path, signal, timeoutMs, undo, findFirst, attemptMs: ATTEMPT_MS };
+  return recipe === undefined ? withinTime(limit, wait) : traceWait(recipe, signal, () => withinTime(limit, wait));
 }
 
-/** The look-up starts before the waiter deletes its znode, so as a rule its answer arrives first and delays nothing. */
-async function nameFirstOnTimeout<Grant>(
-  { client, findFirst }: LockWait<Grant>,
-  signal: AbortSignal,
-  wait: (signal: AbortSignal) => Promise<Grant>,
+/** A `tryAcquire` is a wait of 0 ms, unless it has a limit. Without one, its error blames the connection. */
+export async function tryForLock<Grant>(
+  { signal, timeoutMs }: AcquireOptions,
+  wait: (limit: AcquireOptions) => Promise<Grant>,
 ): Promise<Grant> {
-  let finding: Promise<FirstInLine | undefined> | undefined;
-  const stop = onAbort(signal, () => {
-    // If the look-up fails, the time-out is still the error to report.
-    if (client.connected && hasCode<AcquireTimeoutError>(signal.reason, 'ACQUIRE_TIMEOUT'))
-      finding = findFirst().catch(() => undefined);
-  });
   try {
-    return await wait(signal);
+    return await wait({ signal, timeoutMs: timeoutMs ?? 0 });
   } catch (error) {
-    if (finding === undefined || !hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT')) throw error;
-    const first = await unlessLate(client.clock, finding);
-    const { path = '', timeoutMs } = error;
-    if (first === 'late') throw new AcquireTimeoutError(path, timeoutMs, new Error('the server does not answer'));
-    throw first === undefined ? error : new AcquireTimeoutError(path, timeoutMs, undefined, first);
-  } finally {
-    stop();
+    if (timeoutMs !== undefined || error === signal?.reason || !hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT'))
+      throw error;
+    const { path, cause } = error;
+    const failures = new Map(hasCode<ConnectionLossError>(cause, 'CONNECTION_LOSS') ? cause.failures : []);
+    const message = `no server said within ${ATTEMPT_MS} ms whether ${path} is free`;
+    throw new ConnectionLossError(message, { path, cause, failures });
   }
-}
-
-/** How long a time-out waits for a look-up that needs a second request. */
-const LOOK_UP_MS = 100;
-
-function unlessLate<T>(clock: Clock, finding: Promise<T>): Promise<T | 'late'> {
-  return new Promise((resolve) => {
-    const timer = clock.after(LOOK_UP_MS, () => resolve('late'));
-    void finding.then((found) => {
-      timer.cancel();
-      resolve(found);
-    });
-  });
 }
 
 /** Undefined if there is no name, or its znode is gone. */

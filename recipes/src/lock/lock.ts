@@ -22,8 +22,11 @@ export interface InterProcessLock<Grant extends Held = Held> {
    * @throws AcquireTimeoutError when the time is up
    */
   acquire(options?: AcquireOptions): Promise<Grant>;
-  /** Resolves to undefined if the call would have to wait for a holder or a connection. */
-  tryAcquire(options?: Pick<AcquireOptions, 'signal'>): Promise<Grant | undefined>;
+  /**
+   * Resolves to undefined if another caller has the lock or is taking it.
+   * @throws ConnectionLossError if no server answers within 5 s; AcquireTimeoutError if `timeoutMs` sets that time
+   */
+  tryAcquire(options?: AcquireOptions): Promise<Grant | undefined>;
 }
 
 /** Runs `work`, then always releases. An error of `work` takes precedence over one of the release (CURATOR-41). */

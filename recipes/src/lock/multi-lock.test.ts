@@ -81,6 +81,7 @@ describe('InterProcessMultiLock', () => {
     const reasons: unknown[] = [];
     held.signal.addEventListener('abort', () => reasons.push(held.signal.reason));
     servers.delete([...servers.znodes.keys()].find((path) => path.startsWith('/b')) ?? '');
+    await settle();
     expect(held.isHeld()).toBe(false);
     expect(reasons).toMatchObject([{ reason: 'NODE_DELETED' }]);
     expect(held.parts.map((part) => part.isHeld())).toEqual([true, false, true]);

@@ -4,23 +4,23 @@
  * What must always hold:
  * - The locks are acquired in the given order, or in that of their paths. Two multi locks that share locks must acquire
  *   them in the same order, or they may deadlock: use `inPathOrder`, or a time limit, where that isn't certain.
- * - The holder owns each lock. Mutexes and read-write locks are re-entered inside `using`, and when the list names one
- *   twice. Semaphores are never re-entrant.
+ * - The holder owns each lock. Mutexes and read-write locks are re-entered when the list names one twice, and inside
+ *   `using` unless `reentrant` is false. Semaphores are never re-entrant.
  * - One deadline covers all locks. The first failure releases the acquired locks in reverse order. (Curator gives the
  *   whole time to each, and after an exception goes on acquiring the rest.)
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, checkSignalOption, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { baseOf } from '../ownership/owned-znode.ts';
+import { checkOptions, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { type AcquireOptions, checkAcquireOptions } from '../acquire-timeout.ts';
 import { Ownership } from '../ownership/ownership.ts';
-import { runHoldingAll, type ScopeGrant } from '../ownership/reentrancy.ts';
-import { scopesOf } from './fair-lock.ts';
+import { runHolding } from '../ownership/reentrancy.ts';
+import { FairLock, type LockOptions, scopesOf } from './fair-lock.ts';
 import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from './lock.ts';
+import { tryForLock, waitForLock } from './lock-wait.ts';
 import { InterProcessMutex } from './mutex.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 
-export interface MultiLockOptions {
+export interface MultiLockOptions extends Pick<LockOptions, 'reentrant'> {
   /**
    * Acquires the locks in the order of their paths, so that multi locks with common locks cannot deadlock. The locks of
    * nested multi locks are sorted with the others. False by default.
@@ -28,7 +28,9 @@ export interface MultiLockOptions {
   readonly inPathOrder?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag' });
+const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag', reentrant: 'flag' });
+
+type Method = 'acquire' | 'tryAcquire';
 
 /**
  * ```ts
@@ -41,6 +43,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #locks: readonly InterProcessLock[];
+  readonly #reentrant: boolean | undefined;
 
   /**
    * @param locks a path stands for an `InterProcessMutex` there
@@ -51,7 +54,11 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     if (!Array.isArray(locks)) throw new InvalidArgumentError('locks', `a list is needed, not ${nameOfKind(locks)}`);
     if (locks.length === 0) throw new InvalidArgumentError('locks', 'there must be at least one');
     this.#client = client;
-    const given = locks.map((lock) => (typeof lock === 'string' ? new InterProcessMutex(client, lock) : lock));
+    const { reentrant } = options;
+    this.#reentrant = reentrant;
+    const given = locks.map((lock) =>
+      typeof lock === 'string' ? new InterProcessMutex(client, lock, { reentrant }) : lock,
+    );
     this.#locks = options.inPathOrder ? inPathOrder(given.flatMap(InterProcessMultiLock.#singleLocks)) : given;
     this.path = this.#locks.map(({ path }) => path).join(', ');
   }
@@ -66,56 +73,47 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     );
   }
 
-  /** Resolves to undefined, holding nothing, if any lock is not free. */
-  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<OwnershipGroup | undefined> {
-    const signal = checkSignalOption('tryAcquire(options)', options);
-    return this.#wait('tryAcquire', { signal });
+  /** Resolves to undefined, holding nothing, if any lock is not free. See {@link InterProcessLock.tryAcquire}. */
+  async tryAcquire(options: AcquireOptions = {}): Promise<OwnershipGroup | undefined> {
+    checkAcquireOptions('tryAcquire', options);
+    return tryForLock(options, (limit) => this.#wait('tryAcquire', limit));
   }
 
   /** Acquires all, runs `work`, and releases; settles as `work` does. */
   async using<T>(work: (held: OwnershipGroup) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
-    return runAndRelease(held, {
-      work: () => runHoldingAll(InterProcessMultiLock.#grantsOf(this, held), () => work(held)),
-      report: this.#report,
-    });
+    return runAndRelease(held, { work: () => this.#runHolding([held], () => work(held)), report: this.#report });
   }
 
   static #singleLocks(this: void, lock: InterProcessLock): readonly InterProcessLock[] {
     return #locks in lock ? lock.#locks.flatMap(InterProcessMultiLock.#singleLocks) : [lock];
   }
 
-  /** Returns the grants behind `held`, including those of nested multi locks. */
-  static #grantsOf(this: void, lock: InterProcessLock, held: Held | undefined): ScopeGrant[] {
-    if (#locks in lock && held instanceof OwnershipGroup)
-      return lock.#locks.flatMap((each, index) => InterProcessMultiLock.#grantsOf(each, held.parts[index]));
-    return held instanceof Ownership ? [{ lock, held }, ...scopesOf(baseOf(held))] : [];
+  #runHolding<T>(held: readonly Held[], work: () => T | Promise<T>): T | Promise<T> {
+    return runHolding(this.#reentrant === false ? [] : held.flatMap(handlesOf).flatMap(scopesOf), work);
   }
 
-  #wait(method: 'acquire' | 'tryAcquire', limit: AcquireOptions): Promise<OwnershipGroup | undefined> {
+  #wait(method: Method, limit: AcquireOptions): Promise<OwnershipGroup | undefined> {
     const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
     // A program's own lock may never remove its listeners, so it must not get a signal that calls share.
     const { signal = new AbortController().signal, timeoutMs } = limit;
-    return withinTime({ client: this.#client, path: this.path, signal, timeoutMs, undo }, (signal) =>
-      this.#acquireAll((lock) => lock[method]({ signal })),
+    return waitForLock({ client: this.#client, path: this.path, signal, timeoutMs, undo }, (signal) =>
+      this.#acquireAll(method, signal, []),
     );
   }
 
-  async #acquireAll(
-    acquire: (lock: InterProcessLock) => Promise<Held | undefined>,
-  ): Promise<OwnershipGroup | undefined> {
+  /** @param outer what the multi lock around this one has acquired */
+  async #acquireAll(method: Method, signal: AbortSignal, outer: readonly Held[]): Promise<OwnershipGroup | undefined> {
     const granted: Held[] = [];
-    const grants: ScopeGrant[] = [];
     const giveBack = () => releaseAll(granted).catch(this.#report);
     try {
       for (const lock of this.#locks) {
-        const held = await runHoldingAll(grants, () => acquire(lock));
+        const held = await this.#acquireOne(lock, { method, signal, earlier: outer.concat(granted) });
         if (held === undefined) {
           await giveBack();
           return undefined;
         }
         granted.push(held);
-        for (const grant of InterProcessMultiLock.#grantsOf(lock, held)) grants.push(grant);
       }
     } catch (error) {
       await giveBack();
@@ -124,7 +122,23 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     return new OwnershipGroup(this.path, granted);
   }
 
+  async #acquireOne(
+    lock: InterProcessLock,
+    { method, signal, earlier }: { method: Method; signal: AbortSignal; earlier: readonly Held[] },
+  ): Promise<Held | undefined> {
+    if (#locks in lock) return lock.#acquireAll(method, signal, earlier);
+    // Other locks take no `owner`, but may be built on one of ours.
+    if (!(lock instanceof FairLock)) return this.#runHolding(earlier, () => lock[method]({ signal }));
+    return lock[method]({ signal, owner: lock.ownerAmong(earlier.flatMap(handlesOf)) });
+  }
+
   readonly #report = (error: unknown): void => this.#client.reportError(error);
+}
+
+/** The single handles behind `held`. */
+function handlesOf(held: Held): Ownership[] {
+  if (held instanceof OwnershipGroup) return held.parts.flatMap(handlesOf);
+  return held instanceof Ownership ? [held] : [];
 }
 
 /** Sorts by code units, which do not depend on the locale. Locks with equal paths keep their order. */

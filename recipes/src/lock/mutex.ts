@@ -9,10 +9,10 @@ import { FairLock, type LockOptions } from './fair-lock.ts';
 
 export interface MutexOptions extends LockOptions, PlainNameOption {}
 
-const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true });
+const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true, reentrant: 'flag' });
 
 /**
- * The owner can re-enter the mutex inside `using`, or by passing its handle. Two plain `acquire` calls on one object
+ * The owner can re-enter the mutex by passing its handle, or as `reentrant` says. Two plain `acquire` calls on one object
  * compete.
  *
  * ```ts
@@ -28,6 +28,7 @@ export class InterProcessMutex extends FairLock {
     super(client, path, {
       data: options.data,
       plainName: options.plainName,
+      reentrant: options.reentrant,
       lineName: 'lock-',
       recipe: 'InterProcessMutex',
     });

@@ -4,7 +4,7 @@
  * What must always hold: all parts are released in reverse order, even if one release fails. The first failure is then
  * thrown.
  */
-import { shareClasses } from 'zookeeper-client-ts/internal';
+import { outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
 import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 
@@ -33,7 +33,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   /** Fires the signal, then releases all parts in reverse order. May be called again. */
   release(): Promise<void> {
-    this.#controller.abort(new OwnershipLostError(this.#path, 'RELEASED'));
+    this.#end(new OwnershipLostError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);
     return this.#released;
   }
@@ -44,7 +44,11 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   #endIfAnyHas(): void {
     const ended = this.parts.find(({ signal }) => signal.aborted);
-    if (ended !== undefined) this.#controller.abort(ended.signal.reason);
+    if (ended !== undefined) this.#end(ended.signal.reason);
+  }
+
+  #end(reason: OwnershipLostError): void {
+    outsideLocks(() => this.#controller.abort(reason));
   }
 }
 

@@ -11,8 +11,8 @@
  */
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
-import { ContenderList } from '../ownership/contender-list.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
+import { Line } from '../ownership/line.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
@@ -50,18 +50,20 @@ export class InterProcessReadWriteLock {
   constructor(client: CuratorFramework, path: string, options: LockOptions = {}) {
     checkRecipe(client, path);
     checkLockOptions('new InterProcessReadWriteLock(client, path, options)', options);
-    const { data } = options;
+    const { data, reentrant } = options;
     this.path = path;
     this.#client = client;
     this.#data = typeof data === 'string' ? data : data?.slice();
     this.readLock = new FairLock(client, path, {
       data: this.#data,
+      reentrant,
       lineName: READER,
       recipe: 'InterProcessReadWriteLock.readLock',
       placeFor: (options) => this.#placeForReader(options),
     });
     this.writeLock = new FairLock(client, path, {
       data: this.#data,
+      reentrant,
       lineName: WRITER,
       recipe: 'InterProcessReadWriteLock.writeLock',
       placeFor: (options) => this.#refuseReader(options),
@@ -85,7 +87,7 @@ export class InterProcessReadWriteLock {
     const uuid = randomUuid(this.#client.random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
-    ContenderList.noteDowngrade(this.#client, this.path, nameOf(writing.path));
+    Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
     const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data ?? this.#client.lockData });
     try {
       await writing.transaction([create], { signal }).catch((error: unknown) => {

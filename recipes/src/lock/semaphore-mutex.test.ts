@@ -97,6 +97,7 @@ describe('InterProcessSemaphoreMutex', () => {
     const held = await new InterProcessSemaphoreMutex(newClient(servers), PATH).acquire();
     await settle();
     servers.delete([...servers.znodes.keys()].find((path) => path.includes('-lock-')) ?? '');
+    await settle();
     expect(held.isHeld()).toBe(false);
     expect(held.signal.reason).toMatchObject({ reason: 'NODE_DELETED' });
     await held.release();

@@ -11,15 +11,18 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
-import { FairLock } from './fair-lock.ts';
-import { InterProcessSemaphoreV2, type SemaphoreOptions } from './semaphore.ts';
+import { checkLockOptions, FairLock, type LockOptions } from './fair-lock.ts';
+import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
 export class InterProcessSemaphoreMutex extends InterProcessSemaphoreV2 {
   readonly #exclusion: FairLock;
 
-  constructor(client: CuratorFramework, path: string, options: SemaphoreOptions = {}) {
-    super(client, path, 1, options);
-    this.#exclusion = new FairLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX });
+  /** @param options `reentrant` concerns the other kinds of locks on the path, which its holder also owns */
+  constructor(client: CuratorFramework, path: string, options: LockOptions = {}) {
+    checkLockOptions('new InterProcessSemaphoreMutex(client, path, options)', options);
+    const { data, reentrant } = options;
+    super(client, path, 1, { data });
+    this.#exclusion = new FairLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX, reentrant });
   }
 
   protected override get exclusion(): FairLock {

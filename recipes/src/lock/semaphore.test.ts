@@ -100,7 +100,7 @@ describe('InterProcessSemaphoreV2', () => {
     await semaphore.acquireMany(2);
     for (let waiters = 0; waiters < 3; waiters++) void newSemaphore(servers).semaphore.acquire();
     await settle();
-    expect(servers.childWatches).toHaveLength(1);
+    expect(servers.childWatches.filter(({ path }) => path.endsWith('/leases'))).toHaveLength(1);
   });
 
   describe('several leases', () => {
@@ -319,8 +319,7 @@ describe('InterProcessSemaphoreV2', () => {
         client.lose();
       };
       const lease = await semaphore[method]();
-      if (method === 'acquire') expect(lease?.isHeld()).toBe(true);
-      else expect(lease).toBeUndefined();
+      expect(lease?.isHeld()).toBe(true);
       await lease?.release();
       expect([...leasesOf(servers), ...lineOf(servers)]).toEqual([]);
     },

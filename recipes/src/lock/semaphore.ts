@@ -12,7 +12,7 @@
  *   it counts, so two callers cannot both take the last one.
  * - Only the first waiter watches the leases, so a release wakes one caller. A small request overtakes a large one only
  *   while there is room for all known waiters. An acquire takes all its leases in one turn, because waiting with some
- *   of them could deadlock. A caller that loses its place deletes its leases before it waits again.
+ *   of them could deadlock. A caller that loses its turn deletes its leases before it waits again.
  * - All or nothing: whatever an acquire rejects with, it leaves no lease behind (CURATOR-335, 462).
  * - A change of the limit wakes the waiters (CURATOR-75). It never revokes a lease.
  * - Unknown children among the leases are not counted. (Curator counts them.)
@@ -31,12 +31,11 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { ContenderList } from '../ownership/contender-list.ts';
 import { childrenOf, lineUp } from '../ownership/contender-names.ts';
-import { baseOf } from '../ownership/owned-znode.ts';
+import { Line } from '../ownership/line.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
-import { runHoldingAll } from '../ownership/reentrancy.ts';
+import { runHolding } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { type FairLock, scopesOf } from './fair-lock.ts';
 import {
@@ -48,7 +47,7 @@ import {
   type SharedCountReader,
 } from './lease-taker.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
-import { readContender, waitForLock } from './lock-wait.ts';
+import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 
 export type { SharedCountReader };
@@ -136,17 +135,17 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     return new OwnershipGroup(this.path, await this.#acquire(quantity, options));
   }
 
-  /** Resolves to undefined, leaving no znode, if no lease is free or another caller is taking one at that moment. */
-  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Ownership | undefined> {
+  /** Resolves to undefined if no lease is free or another caller is taking one. See {@link InterProcessLock.tryAcquire}. */
+  async tryAcquire(options: AcquireOptions = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
-    return (await this.#take({ quantity: 1, mayWait: false }, { signal: options.signal }))?.[0];
+    return (await tryForLock(options, (limit) => this.#take({ quantity: 1, mayWait: false }, limit)))?.[0];
   }
 
   /** Acquires a lease, runs `work`, and releases the lease; settles as `work` does. */
   async using<T>(work: (lease: Ownership) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const lease = await this.acquire(options);
-    const scopes = scopesOf(baseOf(lease));
-    return runAndRelease(lease, { work: () => runHoldingAll(scopes, () => work(lease)), report: this.#report });
+    const scopes = scopesOf(lease);
+    return runAndRelease(lease, { work: () => runHolding(scopes, () => work(lease)), report: this.#report });
   }
 
   /** Lists the lease znodes of all processes, including those that are not granted yet. */
@@ -186,8 +185,8 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   /** The oldest lease. A semaphore mutex that has its lease waits for another kind of lock instead. */
   async #findFirst(): Promise<FirstInLine | undefined> {
     const client = this.#client;
-    const view = this.exclusion && ContenderList.of(client, this.path);
-    if (view !== undefined) return view.readFirst((name) => readContender(client, this.path, name));
+    const line = this.exclusion && Line.of(client, this.path);
+    if (line !== undefined) return line.readFirst((name) => readContender(client, this.path, name));
     const folder = joinPath(this.path, LEASES);
     return readContender(client, folder, lineUp(await childrenOf(client, folder), LEASE).names[0]);
   }

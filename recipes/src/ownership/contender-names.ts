@@ -17,7 +17,7 @@ import { shareClasses } from 'zookeeper-client-ts/internal';
 export type LineName = 'lock-' | 'latch-' | '__READ__' | '__WRIT__' | 'lease-';
 
 /** The children of a path, split into contenders and others. */
-export interface Line {
+export interface LineUp {
   /** The names of the contenders, in grant order. */
   readonly names: readonly string[];
   /** Children that are not contenders. They neither hold nor wait. */
@@ -30,7 +30,7 @@ export interface Line {
  * it survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another.
  * @param plainName if there is one, every child that ends in a sequence number is a contender
  */
-export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): Line {
+export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): LineUp {
   const contenders: { name: string; sequence: number }[] = [];
   const strangers: string[] = [];
   for (const name of children) {

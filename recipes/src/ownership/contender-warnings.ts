@@ -5,8 +5,8 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { warnOfMistake } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../unknown-children.ts';
-import type { KnownList } from './contender-list.ts';
 import { kindOf, type LineName, lineNameOf, SEMAPHORE_MUTEX, UnknownContenderError } from './contender-names.ts';
+import type { KnownList } from './known-list.ts';
 import type { PlainNameOption } from './plain-contender.ts';
 
 interface Own extends PlainNameOption {
@@ -48,12 +48,12 @@ export class ContenderWarnings {
     const isOfSemaphore = data.length === SEMAPHORE_MUTEX.length && Buffer.from(SEMAPHORE_MUTEX).equals(data);
     if (isOfSemaphore === (this.#own.data === SEMAPHORE_MUTEX)) return;
     const other = isOfSemaphore ? this.#own.lineName : lineNameOf(name);
-    this.#warnOfKinds(new Set([kindOf[other], 'a semaphore mutex']));
+    this.#warnOfKinds([kindOf[other], 'a semaphore mutex']);
   }
 
-  #warnOfKinds(kinds: ReadonlySet<string>): void {
-    if (kinds.size === 1) return;
-    const all = [...kinds].sort().join(', and ');
+  #warnOfKinds(kinds: readonly string[]): void {
+    if (kinds.length === 1) return;
+    const all = kinds.toSorted().join(', and ');
     warnOfMistake(`${this.#path} is used by ${all}: they take turns, as if they were one kind`);
   }
 

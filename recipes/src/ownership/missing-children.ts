@@ -4,25 +4,28 @@ import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 /** So few requests are not worth asking for the server's version. */
 const SINGLE_READS_MAX = 2;
 
+interface Server {
+  hasMultiRead: boolean;
+  /** The client's count when it was connected to this server. */
+  readonly stateChanges: number;
+}
+
 export class MissingChildren {
   readonly #client: CuratorFramework;
   readonly #path: string;
   /** What is known of the current server. ZooKeeper 3.5 closes the connection when it receives a multiRead. */
-  #server: { hasMultiRead: boolean } | undefined;
+  #server: Server | undefined;
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
     this.#path = path;
   }
 
-  /** The next server may have another version. */
-  onOutage(): void {
-    this.#server = undefined;
-  }
-
   /** Returns the names that the server has shown to be gone. One request, once the server is known to allow that. */
   async among(names: readonly string[], signal: AbortSignal): Promise<string[]> {
     const paths = names.map((name) => joinPath(this.#path, name));
+    // The next server may have another version.
+    if (this.#server?.stateChanges !== this.#client.stateChanges) this.#server = undefined;
     if (paths.length > SINGLE_READS_MAX) this.#server ??= this.#probe();
     const isJoined = paths.length > 1 && this.#server?.hasMultiRead;
     const areGone = await (isJoined ? this.#readTogether(paths, signal) : this.#readEach(paths, signal));
@@ -30,8 +33,8 @@ export class MissingChildren {
   }
 
   /** Runs in the background. ZooKeeper 3.6 has added both multiRead and persistent watches. */
-  #probe(): { hasMultiRead: boolean } {
-    const server = { hasMultiRead: false };
+  #probe(): Server {
+    const server = { hasMultiRead: false, stateChanges: this.#client.stateChanges };
     void this.#client.zookeeper.supportsPersistentWatches().then((isSupported) => {
       server.hasMultiRead = isSupported;
     });

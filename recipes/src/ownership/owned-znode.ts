@@ -3,8 +3,8 @@
  *
  * What must always hold:
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
- * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership.
- *   There is one watch at a time. A waiter may set it in advance (`confirm`).
+ * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. A child
+ *   watch on its parent will do, until that fires.
  * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
  *   deletion cannot hit another client's znode.
  */
@@ -13,63 +13,68 @@ import {
   type CuratorFramework,
   EventType,
   hasCode,
+  nameOf,
   type SessionId,
   type WatchedEvent,
-  type ZnodeData,
   type Zxid,
 } from 'zookeeper-client-ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
+import type { SiblingWatch } from './sibling-watch.ts';
 
 export interface OwnedZnodeOptions {
   /** The holder's name. */
   readonly id: string;
   /** The token of the znode that this one replaces. Default: its own czxid. */
   readonly token?: Zxid | undefined;
-  /**
-   * Receives the znode's data at each read: before a grant or soon after it, and after each change while it is held.
-   */
+  /** Receives the znode's data at each read. See {@link OwnedZnode.followData}. */
   readonly onData?: ((data: Buffer) => void) | undefined;
 }
-
-const bases = new WeakMap<Ownership, Ownership>();
-
-/** Returns the ownership that `held` depends on, see {@link OwnedZnode.dependOn}. */
-export const baseOf = (held: Ownership): Ownership | undefined => bases.get(held);
 
 /** An ephemeral znode of this process. It can grant ownership repeatedly while it exists. */
 export class OwnedZnode {
   readonly path: string;
+  readonly name: string;
   /** The session that owns the znode. */
   readonly sessionId: SessionId;
   readonly #client: CuratorFramework;
   readonly #id: string;
   readonly #token: Zxid;
   readonly #onData: ((data: Buffer) => void) | undefined;
-  /** Handles of the latest claim that have not been released. Those of the claims before have ended. */
+  readonly #siblings: SiblingWatch | undefined;
+  /** Handles of the latest grant that have not been released. Those of the grants before have ended. */
   readonly #handles = new Set<Ownership>();
-  /** One watch at a time: it outlives outages and claims, so asking for another each time would pile them up. */
-  #isWatched = false;
-  /** See {@link dependOn}. */
+  /** The watch on the znode itself. It outlives outages and grants. */
+  #watch: 'none' | 'requested' | 'set' = 'none';
   #base: Ownership | undefined;
   /** Present from when we have given the znode up, although it may still be there. */
   #deletion: Promise<void> | undefined;
 
-  constructor(client: CuratorFramework, { path, stat }: CreatedZnode, { id, token, onData }: OwnedZnodeOptions) {
+  constructor(
+    client: CuratorFramework,
+    { path, stat }: CreatedZnode,
+    { id, token, onData }: OwnedZnodeOptions,
+    siblings?: SiblingWatch,
+  ) {
     this.#client = client;
     this.path = path;
+    this.name = nameOf(path);
     this.sessionId = stat.ephemeralOwner;
     this.#token = token ?? stat.czxid;
     this.#id = id;
     this.#onData = onData;
+    this.#siblings = siblings;
+    if (siblings !== undefined) siblings.onChange = this.#verify;
   }
 
-  /**
-   * Whether the watch is set or requested. Events arrive in order. So after {@link confirm}, and while this is true,
-   * the znode existed at the time of each event about another znode.
-   */
-  get isWatched(): boolean {
-    return this.#isWatched;
+  /** The server may still show the znodes of an earlier session (CURATOR-604, 696). */
+  get isOfThisSession(): boolean {
+    return this.sessionId === this.#client.sessionId;
+  }
+
+  /** Whether the server has shown the znode, and a watch has reported no change since. */
+  get isConfirmed(): boolean {
+    return this.#watch === 'set' || (this.#siblings?.shows(this.name) ?? false);
   }
 
   /** Whether it was deleted, or will be: nothing is granted on it any more. */
@@ -86,38 +91,35 @@ export class OwnedZnode {
     base.signal.addEventListener('abort', () => end(base.signal), { once: true });
   }
 
-  /** Whether the base from {@link dependOn} is held. */
-  get hasBase(): boolean {
-    return this.#base?.isHeld() ?? false;
+  /** See {@link dependOn}. */
+  get base(): Ownership | undefined {
+    return this.#base;
   }
 
-  /** {@link confirm}, then {@link grant}. Undefined if there is nothing to be granted. */
-  async claim({ signal }: { signal?: AbortSignal | undefined } = {}): Promise<Ownership | undefined> {
-    this.#endGrant();
-    return (await this.confirm({ signal })) ? this.grant() : undefined;
-  }
-
-  /** Asks the server for the znode and for a watch on it. False if it is gone. */
+  /** Watches the znode itself, unless it is watched. False if it is gone. */
   async confirm({ signal }: { signal?: AbortSignal | undefined } = {}): Promise<boolean> {
-    let found = await this.#readAndWatch(signal);
-    // The watch fired before we processed the reply, so the reply is outdated.
-    while (found !== undefined && !this.#isWatched) found = await this.#readAndWatch(signal);
-    return found !== undefined;
+    // The watch may fire before we have processed the reply, which is then outdated.
+    while (this.#watch !== 'set') if (!(await this.#readAndWatch(signal))) return false;
+    return true;
+  }
+
+  /** Makes sure that `onData` receives the present data, and each change while the znode is held. */
+  followData(): void {
+    if (this.#watch === 'none') this.#lookAgain();
   }
 
   /**
-   * Returns a new handle, and ends earlier ones. The caller must have just confirmed the znode: by {@link confirm}, by
-   * a list, or by an event while it {@link isWatched}. A missing watch is requested now, and the handle ends
-   * if the znode is gone.
+   * Returns a new handle, and ends earlier ones. The server must have just shown the znode. A missing watch is
+   * requested now, and the handle ends if the znode is gone.
    *
-   * Returns undefined if the znode was abandoned or belongs to an earlier session, whose znodes the server may still
-   * show (CURATOR-604, 696). The handle has already ended if the connection broke meanwhile.
+   * Returns undefined if the znode was abandoned or belongs to an earlier session. The handle has already ended if the
+   * connection broke meanwhile.
    */
   grant(): Ownership | undefined {
     this.#endGrant();
-    if (this.sessionId !== this.#client.sessionId || this.#deletion !== undefined) return undefined;
+    if (!this.isOfThisSession || this.#deletion !== undefined) return undefined;
     const ownership = this.#newHandle();
-    if (!this.#isWatched) this.#lookAgain();
+    this.#verify();
     return ownership;
   }
 
@@ -146,12 +148,15 @@ export class OwnedZnode {
       token: this.#base?.token ?? this.#token,
       sessionId: this.sessionId,
       id: this.#id,
-      // A handle of an earlier grant must not delete the znode, which now belongs to the current handles.
-      release: () => (this.#handles.delete(handle) && this.#handles.size === 0 ? this.delete() : Promise.resolve()),
+      release: () => this.#release(handle),
     });
     this.#handles.add(handle);
-    if (this.#base !== undefined) bases.set(handle, this.#base);
     return handle;
+  }
+
+  /** A handle of an earlier grant must not delete the znode, which now belongs to the current handles. */
+  #release(handle: Ownership): Promise<void> {
+    return this.#handles.delete(handle) && this.#handles.size === 0 ? this.delete() : Promise.resolve();
   }
 
   /** Ends all handles. The znode stays until their holders release them. */
@@ -166,28 +171,29 @@ export class OwnedZnode {
   }
 
   #isHeld(): boolean {
-    return [...this.#handles].some((handle) => handle.isHeld());
+    for (const handle of this.#handles) if (handle.isHeld()) return true;
+    return false;
   }
 
   #delete(): Promise<void> {
     this.#endGrant();
+    this.#siblings?.stop(this.name);
     const deletion = deleteNowOrLater(this.#client, this.path);
     return this.#base === undefined ? deletion : Promise.all([deletion, this.#base.release()]).then(() => undefined);
   }
 
-  /** Undefined if there is no such znode. */
-  async #readAndWatch(signal?: AbortSignal): Promise<ZnodeData | undefined> {
-    const options = { signal, watcher: this.#isWatched ? undefined : this.#onEvent };
-    const wasWatched = this.#isWatched;
+  /** False if there is no such znode. */
+  async #readAndWatch(signal?: AbortSignal): Promise<boolean> {
     // Record the watch before the request: its event may arrive before this function resumes.
-    this.#isWatched = true;
+    this.#watch = 'requested';
     try {
-      const found = await this.#client.getData(this.path, options);
-      this.#onData?.(found.data);
-      return found;
+      const { data } = await this.#client.getData(this.path, { signal, watcher: this.#onEvent });
+      if (this.#watch === 'requested') this.#watch = 'set';
+      this.#onData?.(data);
+      return true;
     } catch (error) {
-      if (!wasWatched) this.#isWatched = false;
-      if (hasCode(error, 'NO_NODE')) return undefined;
+      if (this.#watch === 'requested') this.#watch = 'none';
+      if (hasCode(error, 'NO_NODE')) return false;
       throw error;
     }
   }
@@ -195,20 +201,25 @@ export class OwnedZnode {
   readonly #onEvent = (event: WatchedEvent): void => {
     // Connection events don't use up the watch; the handles learn of them from the client's state.
     if (event.type === EventType.None) return;
-    this.#isWatched = false;
+    this.#watch = 'none';
     if (event.type === EventType.NodeDeleted) this.#end('NODE_DELETED');
     else if (this.#isHeld()) this.#lookAgain();
+  };
+
+  /** A held znode must not be without a watch. */
+  readonly #verify = (): void => {
+    if (this.#watch === 'none' && !this.isConfirmed && this.#isHeld()) this.#lookAgain();
   };
 
   /** Reads a held znode and renews its watch in the background. */
   #lookAgain(): void {
     this.#readAndWatch().then(
-      (found) => {
-        if (found === undefined) this.#end('NODE_DELETED');
+      (isThere) => {
+        if (!isThere) this.#end('NODE_DELETED');
       },
-      // Without a watch we would not see it deleted, so it isn't safely ours; the recipe may claim it again.
+      // Without a watch we would not see it deleted, so it isn't safely ours; the recipe may grant it again.
       () => {
-        if (!this.#isWatched) this.#end('UNVERIFIED');
+        if (this.#watch === 'none') this.#end('UNVERIFIED');
       },
     );
   }

@@ -26,7 +26,7 @@ import {
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { checkSignalOption, shareClasses } from 'zookeeper-client-ts/internal';
+import { checkSignalOption, outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
 import { LeaseWatch } from './lease-watch.ts';
 
 /**
@@ -243,7 +243,9 @@ export class Ownership implements AsyncDisposable {
   }
 
   #fireIfEnded(): void {
-    if (this.#endReason !== undefined) this.#controller?.abort(new OwnershipLostError(this.path, this.#endReason));
+    const [controller, reason] = [this.#controller, this.#endReason];
+    if (controller === undefined || reason === undefined) return;
+    outsideLocks(() => controller.abort(new OwnershipLostError(this.path, reason)));
   }
 
   #endIfInDoubt(): void {

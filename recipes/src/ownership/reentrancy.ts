@@ -1,31 +1,10 @@
 /**
- * Identifies the owner of a re-entrant lock. Java uses the thread; this file uses the async context. Code inside a
- * lock's `using`, and everything that it calls, owns the lock and can re-enter it.
- *
- * What must always hold: a finished scope grants nothing. Work that outlives its scope waits like any other caller.
+ * Who is calling? Java asks the thread, and this file asks the async context. Code inside a lock's `using`, and
+ * everything that it calls, owns the lock. Code inside a recipe's callback must not wait for that callback to end.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { AsyncScopes, lockScopes, outsideLocks, warnOfMistake } from 'zookeeper-client-ts/internal';
 import type { Ownership } from './ownership.ts';
-
-interface LockScope {
-  readonly lock: object;
-  /** Undefined if the scope only serves `isCalledFrom`. */
-  readonly held: Ownership | undefined;
-  readonly outer: LockScope | undefined;
-  isOpen: boolean;
-}
-
-const scopes = new AsyncLocalStorage<LockScope>();
-
-/** Runs `work` in a scope that holds `lock`. */
-export async function runHolding<T>(lock: object, held: Ownership | undefined, work: () => T | Promise<T>): Promise<T> {
-  const scope: LockScope = { lock, held, outer: scopes.getStore(), isOpen: true };
-  try {
-    return await scopes.run(scope, work);
-  } finally {
-    scope.isOpen = false;
-  }
-}
 
 /** A lock and its handle. */
 export interface ScopeGrant {
@@ -33,30 +12,38 @@ export interface ScopeGrant {
   readonly held: Ownership;
 }
 
+/** Only this file stores values there. */
+const grantScopes = lockScopes as AsyncScopes<ScopeGrant>;
+const callbackScopes = new AsyncScopes<object>();
+
 /** Runs `work` in a scope that holds all of them. */
-export async function runHoldingAll<T>(grants: readonly ScopeGrant[], work: () => T | Promise<T>): Promise<T> {
-  const [first, ...others] = grants;
-  return first === undefined ? work() : runHolding(first.lock, first.held, () => runHoldingAll(others, work));
+export function runHolding<T>(grants: readonly ScopeGrant[], work: () => T | Promise<T>): T | Promise<T> {
+  const [first] = grants;
+  if (first === undefined) return work();
+  return grantScopes.run(first, grants.length === 1 ? work : () => runHolding(grants.slice(1), work));
 }
 
-/** Whether a call comes from the work that `caller` runs: then it must not wait for that work to end. */
-export function isCalledFrom(caller: object): boolean {
-  for (let scope = scopes.getStore(); scope !== undefined; scope = scope.outer) {
-    if (scope.isOpen && scope.lock === caller) return true;
-  }
-  return false;
-}
+/** The calling code's handle of a lock, from the innermost scope. */
+export const heldInScope = (isWanted: (lock: object) => boolean): Ownership | undefined =>
+  grantScopes.find(({ lock }) => isWanted(lock))?.held;
 
-/**
- * Returns the current async context's handle of `lock`, from the innermost scope.
- * @param isSame whether another object is the same lock
- */
-export function heldInScope(
-  lock: object,
-  isSame: (other: object) => boolean = (other) => other === lock,
-): Ownership | undefined {
-  for (let scope = scopes.getStore(); scope !== undefined; scope = scope.outer) {
-    if (scope.isOpen && isSame(scope.lock)) return scope.held;
-  }
-  return undefined;
+/** Runs a program's callback for a recipe. It holds no lock, and {@link isCalledFrom} recognizes it. */
+export const runCallback = <T>(recipe: object, callback: () => T | Promise<T>): Promise<T> =>
+  outsideLocks(() => callbackScopes.run(recipe, callback));
+
+/** Whether a call comes from a callback of this recipe: then it must not wait for that callback to end. */
+export const isCalledFrom = (recipe: object): boolean => callbackScopes.find((each) => each === recipe) !== undefined;
+
+const warnedConnections = new WeakSet<object>();
+
+/** Warns once for a client and its views. */
+export function warnOfReentry(client: CuratorFramework, path: string): void {
+  const { connection } = client.watchScope;
+  if (warnedConnections.has(connection)) return;
+  warnedConnections.add(connection);
+  warnOfMistake(
+    `the lock at ${path} was re-entered, because the call has the async context of its holder. Unrelated work can ` +
+      'inherit that context from a shared limiter, queue or emitter, and then two are inside the lock. Pass ' +
+      '{ reentrant: false } to the lock or the client, so that only { owner } re-enters, or { reentrant: true } to keep this',
+  );
 }

@@ -1,5 +1,6 @@
 /** A queue as a cold Observable: each subscription is a consumer of its own, and unsubscribing ends it. */
 import { Observable } from 'rxjs';
+import { outsideLocks } from 'zookeeper-client-ts/internal';
 import type { QueueMessage } from './item/message.ts';
 import type { ConsumeOptions } from './item-queue.ts';
 
@@ -22,7 +23,7 @@ export function messages$<T>(queue: ConsumableQueue<T>, options: ConsumeOptions 
       for (let next = await messages.next(); !next.done; next = await messages.next()) subscriber.next(next.value);
       subscriber.complete();
     };
-    run().catch((error: unknown) => subscriber.error(error));
+    outsideLocks(() => run().catch((error: unknown) => subscriber.error(error)));
     return () => {
       // Never rejects; nobody can wait for it.
       void messages.return?.();

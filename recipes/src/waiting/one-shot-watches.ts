@@ -45,13 +45,7 @@ export class OneShotWatches {
 
   /** Removes the watches that have not fired, in the background. */
   removeAll(): void {
-    const client = this.#client;
-    for (const path of client.lifecycle === 'STARTED' ? this.#watches.keys() : []) {
-      client.removeWatches(path, { watcher: this.#watcher, quietly: true }).catch((error: unknown) => {
-        // The server drops a watch with its connection.
-        if (!isOutage(error)) client.reportError(error);
-      });
-    }
+    for (const path of this.#watches.keys()) removeWatch(this.#client, path, this.#watcher);
     this.#watches.clear();
   }
 
@@ -60,4 +54,13 @@ export class OneShotWatches {
     this.#watches.delete(event.path);
     this.#onEvent(event);
   };
+}
+
+/** Removes a watch in the background, if it is still set. */
+export function removeWatch(client: CuratorFramework, path: string, watcher: Watcher): void {
+  if (client.lifecycle !== 'STARTED') return;
+  client.removeWatches(path, { watcher, quietly: true }).catch((error: unknown) => {
+    // The server drops a watch with its connection.
+    if (!isOutage(error)) client.reportError(error);
+  });
 }

@@ -34,13 +34,13 @@ async function consume(workers: number, jobs: number, options: OnMessageOptions)
   return { requests: requests.length / jobs, shares: got.map(({ length }) => length / jobs), locksMax };
 }
 
-it('a free lock takes four requests', async () => {
+it('a free lock takes three requests', async () => {
   const run = await connected();
   await run.perform(() => run.client.create('/lock'));
   const mutex = new InterProcessMutex(run.client, '/lock');
   const requests = countRequests();
   await run.perform(async () => (await mutex.acquire()).release());
-  expect(requests).toHaveLength(4);
+  expect(requests).toHaveLength(3);
 });
 
 it('a worker acknowledges a job and locks the next in one transaction, and keeps to its prefetch', async () => {
@@ -63,7 +63,7 @@ it('workers with a prefetch of 50 share instant jobs', async () => {
 });
 
 it.each([
-  ['LATEST', 4],
+  ['LATEST', 5],
   ['ZOOKEEPER_3_5', 8],
 ] as const)('waiters of six clients alternate, %s: a handover takes less than %d requests', async (servers, max) => {
   const run = await connected();

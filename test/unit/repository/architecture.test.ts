@@ -50,7 +50,7 @@ const machine = [
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
-  /^recipes\/src\/ownership\/reentrancy\.ts$/,
+  /^client\/src\/async-scopes\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/sasl-option)\.ts$/,
   // networkInterfaces: where others can reach this machine.
@@ -72,7 +72,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index tls',
   ],
   client: [
-    'connection-state errors limits listener-list name-suggestions',
+    'async-scopes connection-state errors limits listener-list name-suggestions',
     'call-site logger on-abort retry usage-warnings',
     'event-source schema',
     'session',

@@ -7,7 +7,7 @@
  */
 import { type Clock, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { isInterruption } from '../../ownership/ownership.ts';
-import { isCalledFrom, runHolding } from '../../ownership/reentrancy.ts';
+import { isCalledFrom, runCallback } from '../../ownership/reentrancy.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { pause } from '../../waiting/pause.ts';
@@ -154,7 +154,7 @@ export class MessageLoop<T> {
     let isDone = true;
     const span = this.#options.startSpan?.(message);
     const work = async () => await this.#consume(value, { path, held, ...(trace && { trace }) });
-    const call = runHolding(this, held, () => span?.run(work) ?? work());
+    const call = runCallback(this, () => span?.run(work) ?? work());
     this.#calls.add(call);
     try {
       await call;

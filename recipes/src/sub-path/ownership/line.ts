@@ -8,9 +8,9 @@ export {
   /** @deprecated Not meant for programs. */
   kindOf,
   /** @deprecated Not meant for programs. */
-  type Line,
-  /** @deprecated Not meant for programs. */
   type LineName,
+  /** @deprecated Not meant for programs. */
+  type LineUp as Line,
   /** @deprecated Not meant for programs. */
   lineNameOf,
   /** @deprecated Not meant for programs. */

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { ClientClosedError, ConnectionLossError, NoAuthError, nameOf } from 'zookeeper-client-ts';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
-import { ContenderList } from './contender-list.ts';
+import { Contender } from './contender.ts';
 import { type LineName, UnknownContenderError } from './contender-names.ts';
-import { Contender } from './contenders.ts';
+import { Line } from './line.ts';
 import type { Ownership } from './ownership.ts';
 
 describe('Contender', () => {
@@ -63,7 +63,7 @@ describe('Contender', () => {
     };
   }
 
-  it('joins and asks for the line in one breath; the answers grant it, and the watch follows', async () => {
+  it('sends its create and its list together, and their answers grant it', async () => {
     const one = contend(new FakeServers().newClient().start());
     let answer = () => {};
     one.client.onAnswer = () =>
@@ -80,7 +80,30 @@ describe('Contender', () => {
     answer();
     await settle();
     expect(one.waiting.ownership?.isHeld()).toBe(true);
-    expect(one.client.requests.at(-1)).toBe(`getData ${one.waiting.ownership?.path}`);
+    expect(one.client.requests).toHaveLength(2);
+  });
+
+  it.each([
+    ['before', 0],
+    ['after', 1],
+  ])('a holder notices the deletion of its znode %s another contender has come', async (_, others) => {
+    const servers = new FakeServers();
+    const [first] = await line(servers, 1 + others);
+    servers.delete(first.waiting.ownership?.path ?? '');
+    await settle();
+    expect(first.waiting.ownership?.signal.reason).toMatchObject({ reason: 'NODE_DELETED' });
+  });
+
+  it('removes the watch of its list when its create is refused', async () => {
+    const servers = new FakeServers();
+    const one = contend(servers.newClient().start());
+    one.client.onRequest = (operation) => {
+      if (operation === 'create') throw new NoAuthError('not permitted');
+    };
+    await one.acquire();
+    await settle();
+    expect(one.client.requests).toContain(`getChildren ${PATH}`);
+    expect(servers.childWatches).toEqual([]);
   });
 
   it('a list that does not show its znode says nothing: it is asked for again', async () => {
@@ -149,15 +172,28 @@ describe('Contender', () => {
     expect(servers.znodes.size).toBe(2);
   });
 
-  it('the nearest of several is gone: it reads the line once', async () => {
-    const [first, second, third] = await line(new FakeServers(), 3);
-    await first.waiting.ownership?.release();
+  it('checks the line while its nearest blocker holds, so that the release grants without a request', async () => {
+    const all: ReturnType<typeof contend>[] = await line(new FakeServers(), 5);
+    const last = all.at(-1);
+    for (const one of all.slice(0, -2)) {
+      await one.waiting.ownership?.release();
+      await settle();
+    }
+    expect(last?.client.requests.splice(0).at(-1)).toBe(`getChildren ${PATH}`);
+    await all.at(-2)?.waiting.ownership?.release();
     await settle();
-    third.client.requests = [];
-    await second.waiting.ownership?.release();
+    expect(last?.waiting.ownership?.isHeld()).toBe(true);
+    expect(last?.client.requests).toEqual([]);
+  });
+
+  it('waits for an earlier contender when both that it watches give up', async () => {
+    const all: ReturnType<typeof contend>[] = await line(new FakeServers(), 4);
+    for (const one of all.slice(1, 3)) one.stop.abort();
     await settle();
-    expect(third.waiting.ownership?.isHeld()).toBe(true);
-    expect(third.client.requests).toEqual([`getChildren ${PATH}`]);
+    expect(all[3]?.waiting.ownership).toBeUndefined();
+    await all[0]?.waiting.ownership?.release();
+    await settle();
+    expect(all[3]?.waiting.ownership?.isHeld()).toBe(true);
   });
 
   it('the one ahead goes between our list and our look at it: nobody is left to wait for', async () => {
@@ -220,10 +256,12 @@ describe('Contender', () => {
       expect(servers.watches).toHaveLength(1);
     });
 
-    it('is undefined without a connection, and asks for nothing', async () => {
+    it('waits for a connection, because only a server knows whether the lock is free', async () => {
       const { contender, stop, client } = contend(new FakeServers().newClient());
-      expect(await contender.tryAcquire(stop)).toBeUndefined();
-      expect(client.requests).toEqual([]);
+      const trying = contender.tryAcquire(stop);
+      await settle();
+      client.start();
+      expect((await trying)?.isHeld()).toBe(true);
     });
   });
 
@@ -237,7 +275,7 @@ describe('Contender', () => {
       expect(held()).toEqual([false, false, true]);
     });
 
-    it('a reader waits behind a writer that waits, and watches the nearest one', async () => {
+    it('a reader waits behind a writer that waits, and watches the nearest two', async () => {
       const servers = new FakeServers();
       const lineNames = ['__WRIT__', '__READ__', '__WRIT__', '__READ__', '__READ__'] as const;
       const { all, held, leave } = await readersAndWriters(servers, ...lineNames);
@@ -248,7 +286,7 @@ describe('Contender', () => {
           .filter(({ sessionId }) => sessionId === all[index]?.client.sessionId)
           .map(({ path }) => paths.indexOf(path))
           .filter((watched) => watched !== index);
-      expect([1, 2, 3, 4].map(watchedBy)).toEqual([[0], [1], [2], [2]]);
+      expect([1, 2, 3, 4].map(watchedBy)).toEqual([[0], [1, 0], [2, 0], [2, 0]]);
       await leave(0);
       expect(held()).toEqual([false, true, false, false, false]);
       await leave(1);
@@ -368,7 +406,7 @@ describe('Contender', () => {
       }
       expect(last?.waiting.ownership?.isHeld()).toBe(true);
       expect([listsOf(client), client.requests.filter((request) => request.startsWith('exists')).length]).toEqual([
-        0, 2,
+        0, 1,
       ]);
     });
 
@@ -407,7 +445,7 @@ describe('Contender', () => {
       await client.framework.delete([...servers.znodes.keys()][0] ?? '');
       await settle();
       const path = writer?.waiting.ownership?.path ?? '';
-      ContenderList.noteDowngrade(client.framework, PATH, nameOf(path));
+      Line.of(client.framework, PATH)?.noteDowngrade(nameOf(path));
       const reader = servers.create(path.replace('__WRIT__', '__READ__'), '', client.sessionId);
       await writer?.contender.leave();
       await settle();
@@ -418,7 +456,7 @@ describe('Contender', () => {
     });
   });
 
-  it('is granted to the first; the others wait, each with a watch on its own znode and one on the one before it', async () => {
+  it('is granted to the first; the others wait, each with a watch on its own znode and on the two before it', async () => {
     const servers = new FakeServers();
     const [first, second, third] = await line(servers, 3);
     expect(first.waiting.ownership?.isHeld()).toBe(true);
@@ -431,10 +469,11 @@ describe('Contender', () => {
       [paths[0], second.client.sessionId],
       [paths[2], third.client.sessionId],
       [paths[1], third.client.sessionId],
+      [paths[0], third.client.sessionId],
     ]);
   });
 
-  it('a release wakes the next one and nobody else, and tokens rise', async () => {
+  it('a release grants the next one and costs the one after it no request, and tokens rise', async () => {
     const [first, second, third] = await line(new FakeServers(), 3);
     third.client.requests = [];
     await first.waiting.ownership?.release();
@@ -465,13 +504,14 @@ describe('Contender', () => {
     expect(waiting.ownership?.isHeld()).toBe(true);
   });
 
-  it('a cancelled wait leaves no znode behind, and rejects with the reason', async () => {
+  it('a cancelled wait leaves no znode and no watch behind, and rejects with the reason', async () => {
     const servers = new FakeServers();
     const [, second] = await line(servers, 2);
     second.stop.abort('enough');
     await settle();
     expect(second.waiting.error).toBe('enough');
     expect(servers.znodes.size).toBe(1);
+    expect(servers.watches.filter(({ sessionId }) => sessionId === second.client.sessionId)).toEqual([]);
   });
 
   it('cancelled while its znode is being created, it leaves none behind', async () => {
@@ -489,7 +529,7 @@ describe('Contender', () => {
     const servers = new FakeServers();
     const one = contend(servers.newClient().start());
     one.client.onAnswer = (operation) => {
-      if (operation === 'getData') one.stop.abort('enough');
+      if (operation === 'getChildren') one.stop.abort('enough');
     };
     await one.acquire();
     expect(one.waiting.error).toBe('enough');
@@ -540,9 +580,11 @@ describe('Contender', () => {
       third.client.onAnswer = () => undefined;
       throw new ConnectionLossError('gone');
     };
+    third.client.enter('SUSPENDED');
     await first.waiting.ownership?.release();
     await settle();
     await second.waiting.ownership?.release();
+    third.client.reconnect();
     await settle();
     expect(third.waiting.ownership).toBeUndefined();
     await third.client.clock.advance(1_000);

@@ -1,0 +1,66 @@
+/**
+ * A waiter's watches on the contenders that block it. It watches at most two, so a release wakes two waiters and not
+ * the herd. It uses getData, which unlike exists sets no watch on a missing znode.
+ */
+import { type CuratorFramework, EventType, hasCode, joinPath, nameOf } from 'zookeeper-client-ts';
+import { describeContender, toContender } from '../acquire-timeout.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import type { ContenderWarnings } from './contender-warnings.ts';
+import { WaitNotice } from './wait-notice.ts';
+
+export class BlockerWatch {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #warnings: ContenderWarnings;
+  readonly #onChange: (gone: string | undefined) => void;
+  readonly #watches: OneShotWatches;
+  readonly #notice: WaitNotice;
+  /** For each watched blocker, its description for the log. */
+  readonly #descriptions = new Map<string, () => string>();
+
+  /** @param onChange called when a watch is used up, with the blocker's name if it is gone */
+  constructor(
+    client: CuratorFramework,
+    path: string,
+    warnings: ContenderWarnings,
+    onChange: (gone: string | undefined) => void,
+  ) {
+    this.#client = client;
+    this.#path = path;
+    this.#warnings = warnings;
+    this.#onChange = onChange;
+    this.#notice = new WaitNotice(client, path);
+    this.#watches = new OneShotWatches(client, ({ type, path }) => {
+      this.#descriptions.delete(nameOf(path));
+      onChange(type === EventType.NodeDeleted ? nameOf(path) : undefined);
+    });
+  }
+
+  /** Watches those that are not watched yet. @param names nearest first */
+  async watch(names: readonly string[], signal: AbortSignal): Promise<void> {
+    await Promise.all(names.map((name) => this.#watchOne(name, signal)));
+    const describe = this.#descriptions.get(names[0] ?? '');
+    if (describe !== undefined) this.#notice.waitFor(describe);
+  }
+
+  stop(): void {
+    this.#notice.stop();
+    this.#watches.removeAll();
+  }
+
+  async #watchOne(name: string, signal: AbortSignal): Promise<void> {
+    const path = joinPath(this.#path, name);
+    if (this.#watches.has(path)) return;
+    try {
+      const { data, stat } = await this.#watches.read(path, (watcher) =>
+        // The blocker's client may use another compression setting.
+        this.#client.getData(path, { watcher, signal, decompressed: false }),
+      );
+      this.#descriptions.set(name, () => describeContender(toContender(path, data, stat)));
+      this.#warnings.checkAhead(name, data);
+    } catch (error) {
+      if (!hasCode(error, 'NO_NODE')) throw error;
+      this.#onChange(name);
+    }
+  }
+}

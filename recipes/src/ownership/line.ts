@@ -1,0 +1,227 @@
+/**
+ * What one client knows of the contenders on a path. Its waiters share this, so a long line is listed only once.
+ *
+ * What must always hold:
+ * - A list that shows a contender also shows all its possible blockers, and is sufficient while that contender exists.
+ *   It says nothing about a contender that it does not show.
+ * - The exception is a downgrade: a reader appears with the writer's number (CURATOR-621). So the line is listed again
+ *   when a writer leaves, unless it is known not to have downgraded.
+ * - An outage breaks the order of events, so it ends a list.
+ *
+ * A waiter looks ahead: when the second contender before it goes, it checks the rest while the first still holds. The
+ * release of the first then grants without a request.
+ */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { unlessAborted } from '../waiting/pause.ts';
+import { childrenOf, isBefore, isWriter, kindOf } from './contender-names.ts';
+import { KnownList, type Named } from './known-list.ts';
+import { MissingChildren } from './missing-children.ts';
+import type { Naming } from './naming.ts';
+import type { SiblingWatch } from './sibling-watch.ts';
+
+/** A waiter's place in the line. */
+export interface Place {
+  /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
+  blockers(signal: AbortSignal): Promise<readonly string[] | undefined>;
+  /** The server has said that a blocker is gone. */
+  noteGone(name: string): void;
+  /** It waits no longer. */
+  leave(outcome: { readonly isGranted: boolean }): void;
+}
+
+interface Waiter extends Named {
+  readonly naming: Naming;
+  isWaiting: boolean;
+  /** A blocker that is known without a list. While it exists, the waiter needs none. */
+  follows: string | undefined;
+  /** The blockers that it watches, nearest first. */
+  watched: readonly string[];
+  /** The farthest of them has gone, and was another client's. So all before it may be gone too. */
+  isNearFront: boolean;
+}
+
+const WATCHED_MAX = 2;
+/** One exists request costs about as many bytes as this many names in a list. */
+const NAMES_FOR_A_REQUEST = 3;
+/** Keeps the request that checks several contenders far below the servers' size limit. */
+const CHECKED_NAMES_MAX = 256;
+/** The first check finds out whether one request can check several names. A lone waiter makes no second check. */
+const CHECKED_NAMES_ALONE_MAX = 2;
+
+const FORMER_WAITERS_MAX = 10_000;
+
+const lines = new WeakMap<CuratorFramework, Map<string, Line>>();
+
+export class Line {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #naming: Naming;
+  #missing: MissingChildren | undefined;
+  /** The number of running acquires. The line is dropped when it reaches 0. */
+  #users = 0;
+  /** Whether it has had several users at once. */
+  #isShared = false;
+  /** In the order in which they have joined. */
+  readonly #waiting: Waiter[] = [];
+  /** Our waiters, and our former ones unless they may have downgraded. */
+  readonly #ours = new Map<string, Waiter>();
+  /** The latest list, and the client's `stateChanges` when it arrived. */
+  #latest: { readonly list: KnownList; readonly stateChanges: number } | undefined;
+  #listing: Promise<KnownList> | undefined;
+
+  private constructor(client: CuratorFramework, path: string, naming: Naming) {
+    this.#client = client;
+    this.#path = path;
+    this.#naming = naming;
+  }
+
+  /** Returns the line at the start of an acquire. Call {@link exit} at its end. */
+  static enter(client: CuratorFramework, path: string, naming: Naming): Line {
+    let ofClient = lines.get(client);
+    if (ofClient === undefined) {
+      ofClient = new Map();
+      lines.set(client, ofClient);
+    }
+    const line = ofClient.get(naming.key) ?? new Line(client, path, naming);
+    if (++line.#users > 1) line.#isShared = true;
+    else ofClient.set(naming.key, line);
+    return line;
+  }
+
+  /** The line, if this client has an acquire running there. @param key see {@link Naming.key} */
+  static of(client: CuratorFramework, key: string): Line | undefined {
+    return lines.get(client)?.get(key);
+  }
+
+  exit(): void {
+    if (--this.#users === 0) lines.get(this.#client)?.delete(this.#naming.key);
+  }
+
+  /** Whether no other contender of this client is acquiring. */
+  get isForOne(): boolean {
+    return this.#users === 1;
+  }
+
+  /** Adds a waiter. It first waits behind this client's previous waiter, although other clients may be between them. */
+  join(name: string, naming: Naming): Place {
+    const { lineName } = naming;
+    const waiter: Waiter = {
+      name,
+      lineName,
+      naming,
+      isWaiting: true,
+      follows: undefined,
+      watched: [],
+      isNearFront: false,
+    };
+    const last = this.#waiting.at(-1);
+    // A waiter of another kind must read a list, which triggers the warning about mixed recipes.
+    if (last !== undefined && kindOf[last.lineName] === kindOf[lineName] && isBefore(last.name, name)) {
+      const isPassed = lineName === '__READ__' && last.lineName === '__READ__';
+      waiter.follows = isPassed ? (last.follows ?? last.watched[0]) : last.name;
+    }
+    this.#waiting.push(waiter);
+    this.#ours.set(name, waiter);
+    return {
+      blockers: (signal) => this.#blockersOf(waiter, signal),
+      noteGone: (gone) => this.#noteBlockerGone(waiter, gone),
+      leave: ({ isGranted }) => this.#part(waiter, isGranted),
+    };
+  }
+
+  /** Call this before one of our writers creates its read znode. */
+  noteDowngrade(name: string): void {
+    this.#ours.delete(name);
+  }
+
+  /** Reads the first contender. Lists the line only if `read` finds that the first one known is gone. */
+  async readFirst<T>(read: (name: string | undefined) => Promise<T | undefined>): Promise<T | undefined> {
+    return (await read(this.#list?.first)) ?? read((await (this.#listing ?? this.list())).names[0]);
+  }
+
+  /** Reads the list from the server. A caller that no longer needs it may ignore a rejection. */
+  list(watch?: SiblingWatch): Promise<KnownList> {
+    const options = { watcher: watch?.watcher };
+    const listing: Promise<KnownList> = childrenOf(this.#client, this.#path, options).then((names) => {
+      const list = new KnownList(this.#naming.lineUp(names));
+      watch?.onList(list);
+      this.#dropFormerWaiters((name) => !list.has(name));
+      // Otherwise the list was discarded, or a newer request has started.
+      if (this.#listing === listing) {
+        this.#listing = undefined;
+        this.#latest = { list, stateChanges: this.#client.stateChanges };
+      }
+      return list;
+    });
+    listing.catch(() => {
+      if (this.#listing === listing) this.#listing = undefined;
+    });
+    this.#listing = listing;
+    return listing;
+  }
+
+  get #list(): KnownList | undefined {
+    return this.#latest?.stateChanges === this.#client.stateChanges ? this.#latest.list : undefined;
+  }
+
+  #forget(): void {
+    this.#latest = undefined;
+    this.#listing = undefined;
+  }
+
+  #dropFormerWaiters(isDropped: (name: string) => boolean): void {
+    for (const { name, isWaiting } of this.#ours.values()) if (!isWaiting && isDropped(name)) this.#ours.delete(name);
+  }
+
+  async #blockersOf(waiter: Waiter, signal: AbortSignal): Promise<readonly string[] | undefined> {
+    if (waiter.follows !== undefined) return [waiter.follows];
+    while (waiter.isNearFront) await this.#checkUnwatched(waiter, signal);
+    let list = this.#list;
+    // A list that is under way may be older than our znode. The one after it is not.
+    if (!list?.has(waiter.name) && this.#listing !== undefined) list = await unlessAborted(this.#listing, signal);
+    if (!list?.has(waiter.name)) list = await unlessAborted(this.#listing ?? this.list(), signal);
+    if (!list.has(waiter.name)) return undefined;
+    waiter.naming.warnings.checkList(list);
+    waiter.watched = list.blockersOf(waiter, WATCHED_MAX);
+    return waiter.watched;
+  }
+
+  /** Checks whether the blockers that a waiter does not watch still exist: by name or by a new list, whichever is shorter. */
+  async #checkUnwatched(waiter: Waiter, signal: AbortSignal): Promise<void> {
+    waiter.isNearFront = false;
+    const list = this.#list;
+    if (!list?.has(waiter.name)) return;
+    const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
+    const max = Math.min(worthAList, this.#isShared ? CHECKED_NAMES_MAX : CHECKED_NAMES_ALONE_MAX);
+    const unwatched = list.blockersOf(waiter, max + WATCHED_MAX).filter((name) => !waiter.watched.includes(name));
+    if (unwatched.length === 0) return;
+    if (unwatched.length >= max) return this.#forget();
+    this.#missing ??= new MissingChildren(this.#client, this.#path);
+    for (const name of await this.#missing.among(unwatched, signal)) this.#noteGone(name);
+  }
+
+  #noteBlockerGone(waiter: Waiter, name: string): void {
+    const isFarthest = name === (waiter.follows ?? waiter.watched.at(-1));
+    if (isFarthest && !this.#ours.has(name)) waiter.isNearFront = true;
+    if (name === waiter.follows) waiter.follows = undefined;
+    waiter.watched = waiter.watched.filter((other) => other !== name);
+    this.#noteGone(name);
+  }
+
+  #noteGone(name: string): void {
+    this.#list?.noteGone(name);
+    if (!this.#ours.has(name) && isWriter(name)) this.#forget();
+  }
+
+  #part(waiter: Waiter, isGranted: boolean): void {
+    this.#waiting.splice(this.#waiting.indexOf(waiter), 1);
+    waiter.isWaiting = false;
+    // To forget that a contender was ours costs a request, but is safe.
+    if (this.#ours.size > 2 * this.#waiting.length + FORMER_WAITERS_MAX) this.#dropFormerWaiters(() => true);
+    if (!isGranted) return;
+    this.#list?.noteGranted(waiter);
+    // List now, so that our next waiter knows its blockers before its turn.
+    const next = this.#waiting[0];
+    if (next !== undefined && !this.#list?.has(next.name) && this.#listing === undefined) void this.list();
+  }
+}
