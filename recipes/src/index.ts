@@ -63,13 +63,6 @@ export type {
   LockOptions,
 } from './lock/fair-lock.ts';
 export type { Held, InterProcessLock } from './lock/lock.ts';
-export {
-  type Lock,
-  type LockManager,
-  type LockManagerSnapshot,
-  type LockRequestOptions,
-  lockManager,
-} from './lock/lock-manager.ts';
 export { InterProcessMultiLock, type MultiLockOptions } from './lock/multi-lock.ts';
 export { InterProcessMutex, type MutexOptions } from './lock/mutex.ts';
 export {
@@ -81,6 +74,13 @@ export { InterProcessReadWriteLock, LockUpgradeError } from './lock/read-write-l
 export { attemptRevoke } from './lock/revocation.ts';
 export { InterProcessSemaphoreV2, type SemaphoreOptions, type SharedCountReader } from './lock/semaphore.ts';
 export { InterProcessSemaphoreMutex } from './lock/semaphore-mutex.ts';
+export {
+  type Lock,
+  type LockManager,
+  type LockManagerSnapshot,
+  type LockRequestOptions,
+  lockManager,
+} from './lock/web-locks.ts';
 export { UnknownContenderError } from './ownership/contender-names.ts';
 export { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership/ownership.ts';
 export type { QueueBacklog } from './queue/backlog.ts';

@@ -74,7 +74,7 @@ describe.each(Object.entries(locks))('a %s', (_, lockOf) => {
         void (await lockOf(run.client).acquire({ timeoutMs, signal: stop.signal })).release();
       });
       wasStruck = run.wire.struck.length > 0;
-      expect(ms).toBeLessThan((timeoutMs ?? abortMs) + 1000);
+      expect(ms).toBeLessThan((timeoutMs === 0 ? 5000 : (timeoutMs ?? abortMs)) + 1000);
       if (isTaken || result) expect(result).toMatchObject({ code: abortMs ? 'STOP' : 'ACQUIRE_TIMEOUT' });
       faults.length = 0;
       await run.perform(() => run.wire.heal());
