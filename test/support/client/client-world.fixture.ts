@@ -33,7 +33,7 @@ export const FORGOTTEN_MS = SESSION_TIMEOUT_MS + 2 * TICK_MS;
 const SETTLED_WITHIN_MS = 120_000;
 
 /** A clock that knows how many of its timers are still to run. */
-class CountedClock implements Clock {
+export class CountedClock implements Clock {
   timers = 0;
   readonly #clock: Clock;
 

@@ -1,0 +1,379 @@
+/** The rows of the recipes that grant an ownership: locks, elections and barriers. */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import {
+  attemptRevoke,
+  DistributedBarrier,
+  DistributedDoubleBarrier,
+  type Held,
+  InterProcessMultiLock,
+  InterProcessMutex,
+  InterProcessReadWriteLock,
+  InterProcessSemaphoreMutex,
+  InterProcessSemaphoreV2,
+  LeaderLatch,
+  LeaderSelector,
+  type Ownership,
+  oncePerPeriod,
+} from 'zookeeper-recipes-ts';
+import { watchLeader } from 'zookeeper-recipes-ts/rx';
+import { attempt, bookkeeping, query, recipeWait, request, subscription, wait } from './kinds.fixture.ts';
+import {
+  type Call,
+  closable,
+  closing,
+  firstFrom,
+  isHeld,
+  type Options,
+  PATH,
+  type Row,
+  rowsOf,
+  untilEntered,
+} from './row.fixture.ts';
+import { SESSION_TIMEOUT_MS, type Stage } from './stage.fixture.ts';
+
+interface Lock {
+  acquire(options?: Options): Promise<Held>;
+  tryAcquire(options?: Options): Promise<Held | undefined>;
+  using<T>(work: (held: Held) => T, options?: Options): Promise<T>;
+}
+type MakeLock = (client: CuratorFramework) => Lock;
+
+const heldBy =
+  (rival: MakeLock) =>
+  async ({ other }: Stage) => {
+    const held = await rival(other).acquire();
+    return () => held.release();
+  };
+
+/** The rows that all locks have. `rival` is the lock that excludes this one. */
+function lockRows(owner: string, variant: string, make: MakeLock, rival = make): Row[] {
+  const waitsFor = heldBy(rival);
+  return [
+    ...rowsOf({ make: ({ client }) => make(client) }, {
+      [`${owner}.acquire ${variant}`]: {
+        kind: wait,
+        call: (lock, options) => lock.acquire(options),
+        gives: isHeld,
+        waitsFor,
+        createsPath: true,
+      },
+      [`${owner}.tryAcquire ${variant}`]: {
+        kind: attempt,
+        call: (lock, options) => lock.tryAcquire(options),
+        gives: isHeld,
+      },
+    } satisfies Record<string, Call<Lock>>),
+    ...rowsOf<Lock>(
+      { make: (stage) => waitsFor(stage).then(() => make(stage.client)) },
+      {
+        [`${owner}.tryAcquire ${variant} that is taken`]: {
+          kind: attempt,
+          isThin: true,
+          call: (lock, options) => lock.tryAcquire(options),
+        },
+      },
+    ),
+  ];
+}
+
+const usingRow = (owner: string, make: MakeLock): Row[] =>
+  rowsOf<Lock>(
+    { make: ({ client }) => make(client) },
+    {
+      [`${owner}.using`]: {
+        kind: wait,
+        call: (lock, options, stage) =>
+          untilEntered(stage, (enter) => lock.using((held) => enter(held.isHeld()), options)),
+        gives: true,
+        isThin: true,
+        waitsFor: heldBy(make),
+      },
+    },
+  );
+
+const mutex = (client: CuratorFramework) => new InterProcessMutex(client, PATH);
+const sides = (client: CuratorFramework) => new InterProcessReadWriteLock(client, PATH);
+const semaphore = (client: CuratorFramework) => new InterProcessSemaphoreV2(client, PATH, 1);
+const pair = (client: CuratorFramework) => new InterProcessSemaphoreV2(client, PATH, 2);
+const multi = (client: CuratorFramework) => new InterProcessMultiLock(client, ['/first', PATH]);
+
+const locks = [
+  ...lockRows('FairLock', 'of a mutex', mutex),
+  ...lockRows(
+    'FairLock',
+    'of a plain name',
+    (client) => new InterProcessMutex(client, PATH, { plainName: 'lock-' }),
+  ).slice(0, 1),
+  ...lockRows(
+    'FairLock',
+    'of a reader',
+    (client) => sides(client).readLock,
+    (client) => sides(client).writeLock,
+  ).slice(0, 1),
+  ...lockRows('InterProcessSemaphoreV2', 'of a semaphore', semaphore),
+  ...lockRows(
+    'InterProcessSemaphoreV2',
+    'of a semaphore mutex',
+    (client) => new InterProcessSemaphoreMutex(client, PATH),
+  ).slice(0, 1),
+  ...lockRows('InterProcessMultiLock', 'of two locks', multi, mutex),
+  ...usingRow('FairLock', mutex),
+  ...usingRow('InterProcessSemaphoreV2', semaphore),
+  ...usingRow('InterProcessMultiLock', multi),
+  ...rowsOf(
+    { make: ({ client }) => client },
+    {
+      'FairLock.acquire without waiting': {
+        kind: { ...attempt, expiry: ['result', 'ACQUIRE_TIMEOUT'] },
+        call: (client, options) => mutex(client).acquire({ ...options, timeoutMs: 0 }),
+        gives: isHeld,
+        isThin: true,
+      },
+      'InterProcessSemaphoreV2.acquireMany': {
+        kind: wait,
+        isThin: true,
+        call: (client, options) => pair(client).acquireMany(2, options),
+        gives: isHeld,
+        waitsFor: heldBy(pair),
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client, other }) =>
+        mutex(other)
+          .acquire()
+          .then(({ path }) => ({ client, path })),
+    },
+    {
+      'FairLock.getParticipantNodes': {
+        kind: request,
+        call: ({ client }, options) => mutex(client).getParticipantNodes(options),
+        gives: { length: 1 },
+      },
+      attemptRevoke: {
+        kind: request,
+        call: ({ client, path }, options) => attemptRevoke(client, path, options),
+        applied: (stage, { path }) => stage.textAt(path) === '__REVOKE__',
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client, other }) =>
+        semaphore(other)
+          .acquire()
+          .then(() => semaphore(client)),
+    },
+    {
+      'InterProcessSemaphoreV2.getParticipantNodes': {
+        kind: request,
+        call: (leases, options) => leases.getParticipantNodes(options),
+        gives: { length: 1 },
+      },
+    },
+  ),
+];
+
+const releasing = <H extends Held>(owner: string): Record<string, Call<H>> => ({
+  [`${owner}.release`]: { kind: bookkeeping, call: (held) => held.release() },
+  [`${owner}[Symbol.asyncDispose]`]: {
+    kind: bookkeeping,
+    call: async (held) => held[Symbol.asyncDispose](),
+    isThin: true,
+  },
+});
+
+const LOST = ['OWNERSHIP_LOST'];
+
+const handles = [
+  ...rowsOf({ make: ({ client }) => mutex(client).acquire() }, releasing('Ownership')),
+  ...rowsOf({ make: ({ client }) => multi(client).acquire() }, releasing('OwnershipGroup')),
+  ...rowsOf<Ownership>(
+    { make: ({ client }) => mutex(client).acquire(), close: (held) => held.release() },
+    {
+      'Ownership.transaction': {
+        // An outage ends the ownership. A request that is under way is sent again.
+        kind: {
+          ...request,
+          limit: ['OPERATION_TIMEOUT', ...LOST],
+          abort: ['aborted', ...LOST],
+          clientLimit: ['OPERATION_TIMEOUT', ...LOST],
+          outage: ['NODE_EXISTS', ...LOST],
+          expiry: ['CONNECTION_LOSS', ...LOST],
+          recipeClosed: LOST,
+          clientClosed: ['CLIENT_CLOSED', ...LOST],
+          sessionOver: ['SESSION_FAILED', ...LOST],
+        },
+        call: (held, options) => held.transaction([held.op.create('/new')], options),
+        gives: [{ path: '/new' }],
+        applied: (stage) => stage.has('/new'),
+      },
+    },
+  ),
+];
+
+async function ledByOther({ other }: Stage): Promise<() => Promise<void>> {
+  const latch = new LeaderLatch(other, PATH, { id: 'other' }).start();
+  await latch.leadership();
+  return () => latch.close();
+}
+
+const latch = closable(({ client }) => new LeaderLatch(client, PATH).start());
+const untilAborted = ({ signal }: Held) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+const selectorOf = (client: CuratorFramework, id: string) =>
+  new LeaderSelector(client, PATH, { takeLeadership: (_, held) => untilAborted(held) }, { id }).start();
+const leader = { id: 'other', isLeader: true };
+/** Closing may end a leadership before the caller's turn comes. */
+const ledUntilClosed = (held: Held) =>
+  held.isHeld() || ['RELEASED', 'CLIENT_CLOSED'].includes(held.signal.reason.reason);
+const hasLeader = ([first]: { id: string }[]) => first?.id === leader.id;
+
+const elections = [
+  ...rowsOf(latch, {
+    'LeaderLatch.leadership': {
+      kind: recipeWait,
+      call: (latch, options) => latch.leadership(options).then(ledUntilClosed),
+      gives: true,
+      waitsFor: ledByOther,
+    },
+    'LeaderLatch.pause': {
+      kind: bookkeeping,
+      call: (latch) => latch.pause(),
+      applied: (stage) => stage.childrenAt(PATH).length === 0,
+      opposite: (latch) => latch.resume(),
+    },
+    ...closing('LeaderLatch'),
+  }),
+  ...rowsOf(
+    closable((stage) => ledByOther(stage).then(() => latch.make(stage))),
+    {
+      'LeaderLatch.getLeader': { kind: query, call: (latch, options) => latch.getLeader(options), gives: leader },
+      'LeaderLatch.getParticipants': {
+        kind: query,
+        call: (latch, options) => latch.getParticipants(options),
+        gives: hasLeader,
+      },
+      'LeaderLatch.close of a follower': { kind: bookkeeping, call: (latch) => latch.close() },
+    },
+  ),
+  ...rowsOf(
+    closable(({ client }) => selectorOf(client, 'mine')),
+    closing('LeaderSelector'),
+  ),
+  ...rowsOf(
+    closable(async (stage) => {
+      selectorOf(stage.other, leader.id);
+      await stage.sleep(50);
+      return selectorOf(stage.client, 'mine');
+    }),
+    {
+      'LeaderSelector.getLeader': {
+        kind: query,
+        call: (selector, options) => selector.getLeader(options),
+        gives: leader,
+      },
+      'LeaderSelector.getParticipants': {
+        kind: query,
+        call: (selector, options) => selector.getParticipants(options),
+        gives: hasLeader,
+      },
+      'LeaderSelector.close of a follower': { kind: bookkeeping, call: (selector) => selector.close() },
+    },
+  ),
+  ...rowsOf(
+    { make: (stage) => ledByOther(stage).then(() => stage.client) },
+    {
+      watchLeader: { kind: subscription, call: (client) => firstFrom(watchLeader(client, PATH)), gives: leader },
+    },
+  ),
+  // The call is that of the returned function. The work then returns, which counts as done. Recording that may take as long as the session lives.
+  ...rowsOf(
+    { make: ({ client }) => oncePerPeriod(client, PATH, 3_600_000, untilAborted) },
+    {
+      oncePerPeriod: {
+        kind: { ...bookkeeping, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
+        call: (stop) => stop(),
+        applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
+        isVolatile: true,
+      },
+    },
+  ),
+];
+
+const barrierOf = (client: CuratorFramework) => new DistributedBarrier(client, PATH);
+const memberOf = (client: CuratorFramework) => new DistributedDoubleBarrier(client, PATH, 2);
+
+const barriers = [
+  ...rowsOf(
+    { make: ({ client }) => barrierOf(client) },
+    {
+      'DistributedBarrier.setBarrier': {
+        kind: request,
+        call: (barrier, options) => barrier.setBarrier(options),
+        applied: (stage) => stage.has(PATH),
+        opposite: (barrier) => barrier.removeBarrier(),
+        createsPath: true,
+      },
+      'DistributedBarrier.waitOnBarrier': {
+        kind: wait,
+        call: (barrier, options) => barrier.waitOnBarrier(options),
+        waitsFor: ({ other }) =>
+          barrierOf(other)
+            .setBarrier()
+            .then(() => () => barrierOf(other).removeBarrier()),
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client, other }) =>
+        barrierOf(other)
+          .setBarrier()
+          .then(() => barrierOf(client)),
+    },
+    {
+      'DistributedBarrier.removeBarrier': {
+        kind: request,
+        call: (barrier, options) => barrier.removeBarrier(options),
+        applied: (stage) => !stage.has(PATH),
+        opposite: (barrier) => barrier.setBarrier(),
+      },
+    },
+  ),
+  ...rowsOf(
+    { make: ({ client }) => memberOf(client) },
+    {
+      'DistributedDoubleBarrier.enter': {
+        kind: wait,
+        call: (member, options) => member.enter(options),
+        gives: isHeld,
+        waitsFor:
+          async ({ other }) =>
+          () =>
+            memberOf(other).enter(),
+        createsPath: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client }) =>
+        Promise.resolve(memberOf(client)).then(async (member) => ({ member, inside: await member.enter() })),
+      tidy: ({ inside }) => inside.release(),
+    },
+    {
+      'DistributedDoubleBarrier.leave': {
+        kind: wait,
+        call: ({ member }, options) => member.leave(options),
+        waitsFor: async ({ other }) => {
+          const member = memberOf(other);
+          const entered = member.enter();
+          return () => entered.then(() => member.leave());
+        },
+      },
+    },
+  ),
+];
+
+export const LOCK_ROWS: readonly Row[] = [...locks, ...handles, ...elections, ...barriers];
