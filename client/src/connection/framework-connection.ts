@@ -6,7 +6,8 @@
  * What must always hold:
  * - A started client has exactly one `ZooKeeper` handle. When its session ends, a new handle replaces it.
  * - LOST comes no later than the server could expire the session: one session timeout after the last acknowledged
- *   request was sent (CURATOR-460). A frozen process notices as soon as its event loop runs.
+ *   request was sent (CURATOR-460). A frozen process notices as soon as its event loop runs, and a machine that has
+ *   slept within a second.
  * - The state changes on the step that decides it. Listeners receive each state, in order, one after the other.
  * - Every wait ends when the client closes or its signal aborts, and leaves no timer behind.
  */
@@ -108,6 +109,8 @@ const UNBOUND: CallTerms = { session: undefined, lasting: 'no' };
 const CLOSING_MS = 1000;
 /** Pause before the next session after the server has refused the credentials. */
 const AUTH_FAILED_PAUSE_MS = 5000;
+/** How often the lease is checked. Timers stand still while the machine sleeps, so one long timer would be late. */
+const LEASE_POLL_MS = 1000;
 /** How often the ensemble provider is asked while there is no connection. */
 const ENSEMBLE_POLL_MS = 1000;
 
@@ -506,15 +509,15 @@ export class FrameworkConnection {
   }
 
   /**
-   * Ends the session locally once the server may have expired it. Otherwise checks again at the current end of the
-   * lease, which each reply extends.
+   * Ends the session locally once the server may have expired it. Otherwise checks again, at the latest at the current
+   * end of the lease. Each reply extends the lease, and a sleep of the machine shortens it.
    */
   #checkLease(): void {
     this.#leaseTimer?.cancel();
     const lostAt = this.#lostAt();
     if (lostAt === undefined) return;
     const leftMs = lostAt - this.clock.now();
-    if (leftMs > 0) this.#leaseTimer = this.clock.after(leftMs, () => this.#checkLease());
+    if (leftMs > 0) this.#leaseTimer = this.clock.after(Math.min(leftMs, LEASE_POLL_MS), () => this.#checkLease());
     else this.#step({ kind: 'leaseEnded' });
   }
 

@@ -50,6 +50,7 @@ import { ConnectionLogin } from './connection-login.ts';
 import { Dialer } from './dialer.ts';
 import { FormerSessionClosing } from './former-session.ts';
 import { HostList } from './host-list.ts';
+import { LeaseClock } from './lease-clock.ts';
 import { toCloseRequest, toWatchRequest } from './own-requests.ts';
 import { ReadWriteProbe } from './read-write-probe.ts';
 import {
@@ -133,6 +134,8 @@ export class Session {
   #lastZxid: Zxid = ZERO_ZXID;
   /** The send time of the latest answered request. */
   #lastContact = Number.NEGATIVE_INFINITY;
+  /** `#lastContact` and the times at which requests were sent are by this clock. */
+  readonly #leaseClock: LeaseClock;
 
   /** Requests that have not been sent, one per waiting call. Every failed connection attempt empties the queue. */
   readonly #queue = new ByteQueue(bytesOfWaiting);
@@ -155,6 +158,7 @@ export class Session {
   constructor(options: SessionOptions) {
     this.#options = options;
     this.#ports = options.ports;
+    this.#leaseClock = new LeaseClock(this.#ports.clock);
     this.#dialer = new Dialer(options.ports);
     this.#handler = options.handler;
     this.#sasl = options.sasl;
@@ -222,7 +226,8 @@ export class Session {
 
   /** See `ZooKeeper.leaseEnd`. */
   get leaseEnd(): number {
-    return this.#phase.kind === 'over' ? Number.NEGATIVE_INFINITY : this.#lastContact + this.#timeoutMs;
+    if (this.#phase.kind === 'over') return Number.NEGATIVE_INFINITY;
+    return this.#lastContact + this.#timeoutMs - this.#leaseClock.sleptMs();
   }
 
   /** `host:port` → why it could not be reached or was lost, since the last connection was made. */
@@ -345,7 +350,12 @@ export class Session {
     });
     const now = this.#ports.clock.now();
     link.connection.write(this.#writer.take());
-    this.#phase = { kind: 'handshake', link, sentAt: now, until: now + this.#handshakeTimeoutMs(now) };
+    this.#phase = {
+      kind: 'handshake',
+      link,
+      sentAt: this.#leaseClock.now(),
+      until: now + this.#handshakeTimeoutMs(now),
+    };
     this.#arm();
   }
 
@@ -469,10 +479,11 @@ export class Session {
 
   #onEstablished(link: Link, sentAt: number, response: ConnectResponse): void {
     const now = this.#ports.clock.now();
-    if (now >= sentAt + response.timeoutMs) {
+    const waitedMs = this.#leaseClock.now() - sentAt;
+    if (waitedMs >= response.timeoutMs) {
       return this.#drop(
         link,
-        new Error(`the server answered after ${now - sentAt} ms, when the session may be over again`),
+        new Error(`the server answered after ${waitedMs} ms, when the session may be over again`),
       );
     }
     const readOnly = response.readOnly ?? false;
@@ -603,7 +614,7 @@ export class Session {
   #flush(): void {
     const phase = this.#phase;
     if (phase.kind !== 'connected') return;
-    const sentAt = this.#ports.clock.now();
+    const sentAt = this.#leaseClock.now();
     while (phase.inFlight.bytes < SENT_BYTES_MAX) {
       const request = this.#queue.shift();
       if (request === undefined) break;
@@ -631,7 +642,7 @@ export class Session {
 
   #ping(phase: Connected): void {
     this.#writer.writePing();
-    phase.pings.push(this.#ports.clock.now());
+    phase.pings.push(this.#leaseClock.now());
     this.#send(phase);
   }
 

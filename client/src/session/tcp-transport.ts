@@ -15,13 +15,17 @@ const globalSetTimeout = globalThis.setTimeout;
 /** The longest that `setTimeout` can wait. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff;
 
+/** If `Date` is a fake already, there is no wall clock to trust, and a sleep goes unnoticed. */
+const machineTime: () => number = String(Date.now).includes('[native code]') ? Date.now : monotonicMs;
+
 /**
  * `performance.now()` advances while the process is stopped. On Linux it does not while the whole machine is suspended:
- * a laptop that wakes up learns that its session is over from the server.
+ * only `machineTime` shows that.
  */
 export const systemClock: Clock = {
   now: monotonicMs,
   wallTime: () => Date.now(),
+  machineTime,
   after: (ms, run) => startTimer(monotonicMs() + ms, run),
   limit: (ms, run) =>
     globalThis.setTimeout === globalSetTimeout ? startTimer(monotonicMs() + ms, run) : startFakeTimer(ms, run),

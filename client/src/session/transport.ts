@@ -14,6 +14,11 @@ export interface Clock {
   /** Wall-clock time, ms since 1970. It may jump, so waits use `now`. */
   wallTime(): number;
   /**
+   * Like `wallTime`, but a test's fake `Date` does not move it. When it runs ahead of `now`, the machine has slept, and
+   * the session's lease shrinks. Default: `wallTime`.
+   */
+  machineTime?(): number;
+  /**
    * Calls `run` once after `ms`, possibly later, never earlier. The timer keeps the process alive until it is
    * cancelled.
    */

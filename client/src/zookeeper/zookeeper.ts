@@ -320,7 +320,7 @@ export class ZooKeeper implements AsyncDisposable {
   /**
    * The time on `clock` before which the server cannot expire this session. It is the send time of the latest answered
    * request, plus the negotiated timeout. Pings and the connect request count. -Infinity before the first connection,
-   * and once the session is over.
+   * and once the session is over. It moves back by the time that the machine has slept since.
    *
    * Read it just before you rely on it, because no timer warns a frozen process in time. Allow a margin for clock
    * drift, and for contact that the server has not yet reported to the leader. The latter is at most half a tick, and
