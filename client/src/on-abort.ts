@@ -5,7 +5,7 @@ interface Waiters {
   readonly listener: () => void;
 }
 
-/** The callbacks of each signal. An entry is removed with its last callback. */
+/** The callbacks of each signal. It has our listener for as long as it has callbacks. */
 const waiting = new WeakMap<AbortSignal, Waiters>();
 
 /**
@@ -14,24 +14,23 @@ const waiting = new WeakMap<AbortSignal, Waiters>();
  * signal.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
-  const waiters = waiting.get(signal) ?? listenTo(signal);
-  const entry = waiters.callbacks.add(run);
+  const { callbacks, listener } = waiting.get(signal) ?? newWaiters(signal);
+  if (callbacks.isEmpty) signal.addEventListener('abort', listener);
+  const entry = callbacks.add(run);
   return () => {
-    if (!entry.remove() || !waiters.callbacks.isEmpty || waiting.get(signal) !== waiters) return;
-    waiting.delete(signal);
-    signal.removeEventListener('abort', waiters.listener);
+    if (entry.remove() && callbacks.isEmpty) signal.removeEventListener('abort', listener);
   };
 }
 
-function listenTo(signal: AbortSignal): Waiters {
+function newWaiters(signal: AbortSignal): Waiters {
   const callbacks = new ListenerList();
   const listener = (): void => {
     waiting.delete(signal);
+    signal.removeEventListener('abort', listener);
     for (const run of callbacks) run();
   };
   const waiters = { callbacks, listener };
   waiting.set(signal, waiters);
-  signal.addEventListener('abort', listener, { once: true });
   return waiters;
 }
 

@@ -1,10 +1,12 @@
 /** The production ports: TCP through node:net, and the system's monotonic clock. */
+
 import { lookup } from 'node:dns';
 import { connect, type Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
+import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import type { Clock, Connection, ConnectionHandler, Ports, Timer, Transport } from './transport.ts';
 
 /** Taken when this file is loaded: a test that fakes timers later must not stop the client that it uses. */
@@ -26,32 +28,59 @@ export const systemClock: Clock = {
   now: monotonicMs,
   wallTime: () => Date.now(),
   machineTime,
-  after: (ms, run) => startTimer(monotonicMs() + ms, run),
-  limit: (ms, run) =>
-    globalThis.setTimeout === globalSetTimeout ? startTimer(monotonicMs() + ms, run) : startFakeTimer(ms, run),
+  after: (ms, run) => new SystemTimer(ms, run),
+  limit: (ms, run) => (globalThis.setTimeout === globalSetTimeout ? new SystemTimer(ms, run) : startFakeTimer(ms, run)),
   // setImmediate runs after all promises that are settled by then; nextTick and microtasks would not.
   soon: (run) => void setImmediate(run),
 };
 
-function startTimer(due: number, run: () => void): Timer {
-  let timeout: NodeJS.Timeout;
-  const wait = (): void => {
-    const delayMs = Math.min(Math.max(0, Math.ceil(due - monotonicMs())), TIMEOUT_MS_MAX);
-    timeout = holdProcess(setTimeout(onTimeout, delayMs));
-  };
-  // setTimeout counts in milliseconds of its own, and may be a fraction early.
-  const onTimeout = (): void => {
-    letGo(timeout);
-    if (monotonicMs() < due) wait();
-    else run();
-  };
-  wait();
-  return {
-    cancel: () => {
-      clearTimeout(timeout);
-      letGo(timeout);
-    },
-  };
+/** The pending timers hold the process as one handle. Each call may have a timer, and a handle costs more than that. */
+const pendingTimers = {
+  timeouts: new ListenerList<NodeJS.Timeout>(),
+  holdsProcess: true,
+  ref(): void {
+    this.holdsProcess = true;
+    for (const timeout of this.timeouts) timeout.ref();
+  },
+  unref(): void {
+    this.holdsProcess = false;
+    for (const timeout of this.timeouts) timeout.unref();
+  },
+};
+
+class SystemTimer implements Timer {
+  readonly #due: number;
+  readonly #run: () => void;
+  #entry: ListenerEntry<NodeJS.Timeout>;
+
+  constructor(ms: number, run: () => void) {
+    this.#due = monotonicMs() + ms;
+    this.#run = run;
+    this.#entry = this.#wait(ms);
+  }
+
+  cancel(): void {
+    clearTimeout(this.#entry.listener);
+    if (this.#entry.remove() && pendingTimers.timeouts.isEmpty) letGo(pendingTimers);
+  }
+
+  #wait(ms: number): ListenerEntry<NodeJS.Timeout> {
+    if (pendingTimers.timeouts.isEmpty) {
+      pendingTimers.ref();
+      holdProcess(pendingTimers);
+    }
+    const timeout = setTimeout(() => this.#onTimeout(), Math.min(Math.max(0, Math.ceil(ms)), TIMEOUT_MS_MAX));
+    if (!pendingTimers.holdsProcess) timeout.unref();
+    return pendingTimers.timeouts.add(timeout);
+  }
+
+  #onTimeout(): void {
+    this.cancel();
+    // setTimeout counts in milliseconds of its own, and may be a fraction early.
+    const leftMs = this.#due - monotonicMs();
+    if (leftMs > 0) this.#entry = this.#wait(leftMs);
+    else this.#run();
+  }
 }
 
 /** Starts a timer on a test's fake timers, whose time is independent of the monotonic clock. */
