@@ -74,19 +74,21 @@ export class Cell {
     this.#unblock = undefined;
   }
 
-  call(options: Options = {}): void {
+  /** @param instead is judged in place of the row's call, but for its result */
+  call(options: Options = {}, instead?: () => Promise<unknown>): void {
     const { row, stage } = this;
     this.calledAtMs = stage.nowMs;
     const settle = (outcome: Outcome, value: unknown) => {
       this.settled = { outcome, value, atMs: stage.nowMs };
     };
-    new Promise((resolve) => resolve(row.call(this.subject, options, stage))).then(
+    new Promise((resolve) => resolve(instead?.() ?? row.call(this.subject, options, stage))).then(
       (value) => {
         if (this.isBlocked) this.problems.push('resolved before its turn');
-        if (!matches(value, row.gives)) this.problems.push(`resolved to ${inspect(value, { depth: 1 })}`);
+        if (instead === undefined && !matches(value, row.gives))
+          this.problems.push(`resolved to ${inspect(value, { depth: 1 })}`);
         settle('result', value);
       },
-      (error) => settle(error === ABORTED ? 'aborted' : (error?.code ?? String(error)), error),
+      (error) => settle(error === ABORTED ? 'aborted' : (error?.code ?? error?.name), error),
     );
     if (this.#contention === 'brief') void stage.sleep(BRIEF_MS).then(() => this.unblock());
   }

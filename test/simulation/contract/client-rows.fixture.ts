@@ -271,6 +271,17 @@ const operations = rowsOf<CuratorFramework>(framework, {
     call: (client) => firstFrom(watch(client, PATH).data$),
     gives: { node: { path: PATH } },
   },
+  'WatchedZnode.data$ beside a watcher': {
+    kind: subscription,
+    call: (client) => {
+      // Only the stream is judged.
+      client.checkExists(PATH, { watcher }).catch(() => undefined);
+      return firstFrom(watch(client, PATH).data$);
+    },
+    gives: { node: { path: PATH } },
+    tidy: (_, { other }) => other.setData(PATH, 'fires the watcher'),
+    isThin: true,
+  },
   'WatchedZnode.values$': {
     kind: subscription,
     call: (client) => firstFrom(watch(client, PATH).values$(({ path }) => path)),

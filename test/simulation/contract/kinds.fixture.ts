@@ -1,6 +1,6 @@
 /** The kinds of async calls, and what the manual promises for each kind. A row of the table names its kind. */
 
-/** The `code` of a rejection; `result` if the call resolves as its row says; `end` if a stream ends without a value. */
+/** The `code` of a rejection, or its `name`; `result` if the call resolves as its row says; `end` if a stream ends without a value. */
 export type Outcome = string;
 
 /** The allowed outcomes, or the reason why the situation does not apply. */
@@ -28,6 +28,8 @@ export interface Kind extends Clauses {
   readonly offlineMsMax?: number;
   /** A call that rejects has closed its recipe. */
   readonly closesOnFailure?: boolean;
+  /** How it refuses a number in place of its options. Default: `INVALID_ARGUMENT`. */
+  readonly refusal?: Outcome;
 }
 
 export const absent = (reason: string): Clause => ({ absent: reason });

@@ -12,11 +12,12 @@ import {
   InterProcessSemaphoreV2,
   LeaderLatch,
   LeaderSelector,
+  lockManager,
   type Ownership,
   oncePerPeriod,
 } from 'zookeeper-recipes-ts';
 import { watchLeader } from 'zookeeper-recipes-ts/rx';
-import { attempt, bookkeeping, query, recipeWait, request, subscription, wait } from './kinds.fixture.ts';
+import { absent, attempt, bookkeeping, query, recipeWait, request, subscription, wait } from './kinds.fixture.ts';
 import {
   type Call,
   closable,
@@ -175,6 +176,45 @@ const locks = [
   ),
 ];
 
+const webLocks = [
+  ...rowsOf(
+    { make: ({ client }) => lockManager(client, '/a/b') },
+    {
+      'LockManager.request': {
+        kind: { ...wait, refusal: 'TypeError' },
+        call: (locks, options, stage) =>
+          untilEntered(stage, (enter) => locks.request('c', options, (lock) => enter(lock?.signal.aborted))),
+        gives: false,
+        waitsFor: heldBy((client) => sides(client).readLock),
+        createsPath: true,
+      },
+      'LockManager.request if available': {
+        kind: { ...attempt, abort: absent('the standard refuses a signal here') },
+        call: (locks, _, stage) =>
+          untilEntered(stage, (enter) =>
+            locks.request('c', { ifAvailable: true }, (lock) => enter(lock?.signal.aborted)),
+          ),
+        gives: false,
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client, other }) =>
+        sides(other)
+          .readLock.acquire()
+          .then(() => lockManager(client, '/a/b')),
+    },
+    {
+      'LockManager.query': {
+        kind: request,
+        call: (locks, options) => locks.query(options),
+        gives: { held: [{ name: 'c', mode: 'shared' }], pending: [] },
+      },
+    },
+  ),
+];
+
 const releasing = <H extends Held>(owner: string): Record<string, Call<H>> => ({
   [`${owner}.release`]: { kind: bookkeeping, call: (held) => held.release() },
   [`${owner}[Symbol.asyncDispose]`]: {
@@ -253,6 +293,12 @@ const elections = [
         kind: query,
         call: (latch, options) => latch.getParticipants(options),
         gives: hasLeader,
+      },
+      'LeaderLatch.pause of a follower': {
+        kind: bookkeeping,
+        call: (latch) => latch.pause(),
+        applied: (stage) => stage.childrenAt(PATH).length === 1,
+        opposite: (latch) => latch.resume(),
       },
       'LeaderLatch.close of a follower': { kind: bookkeeping, call: (latch) => latch.close() },
     },
@@ -376,4 +422,4 @@ const barriers = [
   ),
 ];
 
-export const LOCK_ROWS: readonly Row[] = [...locks, ...handles, ...elections, ...barriers];
+export const LOCK_ROWS: readonly Row[] = [...locks, ...webLocks, ...handles, ...elections, ...barriers];

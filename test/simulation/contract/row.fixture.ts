@@ -12,12 +12,10 @@ export interface Options {
 }
 
 /** What a method is called on. */
-export interface Subject<S> {
+export interface Subject<S> extends Pick<Call<S>, 'tidy'> {
   make(stage: Stage): S | Promise<S>;
   /** Missing if there is nothing to close. */
   close?(subject: S): Promise<unknown>;
-  /** Takes back what `make` did, whatever became of the call. */
-  tidy?(subject: S, stage: Stage): unknown;
 }
 
 export interface Call<S> {
@@ -37,6 +35,8 @@ export interface Call<S> {
   opposite?(subject: S, stage: Stage): unknown;
   /** What a program does after a call that has resolved. A result with `release` is released anyway. */
   after?(subject: S, stage: Stage): unknown;
+  /** What it does in any case. */
+  tidy?(subject: S, stage: Stage): unknown;
   /** It creates {@link PATH} and its parents, which others may delete while they are empty. */
   readonly createsPath?: boolean;
   /** It asks no server when it need not wait, so it waits in every situation. */

@@ -81,10 +81,14 @@ async function endsAtLimit(cell: Cell, allowed: readonly Outcome[]): Promise<voi
 }
 
 /** The client has no connection for this time. Then the call gets its turn. */
-async function outlasts(cell: Cell, outageMs: number, allowed: readonly Outcome[]): Promise<void> {
-  const { stage, row } = cell;
+async function outlasts(
+  cell: Cell,
+  outageMs: number,
+  allowed: readonly Outcome[],
+  offlineMsMax = cell.row.kind.offlineMsMax ?? Infinity,
+): Promise<void> {
+  const { stage } = cell;
   await stage.goOffline();
-  const { offlineMsMax = Number.POSITIVE_INFINITY } = row.kind;
   const endMs = stage.nowMs + outageMs;
   if (offlineMsMax < outageMs) await cell.expect(allowed, offlineMsMax);
   await stage.sleep(endMs - stage.nowMs);
@@ -128,6 +132,27 @@ function endings(name: string, clause: keyof Clauses, end: (cell: Cell) => unkno
   ];
 }
 
+const opposite = ({ row, subject, stage }: Cell) => row.opposite?.(subject, stage);
+const firstCall = ({ row, subject, stage }: Cell) => row.call(subject, {}, stage);
+
+/** Calls of one tick, with and without a connection. The last one is the call or its opposite, and wins. */
+function races(name: string, losers: (cell: Cell) => unknown[], effects: 0 | 1): Situation[] {
+  return [false, true].map((isOffline) => ({
+    name: isOffline ? `${name}, offline` : name,
+    clause: 'outage',
+    needs: 'opposite',
+    play: async (cell, allowed) => {
+      if (isOffline) await cell.stage.goOffline();
+      // A call that loses may reject.
+      const lost = Promise.allSettled(losers(cell));
+      cell.call({}, effects === 0 ? async () => opposite(cell) : undefined);
+      await (isOffline ? outlasts(cell, OUTAGE_MS, allowed, Infinity) : cell.expect(RESULT, PROMPT_MS));
+      await cell.beside('a call that loses', () => lost);
+      if (cell.settled?.outcome === 'result') cell.effects = effects;
+    },
+  }));
+}
+
 async function undisturbed(cell: Cell, options: Options): Promise<void> {
   cell.call(options);
   if (cell.isBlocked) await cell.stage.sleep(2 * BRIEF_MS);
@@ -153,7 +178,7 @@ export const SITUATIONS: readonly Situation[] = [
     play: async (cell) => {
       cell.effects = 0;
       cell.call(LIMIT_MS as Options); // The mistake of a program without types.
-      await cell.expect(['INVALID_ARGUMENT'], PROMPT_MS);
+      await cell.expect([cell.row.kind.refusal ?? 'INVALID_ARGUMENT'], PROMPT_MS);
     },
   },
   ...at([offline, waiting, silent, slow], 'timeoutMs', 'limit', async (cell, allowed, moment) => {
@@ -201,30 +226,10 @@ export const SITUATIONS: readonly Situation[] = [
     ]);
   }),
 
-  {
-    name: 'the opposite, then the call',
-    clause: 'outage',
-    needs: 'opposite',
-    play: async (cell) => {
-      // The call that loses may reject.
-      const lost = new Promise((resolve) => resolve(cell.row.opposite?.(cell.subject, cell.stage))).catch(
-        () => undefined,
-      );
-      cell.call();
-      await Promise.all([cell.beside('the opposite', () => lost), cell.expect(RESULT, PROMPT_MS)]);
-    },
-  },
-  {
-    name: 'the call, then the opposite',
-    clause: 'outage',
-    needs: 'opposite',
-    play: async (cell) => {
-      cell.effects = 0;
-      cell.call();
-      await cell.beside('the opposite', () => cell.row.opposite?.(cell.subject, cell.stage));
-      await cell.expect(['result', 'RECIPE_STATE'], PROMPT_MS);
-    },
-  },
+  ...races('the opposite, then the call', (cell) => [opposite(cell)], 1),
+  ...races('the call, then the opposite', (cell) => [firstCall(cell)], 0),
+  ...races('the opposite and the call, twice', (cell) => [opposite(cell), firstCall(cell), opposite(cell)], 1),
+  ...races('the call and the opposite, twice', (cell) => [firstCall(cell), opposite(cell), firstCall(cell)], 0),
 
   {
     name: 'withSession, after its session',
