@@ -2,11 +2,14 @@
  * A barrier that blocks all waiters until a client removes it (Curator's `DistributedBarrier`, compatible with it, and
  * with kazoo's `Barrier`, on the same path). It is closed while its znode exists.
  */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { checkSignalOption, shareClasses } from 'zookeeper-client-ts/internal';
-import type { AcquireOptions } from '../acquire-timeout.ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { shareClasses } from 'zookeeper-client-ts/internal';
+import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import { setFlag } from '../flag-znode.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
-import { waitAtBarrier } from './barrier-wait.ts';
+import { done, SLEEP } from '../waiting/recipe-loop.ts';
+import { waitAtBarrier, watchUntilGone } from './barrier-wait.ts';
 
 /**
  * ```ts
@@ -19,27 +22,25 @@ import { waitAtBarrier } from './barrier-wait.ts';
 export class DistributedBarrier {
   readonly path: string;
   readonly #client: CuratorFramework;
+  readonly #calls: LimitedCalls;
 
   constructor(client: CuratorFramework, path: string) {
     checkRecipe(client, path);
     this.#client = client;
     this.path = path;
+    this.#calls = new LimitedCalls(client, path);
   }
 
   /** Closes the barrier. Does nothing if it is already closed. */
-  async setBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
-    const signal = checkSignalOption('setBarrier(options)', options);
-    try {
-      await this.#client.create(this.path, { containers: true, signal });
-    } catch (error) {
-      if (!hasCode(error, 'NODE_EXISTS')) throw error;
-    }
+  setBarrier(options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('setBarrier(options)', options, (signal) => setFlag(this.#client, this.path, true, signal));
   }
 
   /** Opens the barrier. Does nothing if it is already open. */
-  async removeBarrier(options: Pick<AcquireOptions, 'signal'> = {}): Promise<void> {
-    const signal = checkSignalOption('removeBarrier(options)', options);
-    await this.#client.delete(this.path, { quietly: true, signal });
+  removeBarrier(options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('removeBarrier(options)', options, (signal) =>
+      setFlag(this.#client, this.path, false, signal),
+    );
   }
 
   /**
@@ -47,19 +48,15 @@ export class DistributedBarrier {
    * sessions. A timeout rejects, so a caller cannot pass by accident. (Curator returns false.)
    * @throws AcquireTimeoutError, ClientClosedError, and server errors
    */
-  waitOnBarrier(options: AcquireOptions = {}): Promise<void> {
-    const { path } = this;
-    const report = (error: unknown) => this.#client.reportError(error);
-    return waitAtBarrier({ client: this.#client, path, report }, options, async ({ signal, watcherFor }) => {
-      try {
-        // Unlike exists, getData sets no watch on a missing znode.
-        await this.#client.getData(path, { watcher: watcherFor(path), signal, decompressed: false });
-        return 'wait';
-      } catch (error) {
-        if (hasCode(error, 'NO_NODE')) return 'pass';
-        throw error;
-      }
-    });
+  async waitOnBarrier(options: AcquireOptions = {}): Promise<void> {
+    checkAcquireOptions('waitOnBarrier', options);
+    const wait = { client: this.#client, path: this.path, signal: options.signal, timeoutMs: options.timeoutMs };
+    // Passing a barrier acquires nothing, so there is nothing to undo.
+    await withinTime({ ...wait, undo: () => undefined }, (signal) =>
+      waitAtBarrier({ ...wait, signal }, async (attempt) =>
+        (await watchUntilGone(this.#client, this.path, attempt)) === undefined ? done(undefined) : SLEEP,
+      ),
+    );
   }
 }
 

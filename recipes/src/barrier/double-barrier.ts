@@ -17,6 +17,7 @@
  * - A member that gives up entering deletes its znode, because the others would count it (CURATOR-318).
  * - A member keeps its name across sessions, so it never counts twice: it waits until the znode of its earlier session
  *   is gone. It also keeps the name across rounds, so `leave` identifies a znode by its czxid.
+ * - A member's calls take turns, and the last one wins.
  */
 import {
   type CuratorFramework,
@@ -26,13 +27,8 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
-import {
-  type AcquireOptions,
-  type AcquireTimeoutError,
-  checkAcquireOptions,
-  checkTimeout,
-} from '../acquire-timeout.ts';
+import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -41,8 +37,10 @@ import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
+import { AGAIN, done, type Next, SLEEP } from '../waiting/recipe-loop.ts';
+import { takeTurn } from '../waiting/take-turn.ts';
 import { sharedChildrenOf } from './barrier-listing.ts';
-import { type BarrierLook, type Seen, waitAtBarrier } from './barrier-wait.ts';
+import { type BarrierLook, type BarrierWait, waitAtBarrier, watchUntilGone } from './barrier-wait.ts';
 
 /** A member that is waiting or has entered. */
 interface Member {
@@ -60,19 +58,20 @@ interface SeenMember {
   readonly czxid: Zxid;
 }
 
-type Place =
-  | { readonly kind: 'outside' | 'entering' | 'leaving' }
-  /** `opened` is the czxid of the `ready` that let us in. */
-  | { readonly kind: 'inside'; readonly member: Member; readonly held: Ownership; readonly opened: Zxid };
+/** A member that has entered. */
+interface Inside {
+  readonly member: Member;
+  readonly held: Ownership;
+  /** The czxid of the `ready` that let us in. */
+  readonly opened: Zxid;
+}
 
-/** The result of one check during `enter`. */
-type Look =
-  | { readonly kind: 'open'; readonly opened: Zxid }
-  | { readonly kind: 'closed' }
-  /** The znodes changed during the check, possibly through our own write. */
-  | { readonly kind: 'changed' }
-  /** Our znode isn't there any more. */
-  | { readonly kind: 'gone' };
+/** A call that has not settled. */
+interface Move {
+  readonly kind: 'entering' | 'leaving';
+  /** Fires at the call's limit, and when `leave` cancels it. */
+  readonly giveUp: AbortController;
+}
 
 /**
  * Each object is one member of the barrier.
@@ -91,7 +90,9 @@ export class DistributedDoubleBarrier {
   readonly #name: string;
   readonly #memberPath: string;
   readonly #readyPath: string;
-  #place: Place = { kind: 'outside' };
+  #inside: Inside | undefined;
+  /** The latest call. */
+  #move: Move | undefined;
 
   /** @param memberQty the number of members that opens the barrier; more may enter */
   constructor(client: CuratorFramework, path: string, memberQty: number) {
@@ -113,71 +114,76 @@ export class DistributedDoubleBarrier {
    *
    * Resolves to the ownership of the member's znode. Its signal fires when the znode is gone; the others can then leave
    * without this member. Releasing it leaves the barrier without waiting for the others, and the member may enter
-   * again.
-   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is not outside
+   * again. During a `leave`, it begins when that is over.
+   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is entering or inside,
+   *   or if `leave` cancels the call
    */
   async enter(options: AcquireOptions = {}): Promise<Ownership> {
-    const place = this.#place;
-    const isOutside = place.kind === 'outside' || (place.kind === 'inside' && place.member.znode.isGivenUp);
-    if (!isOutside) throw this.#misuse('enter');
-    this.#place = { kind: 'entering' };
-    let hasAsked = false;
-    let member: Member | undefined;
-    let opened: Zxid | undefined;
-    try {
-      await waitAtBarrier(this.#wait, options, async (attempt) => {
-        hasAsked = true;
-        if (!isPresent(member, this.#client)) member = await this.#join(attempt.signal);
-        const look = member === undefined ? changed : await this.#lookFrom(member, attempt);
-        if (look.kind === 'gone') member = undefined;
-        if (look.kind === 'open') ({ opened } = look);
-        return toSeen[look.kind];
-      });
-      const held = member?.znode.grant();
-      if (member === undefined || opened === undefined || held === undefined) {
-        throw new OwnershipLostError(this.#memberPath, 'LOST');
-      }
-      this.#place = { kind: 'inside', member, held, opened };
-      return held;
-    } catch (error) {
-      // Only this member uses the name, so deleting is safe even if the outcome of the create is unknown.
-      if (hasAsked) {
-        const deleted = member?.znode.delete() ?? deleteNowOrLater(this.#client, this.#memberPath);
-        const cleanUp = deleted.catch(this.#report);
-        // A timeout has a cause when the server is known not to answer.
-        const isSilent = hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') && error.cause !== undefined;
-        if (!isSilent) await doneUnlessSlow(this.#client, cleanUp);
-      }
-      this.#place = { kind: 'outside' };
-      throw error;
-    }
+    checkAcquireOptions('enter', options);
+    if (this.#move?.kind === 'entering') throw this.#misuse('enter', 'entering');
+    const undo = (held: Ownership) => void held.release().catch(this.#report);
+    return this.#inTurn('entering', { ...options, undo }, (wait) => this.#enter(wait));
   }
 
   /**
    * Waits until all members have left, even if this member has released its ownership. You may call it again after it
-   * rejects. A member that loses its session counts as having left.
-   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is not inside
+   * rejects. A member that loses its session counts as having left. During an `enter`, it cancels that call.
+   * @throws AcquireTimeoutError, ClientClosedError, server errors; RecipeStateError if this member is leaving or outside
    */
   async leave(options: AcquireOptions = {}): Promise<void> {
-    // Validate first: an invalid call leaves the member inside.
     checkAcquireOptions('leave', options);
-    checkTimeout(options.timeoutMs);
-    const place = this.#place;
-    if (place.kind !== 'inside') throw this.#misuse('leave');
-    this.#place = { kind: 'leaving' };
+    const move = this.#move;
+    if (move?.kind === 'leaving' || (move === undefined && this.#inside === undefined)) {
+      throw this.#misuse('leave', move?.kind ?? 'outside');
+    }
+    await this.#inTurn('leaving', { ...options, undo: () => undefined }, (wait) => this.#leave(wait));
+  }
+
+  async #inTurn<T>(
+    kind: Move['kind'],
+    { signal, timeoutMs, undo }: AcquireOptions & { readonly undo: (result: T) => void },
+    work: (wait: BarrierWait) => Promise<T>,
+  ): Promise<T> {
+    const move = { kind, giveUp: new AbortController() };
+    const wait = { client: this.#client, path: this.path, signal: move.giveUp.signal, timeoutMs };
     try {
-      place.held.end('RELEASED');
-      await waitAtBarrier(this.#wait, options, (attempt) => this.#lookToLeave(place, attempt));
-      // Whatever ended the round, nobody waits for us any more.
-      await doneUnlessSlow(this.#client, place.member.znode.delete().catch(this.#report));
-      this.#place = { kind: 'outside' };
-    } catch (error) {
-      this.#place = place;
-      throw error;
+      return await withinTime({ ...wait, signal, undo }, (limit) => {
+        if (this.#move?.kind === 'entering') this.#move.giveUp.abort(this.#misuse('enter', 'leaving'));
+        this.#move = move;
+        const stopListening = onAbort(limit, () => move.giveUp.abort(limit.reason));
+        return takeTurn(this.#client, this.#memberPath, () => work(wait), wait.signal).finally(stopListening);
+      });
+    } finally {
+      if (this.#move === move) this.#move = undefined;
     }
   }
 
   // Entering.
+
+  async #enter(wait: BarrierWait): Promise<Ownership> {
+    if (this.#inside?.member.znode.isGivenUp === false) throw this.#misuse('enter', 'inside');
+    this.#inside = undefined;
+    let hasAsked = false;
+    let member: Member | undefined;
+    try {
+      const opened = await waitAtBarrier(wait, async (attempt) => {
+        hasAsked = true;
+        if (member?.znode.sessionId !== this.#client.sessionId) member = await this.#join(attempt.signal);
+        const next = member && (await this.#lookFrom(member, attempt));
+        if (next === undefined) member = undefined;
+        return next ?? AGAIN;
+      });
+      const held = member?.znode.grant();
+      if (member === undefined || held === undefined) throw new OwnershipLostError(this.#memberPath, 'LOST');
+      this.#inside = { member, held, opened };
+      return held;
+    } catch (error) {
+      // Only this member uses the name, so deleting is safe even if the outcome of the create is unknown.
+      if (hasAsked)
+        await (member?.znode.delete() ?? deleteNowOrLater(this.#client, this.#memberPath)).catch(this.#report);
+      throw error;
+    }
+  }
 
   /** Creates the member's znode. Returns undefined if a znode of an earlier session had the name. */
   async #join(signal: AbortSignal): Promise<Member | undefined> {
@@ -207,33 +213,33 @@ export class DistributedDoubleBarrier {
     return older === undefined ? ready.czxid : undefined;
   }
 
-  async #lookFrom(member: Member, { signal, watcherFor }: BarrierLook): Promise<Look> {
+  /** Done with the czxid of the `ready` that admits the member. Undefined if its znode is gone. */
+  async #lookFrom(member: Member, { signal, watches }: BarrierLook): Promise<Next<Zxid> | undefined> {
     const [ready, own] = await Promise.all([
-      this.#client.checkExists(this.#readyPath, { watcher: watcherFor(this.#readyPath), signal }),
+      watches.read(this.#readyPath, (watcher) => this.#client.checkExists(this.#readyPath, { watcher, signal })),
       this.#client.checkExists(this.#memberPath, { signal }),
     ]);
-    if (own === undefined) return { kind: 'gone' };
+    if (own === undefined) return undefined;
     if (ready !== undefined && ready.czxid !== member.stale) {
-      const open = { kind: 'open', opened: ready.czxid } as const;
       // We are late for an open round: write to `ready`, so that the last member to leave notices us.
       const isIn =
         ready.czxid > member.czxid || (await this.#apply([this.#client.op.setData(this.#readyPath)], signal));
-      return isIn ? open : changed;
+      return isIn ? done(ready.czxid) : AGAIN;
     }
-    if ((await this.#countChildren(signal)) < this.memberQty) return { kind: 'closed' };
+    if ((await this.#countChildren(signal)) < this.memberQty) return SLEEP;
     // Not every child is a member, and another member may have opened the barrier by now.
     const [latest, members] = await Promise.all([
       this.#client.checkExists(this.#readyPath, { signal }),
       this.#members(signal),
     ]);
     member.listed = members;
-    if (latest?.czxid !== ready?.czxid) return changed;
-    if (members.length < this.memberQty) return { kind: 'closed' };
+    if (latest?.czxid !== ready?.czxid) return AGAIN;
+    if (members.length < this.memberQty) return SLEEP;
     const { op } = this.#client;
     const opening = ready === undefined ? [] : [op.delete(this.#readyPath)];
     await this.#apply([...opening, op.create(this.#readyPath)], signal);
     // The next check finds `ready`, whichever member created it.
-    return changed;
+    return AGAIN;
   }
 
   /** Applies the operations if our znode exists. Returns false, with nothing changed, on a conflict. */
@@ -250,11 +256,22 @@ export class DistributedDoubleBarrier {
 
   // Leaving.
 
-  async #lookToLeave({ member, opened }: Place & { kind: 'inside' }, attempt: BarrierLook): Promise<Seen> {
+  async #leave(wait: BarrierWait): Promise<void> {
+    const inside = this.#inside;
+    // The cancelled `enter` has left nothing behind.
+    if (inside === undefined) return;
+    inside.held.end('RELEASED');
+    await waitAtBarrier(wait, (attempt) => this.#lookToLeave(inside, attempt));
+    // Whatever ended the round, nobody waits for us any more.
+    await doneUnlessSlow(this.#client, inside.member.znode.delete().catch(this.#report));
+    this.#inside = undefined;
+  }
+
+  async #lookToLeave({ member, opened }: Inside, attempt: BarrierLook): Promise<Next<void>> {
     const { signal } = attempt;
     // Read `ready` before the members: a member that arrives later changes its version.
     const ready = await this.#client.checkExists(this.#readyPath, { signal });
-    if (ready === undefined && (await this.#countChildren(signal)) === 0) return 'pass';
+    if (ready === undefined && (await this.#countChildren(signal)) === 0) return done(undefined);
     // The round consists of the members present when the barrier opened, and those that wrote to `ready` since.
     const joined = ready?.czxid === opened ? ready.mzxid : opened;
     // Any lower member of the round is one to wait for, so an old list will do if its lowest member is still there.
@@ -263,7 +280,7 @@ export class DistributedDoubleBarrier {
     const [known] = await this.#olderThan(joined, lower.slice(0, 1), signal);
     const names = known === undefined ? (await this.#members(signal)).toSorted() : [];
     const lowest = known ?? (await this.#firstOlderThan(joined, names, signal));
-    if (lowest === undefined) return 'pass';
+    if (lowest === undefined) return done(undefined);
     if (lowest.name !== this.#name) {
       await member.znode.delete();
       return this.#watch(lowest, attempt);
@@ -272,21 +289,14 @@ export class DistributedDoubleBarrier {
     if (highest !== undefined) return this.#watch(highest, attempt);
     const leaving = [this.#client.op.delete(this.#memberPath)];
     if (ready?.czxid === opened) leaving.push(this.#client.op.delete(this.#readyPath, { version: ready.version }));
-    return (await this.#apply(leaving, signal)) ? 'pass' : 'again';
+    return (await this.#apply(leaving, signal)) ? done(undefined) : AGAIN;
   }
 
   /** Watches for the deletion of a member's znode. */
-  async #watch({ name, czxid }: SeenMember, { signal, watcherFor }: BarrierLook): Promise<Seen> {
-    const path = joinPath(this.path, name);
-    try {
-      // Unlike exists, getData sets no watch on a missing znode.
-      const { stat } = await this.#client.getData(path, { watcher: watcherFor(path), signal, decompressed: false });
-      // Another czxid means that the member has left and is waiting in the next round.
-      return stat.czxid === czxid ? 'wait' : 'again';
-    } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return 'again';
-      throw error;
-    }
+  async #watch({ name, czxid }: SeenMember, attempt: BarrierLook): Promise<Next<never>> {
+    const found = await watchUntilGone(this.#client, joinPath(this.path, name), attempt);
+    // Another czxid means that the member has left and is waiting in the next round.
+    return found === czxid ? SLEEP : AGAIN;
   }
 
   // The members.
@@ -323,30 +333,14 @@ export class DistributedDoubleBarrier {
     });
   }
 
-  get #wait() {
-    return { client: this.#client, path: this.path, report: this.#report };
-  }
-
-  #misuse(request: string): RecipeStateError {
-    return new RecipeStateError(`this member can't ${request}, it is ${this.#place.kind}: ${this.path}`, {
-      path: this.path,
-    });
+  #misuse(request: string, place: string): RecipeStateError {
+    return new RecipeStateError(`this member can't ${request}, it is ${place}: ${this.path}`, { path: this.path });
   }
 
   readonly #report = (error: unknown): void => this.#client.reportError(error);
 }
 
 shareClasses({ DistributedDoubleBarrier });
-
-const isPresent = (member: Member | undefined, { sessionId }: CuratorFramework): boolean =>
-  member?.znode.sessionId === sessionId;
-
-const changed = { kind: 'changed' } as const;
-
-const toSeen = { open: 'pass', closed: 'wait', changed: 'again', gone: 'again' } as const satisfies Record<
-  Look['kind'],
-  Seen
->;
 
 const READY = 'ready';
 

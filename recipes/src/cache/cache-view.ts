@@ -1,19 +1,17 @@
 /** The lifecycle of recipes that show the content of a cache in another form. */
 
 import { mayBeIgnored } from '../error-events.ts';
+import type { CallLimit } from '../limited-call.ts';
 import type { RecipeState } from '../recipe-state.ts';
 
-export interface CacheCallOptions {
-  /** Aborting rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-}
+export interface CacheCallOptions extends CallLimit {}
 
 /** What a view needs from the cache behind it. */
 export interface ViewedCache {
   readonly state: RecipeState;
   start(options: CacheCallOptions): Promise<unknown>;
   rebuild(options: CacheCallOptions): Promise<void>;
-  close(): Promise<void>;
+  close(options?: CacheCallOptions): Promise<void>;
 }
 
 export abstract class CacheView implements AsyncDisposable {
@@ -38,8 +36,8 @@ export abstract class CacheView implements AsyncDisposable {
   }
 
   /** Removes the watches. The last data can still be read. May be called again. */
-  close(): Promise<void> {
-    return this.#cache.close();
+  close(options?: CacheCallOptions): Promise<void> {
+    return this.#cache.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

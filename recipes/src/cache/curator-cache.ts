@@ -14,7 +14,6 @@
  */
 import {
   type CuratorFramework,
-  hasCode,
   parentOf,
   type Stat,
   type TreeChange,
@@ -23,23 +22,23 @@ import {
 } from 'zookeeper-client-ts';
 import {
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   isOtherData,
   isSameZnode,
   type ListenerOf,
-  onAbort,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
+import { LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { unlessAborted } from '../waiting/pause.ts';
+import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { Waiters } from '../waiting/waiters.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
 import type { CacheCallOptions } from './cache-view.ts';
 
 /** A cached znode (Curator's `ChildData`). It is immutable: each change creates a new object. */
@@ -107,9 +106,6 @@ interface CachedZnode<T> {
   readonly children: Set<string>;
 }
 
-/** The pause before a new stream after a server error, in ms. */
-const REFUSED_PAUSE_MS = 5_000;
-
 const NO_DATA = Buffer.alloc(0);
 
 /**
@@ -129,17 +125,17 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   readonly #znodes = new Map<string, CachedZnode<T>>();
   /** Znodes that the stream reported before their recreated parents. Empty whenever the cache is synced. */
   readonly #orphans = new Map<string, ChildData<T>>();
-  readonly #wakeUp: WakeUp;
+  readonly #calls: LimitedCalls;
+  readonly #loop: RecipeLoop;
+  readonly #closing = new AbortController();
   #state: RecipeState = 'LATENT';
-  /** Settles `start`, which waits for the first `synced`. */
-  #starting: { readonly resolve: () => void; readonly reject: (reason: unknown) => void } | undefined;
   #stream: AsyncIterator<TreeChange> | undefined;
   /** How many streams have begun. Each begins by reading everything. */
   #streams = 0;
-  /** The number of the last stream that has read everything. */
+  /** The number of the last stream that has read everything; 0 until the start has succeeded. */
   #syncedStream = 0;
-  /** Calls of `rebuild`, each with the number of the stream that it needs. */
-  readonly #rebuilds = new Waiters<number>();
+  /** Calls of `start` and `rebuild`, each with the number of the stream that it needs. */
+  readonly #waiters = new Waiters<number>();
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -151,7 +147,8 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     this.path = path;
     this.#options = options;
     this.#serializer = toSerializer(options.serializer);
-    this.#wakeUp = new WakeUp(client.clock);
+    this.#calls = new LimitedCalls(client, path);
+    this.#loop = new RecipeLoop(client, path);
   }
 
   get state(): RecipeState {
@@ -206,63 +203,59 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
 
   /**
    * Starts reading as soon as the client is connected. Resolves to the cache when it is synced, even if the znode is
-   * missing. A server error (`NoAuthError`), an abort or a closed client rejects the call and closes the cache. Rejects
+   * missing. A server error (`NoAuthError`), its limit or a closed client rejects the call and closes the cache. Rejects
    * with {@link RecipeStateError} if the cache was already started, or is closed. A server error is also an `error`
    * event, so you need not await the call.
    */
   start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(options?.signal));
+    return mayBeIgnored(this.#start(options ?? {}));
   }
 
   /**
    * Reads everything again. Resolves when the cache shows every write, of any client, that was finished before the
    * call. The differences are events, followed by `synced`. The cache stays readable meanwhile, and simultaneous calls
    * share their reads.
-   * @throws RecipeStateError if the cache is not started, or closed; server errors; `signal.reason`
+   * @throws RecipeStateError if the cache is not started, or closed; server errors; `signal.reason`;
+   *   OperationTimeoutError
    */
-  async rebuild(options: CacheCallOptions = {}): Promise<void> {
-    const signal = checkSignalOption('rebuild(options)', options);
-    this.#assertStarted();
-    await this.#client.sync(this.path, { signal });
-    this.#assertStarted();
-    const rebuilt = this.#rebuilds.wait(this.#streams + 1, signal);
-    // A stream that is still reading may finish: otherwise frequent calls would starve each other.
-    if (this.#syncedStream === this.#streams) this.#endStream();
-    this.#wakeUp.call();
-    await rebuilt;
+  rebuild(options: CacheCallOptions = {}): Promise<void> {
+    return this.#calls.run('rebuild(options)', options, async (signal) => {
+      this.#assertStarted();
+      await unlessAborted(this.#client.sync(this.path, { signal }), this.#closing.signal);
+      this.#assertStarted();
+      const rebuilt = this.#waiters.wait(this.#streams + 1, signal);
+      // A stream that is still reading may finish: otherwise frequent calls would starve each other.
+      if (this.#syncedStream === this.#streams) this.#endStream();
+      if (this.#stream === undefined) this.#loop.wake();
+      await rebuilt;
+    });
   }
 
   /** Stops the cache and removes its watches. Waits for that only while connected. May be called again. */
-  close(): Promise<void> {
+  close(options?: CacheCallOptions): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    return this.#calls.close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #start(signal: AbortSignal | undefined): Promise<this> {
+  async #start(options: CacheCallOptions): Promise<this> {
     if (this.#state !== 'LATENT') throw new RecipeStateError(`the cache of ${this.path} can't be started again`);
     this.#state = 'STARTED';
-    let stopListening: (() => void) | undefined;
     try {
-      signal?.throwIfAborted();
-      stopListening = signal && onAbort(signal, () => this.#end(signal.reason));
-      if (this.#options.createPath) await this.#client.createContainers(this.path, { signal });
-      this.#assertStarted();
-      await new Promise<void>((resolve, reject) => {
-        this.#starting = { resolve, reject };
+      await this.#calls.run('start(options)', options, (signal) => {
         this.#running = this.#run();
+        return this.#waiters.wait(1, signal);
       });
       return this;
     } catch (error) {
-      const closed = this.close();
       // A caller that has given up does not wait for a server that may be silent.
-      if (!signal?.aborted) await closed;
+      const hasGivenUp = !this.#isClosed;
+      const closed = this.close();
+      if (!hasGivenUp) await closed;
       throw error;
-    } finally {
-      stopListening?.();
     }
   }
 
@@ -275,9 +268,8 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     if (this.#isClosed) return;
     this.#state = 'CLOSED';
     if (!this.#options.keepOnClose) this.#znodes.clear();
-    this.#starting?.reject(reason);
-    this.#rebuilds.reject(reason);
-    this.#wakeUp.call();
+    this.#waiters.reject(reason);
+    this.#closing.abort(reason);
     this.#endStream();
   }
 
@@ -294,30 +286,31 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
 
   // Following the tree.
 
+  /** Never rejects. */
   async #run(): Promise<void> {
-    const unsubscribes = [this.#client.on('lifecycle', this.#wakeUp.call), this.#client.on('state', this.#onState)];
-    while (!this.#isClosed) {
-      this.#wakeUp.clear();
-      try {
-        if (this.#client.lifecycle === 'LATENT') await this.#wakeUp.sleep();
-        else await this.#follow();
-      } catch (error) {
-        await this.#onFailure(error);
-      }
-    }
-    for (const unsubscribe of unsubscribes) unsubscribe();
+    const unsubscribe = this.#client.on('state', this.#onState);
+    const { signal } = this.#closing;
+    // A stream sits out outages by itself.
+    const options = { signal, needs: 'nothing', onRefusal: this.#onRefusal, afterRefusal: LONG_PAUSE } as const;
+    await this.#loop.run(() => this.#step(), options).catch((reason: unknown) => this.#end(reason));
+    unsubscribe();
   }
 
-  /** A stream fails only when it is closed or meets a permanent error. */
-  async #onFailure(error: unknown): Promise<void> {
-    if (hasCode(error, 'CLIENT_CLOSED') || this.#isClosed) return this.#end(error);
-    this.#report(error);
-    this.#rebuilds.reject(error);
-    this.#wakeUp.clear();
-    // After a successful start, an error no longer closes the cache.
-    if (this.#starting !== undefined) this.#end(error);
-    else if (!this.#isClosed) await this.#wakeUp.sleep({ timeoutMs: REFUSED_PAUSE_MS });
+  async #step(): Promise<Next<never>> {
+    if (this.#client.lifecycle === 'LATENT') return SLEEP;
+    if (this.#options.createPath && this.#streams === 0) {
+      await this.#client.createContainers(this.path, { signal: this.#closing.signal });
+    }
+    if (!this.#isClosed) await this.#follow();
+    return AGAIN;
   }
+
+  readonly #onRefusal = (error: unknown): void => {
+    this.#report(error);
+    // After a successful start, an error no longer closes the cache.
+    if (this.#syncedStream === 0) this.#end(error);
+    else this.#waiters.reject(error);
+  };
 
   /** Applies the changes of one stream until it ends. */
   async #follow(): Promise<void> {
@@ -345,6 +338,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
         }
       }
     } finally {
+      this.#stream = undefined;
       // Resolves when its watches are gone.
       await stream.return?.();
     }
@@ -353,7 +347,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   /** A tree stream reports `synced` after each outage. A single-znode stream reports it only once, so restart it. */
   readonly #onState = (): void => {
     const { singleNode = false } = this.#options;
-    if (singleNode && this.#client.connected && this.#starting === undefined) this.#endStream();
+    if (singleNode && this.#client.connected && this.#syncedStream > 0) this.#endStream();
   };
 
   #endStream(): void {
@@ -363,11 +357,9 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
 
   #onSynced(): void {
     if (this.#isClosed) return;
-    this.#starting?.resolve();
-    this.#starting = undefined;
     this.#syncedStream = this.#streams;
-    this.#rebuilds.resolve((stream) => stream <= this.#syncedStream);
-    if (this.#rebuilds.size > 0) this.#endStream();
+    this.#waiters.resolve((stream) => stream <= this.#syncedStream);
+    if (this.#waiters.size > 0) this.#endStream();
     this.#events.emit('synced');
   }
 

@@ -8,7 +8,7 @@
  * - No event comes after `close()`; no listener and no watch is left (CURATOR-729, 1292). Paths are the client's
  *   (CURATOR-1259).
  */
-import { type CuratorFramework, EventType, hasCode, isRetryable, type WatchedEvent } from 'zookeeper-client-ts';
+import { type CuratorFramework, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
 import {
   checkOptions,
   type EventName,
@@ -19,10 +19,11 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
+import { type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 
 /** How to watch. */
 export interface PersistentWatcherOptions {
@@ -40,9 +41,6 @@ export interface PersistentWatcherEvents extends ErrorEvents {
   readonly event: readonly [event: WatchedEvent];
   readonly reset: readonly [];
 }
-
-/** How long to wait before the next attempt when it has failed, ms. */
-const PAUSE_MS = 1_000;
 
 /** The event types that describe znode changes. The others concern the connection or removed watches. */
 const changeTypes: ReadonlySet<EventType> = new Set([
@@ -65,11 +63,12 @@ export class PersistentWatcher implements AsyncDisposable {
   readonly recursive: boolean;
   readonly #client: CuratorFramework;
   readonly #events: EventSource<PersistentWatcherEvents>;
-  readonly #wakeUp: WakeUp;
+  readonly #loop: RecipeLoop;
+  readonly #closing = new AbortController();
   readonly #start: ExpectedStart;
   #state: RecipeState = 'LATENT';
-  /** The watch is set, and there has been no outage since. */
-  #isSet = false;
+  /** The client's `stateChanges` when the watch was requested. After any other state it must be set again. */
+  #setAt: number | undefined;
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -81,7 +80,7 @@ export class PersistentWatcher implements AsyncDisposable {
     this.#client = client;
     this.path = path;
     this.recursive = recursive;
-    this.#wakeUp = new WakeUp(client.clock);
+    this.#loop = new RecipeLoop(client, path);
     this.#start = new ExpectedStart(client.clock, this, 'PersistentWatcher');
   }
 
@@ -115,9 +114,9 @@ export class PersistentWatcher implements AsyncDisposable {
   }
 
   /** Stops the watcher and removes its watch. Waits for that only while connected. May be called again. */
-  close(): Promise<void> {
+  close(options?: CallLimit): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    return new LimitedCalls(this.#client, this.path).close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -127,45 +126,40 @@ export class PersistentWatcher implements AsyncDisposable {
   async #close(): Promise<void> {
     this.#state = 'CLOSED';
     this.#start.cancel();
-    this.#wakeUp.call();
+    this.#closing.abort();
     await doneUnlessOffline(this.#client, this.#running);
   }
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    const unsubscribes = [this.#client.on('state', this.#onState), this.#client.on('lifecycle', this.#wakeUp.call)];
+    const { signal } = this.#closing;
+    const onRefusal = (error: unknown): void => {
+      // A server without addWatch also closes the connection, and would do so at each retry.
+      if (hasCode(error, 'UNIMPLEMENTED')) throw error;
+      this.#report(error);
+    };
     try {
-      while (this.#state === 'STARTED') {
-        this.#wakeUp.clear();
-        if (this.#client.lifecycle === 'STOPPED') this.#state = 'CLOSED';
-        else if (this.#client.connected && !this.#isSet) await this.#set();
-        else await this.#wakeUp.sleep();
-      }
-      await this.#remove();
+      await this.#loop.run(() => this.#set(), { signal, needs: 'server', onRefusal, afterRefusal: SLEEP });
     } catch (error) {
       this.#state = 'CLOSED';
-      // Closing the client has removed the watch.
-      if (!hasCode(error, 'CLIENT_CLOSED')) emitError(this.#events, this.#client, error);
-    } finally {
-      for (const unsubscribe of unsubscribes) unsubscribe();
+      if (error !== signal.reason) this.#report(error);
+      else await this.#remove().catch(this.#report);
     }
   }
 
-  async #set(): Promise<void> {
-    // Set the flag before the request, so that an outage during the request clears it.
-    this.#isSet = true;
+  async #set(): Promise<Next<never>> {
+    const { stateChanges } = this.#client;
+    if (this.#setAt === stateChanges) return SLEEP;
+    this.#setAt = stateChanges;
     try {
       // Closing does not abort this request, because that could leave a watch behind.
       await this.#client.addWatch(this.path, this.#onEvent, { recursive: this.recursive });
-      if (this.#isSet) this.#emit('reset');
     } catch (error) {
-      this.#isSet = false;
-      // A server without addWatch also closes the connection, and would do so at each retry.
-      if (hasCode(error, 'CLIENT_CLOSED', 'UNIMPLEMENTED')) throw error;
-      if (isRetryable(error)) return this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-      emitError(this.#events, this.#client, error);
-      await this.#wakeUp.sleep();
+      this.#setAt = undefined;
+      throw error;
     }
+    if (this.#setAt === this.#client.stateChanges) this.#emit('reset');
+    return SLEEP;
   }
 
   async #remove(): Promise<void> {
@@ -173,17 +167,14 @@ export class PersistentWatcher implements AsyncDisposable {
     await this.#client.removeWatches(this.path, { watcher: this.#onEvent, quietly: true });
   }
 
-  readonly #onState = (): void => {
-    this.#isSet = false;
-    this.#wakeUp.call();
-  };
+  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 
   readonly #onEvent = (event: WatchedEvent): void => {
     if (changeTypes.has(event.type)) return this.#emit('event', event);
     if (event.type === EventType.None) return;
     // Somebody has removed all watches of the path.
-    this.#isSet = false;
-    this.#wakeUp.call();
+    this.#setAt = undefined;
+    this.#loop.wake();
   };
 
   #emit<Name extends keyof PersistentWatcherEvents>(name: Name, ...args: PersistentWatcherEvents[Name]): void {

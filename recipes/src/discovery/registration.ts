@@ -22,10 +22,8 @@
  */
 import {
   ClientClosedError,
-  type ConnectionState,
   CreateMode,
   type CuratorFramework,
-  EventType,
   hasCode,
   isEphemeral,
   isSequential,
@@ -37,17 +35,18 @@ import {
   parentOf,
   type SessionId,
   type Stat,
-  type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { childrenOf } from '../ownership/contender-names.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
-import { isOutage } from '../waiting/outage.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { canWrite, isOutage } from '../waiting/outage.ts';
+import { AGAIN, done, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
+import { ReconnectPause } from '../waiting/reconnect-pause.ts';
 import { Waiters } from '../waiting/waiters.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from '../znode/own-writes.ts';
-import { ReconnectPause } from './reconnect-pause.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 
 /** What a registration is made of. */
@@ -75,9 +74,6 @@ type Wanted<T> =
 
 type Registered<T> = Extract<Wanted<T>, { kind: 'registered' }>;
 
-/** The pause before a retry when no event is certain to arrive, in ms. */
-const PAUSE_MS = 1_000;
-
 /** A successor deletes our znode before it creates its own. It gets this much time for that. */
 const SUCCESSOR_WAIT_MS = 1_000;
 
@@ -85,7 +81,8 @@ export class Registration<T> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #options: RegistrationOptions<T>;
-  readonly #wakeUp: WakeUp;
+  readonly #loop: RecipeLoop;
+  readonly #watches: OneShotWatches;
   readonly #pause: ReconnectPause;
   readonly #waiters = new Waiters<Wanted<T>['kind']>();
   #wanted: Wanted<T> = { kind: 'left' };
@@ -108,19 +105,25 @@ export class Registration<T> {
   #isDue = true;
   /** The time of the next check, on the client's clock. */
   #dueAt = Number.NEGATIVE_INFINITY;
-  /** The session that has our watch; undefined when that was used up. */
-  #watchedIn: SessionId | undefined;
+  /** The client's `stateChanges` at the last step. Another number means that it has reconnected. */
+  #stateChanges: number;
   /** Sessions in which a create was sent, as long as one of their znodes may be there. */
   readonly #sessions = new Set<SessionId>();
   /** A caller's registration is not stored yet. It replaces any existing znode. */
   #isNews = false;
+  /** The registration was stored once, or needs no caller. Otherwise it ends when its last caller gives up. */
+  #isKept = false;
+  /** Calls of {@link announce} that have not settled. */
+  #announcing = 0;
   #isRunning = false;
 
   constructor(options: RegistrationOptions<T>) {
     this.path = options.path;
     this.#client = options.client;
     this.#options = options;
-    this.#wakeUp = new WakeUp(options.client.clock);
+    this.#loop = new RecipeLoop(options.client, options.path);
+    this.#watches = new OneShotWatches(options.client, this.#loop.wake);
+    this.#stateChanges = options.client.stateChanges;
     this.#pause = new ReconnectPause(options.client);
   }
 
@@ -135,24 +138,35 @@ export class Registration<T> {
    * unregistered or the client closes.
    * @throws serializer errors
    */
-  announce(instance: ServiceInstance<T>, signal?: AbortSignal): Promise<void> {
-    const wanted = this.#toRegistered(instance);
-    const announced = this.#waiters.wait('registered', signal);
-    this.#want(wanted);
-    return announced;
+  async announce(instance: ServiceInstance<T>, signal?: AbortSignal): Promise<void> {
+    this.#announcing++;
+    try {
+      const wanted = this.#toRegistered(instance);
+      const announced = this.#waiters.wait('registered', signal);
+      this.#want(wanted);
+      await announced;
+    } catch (error) {
+      const isAbandoned = this.#announcing === 1 && !this.#isKept && this.#wanted.kind !== 'unregistered';
+      if (isAbandoned) this.remove().catch(this.#options.onError);
+      throw error;
+    } finally {
+      this.#announcing--;
+    }
   }
 
   /** Like {@link announce}, but reports server errors to `onError`. @throws serializer errors */
   begin(instance: ServiceInstance<T>): void {
     this.#want(this.#toRegistered(instance));
+    this.#isKept = true;
   }
 
   /** Deletes the znode. While disconnected, resolves at once and deletes it later. Rejects with server errors. */
-  async remove(): Promise<void> {
+  async remove(signal?: AbortSignal): Promise<void> {
     let refusal: { readonly error: unknown } | undefined;
-    const removed = this.#waiters.wait('unregistered').catch((error: unknown) => {
+    const removed = this.#waiters.wait('unregistered', signal).catch((error: unknown) => {
       refusal = { error };
     });
+    this.#isKept = false;
     this.#want({ kind: 'unregistered' });
     await doneUnlessOffline(this.#client, removed);
     if (refusal !== undefined) throw refusal.error;
@@ -175,8 +189,11 @@ export class Registration<T> {
     this.#isNews = wanted.kind === 'registered';
     if (wanted.kind === 'registered') this.#mode = modeOf(wanted.instance.serviceType);
     else this.#reject('registered', new RecipeStateError(`${this.path} was unregistered`, { path: this.path }));
-    this.#wakeUp.call();
-    if (!this.#isRunning) void this.#run();
+    this.#loop.wake();
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    // It rejects when the client has closed its session, and the ephemeral znodes with it.
+    this.#loop.run(() => this.#step(), { needs: 'nothing' }).catch(() => this.#end());
   }
 
   #reject(kind: Wanted<T>['kind'], error: unknown): void {
@@ -185,80 +202,64 @@ export class Registration<T> {
 
   // The loop: create the znode, watch it, update its data, sleep until something changes.
 
-  /** Never rejects. */
-  async #run(): Promise<void> {
-    this.#isRunning = true;
-    const unsubscribes = [this.#client.on('state', this.#onState), this.#client.on('lifecycle', this.#wakeUp.call)];
-    for (;;) {
-      this.#wakeUp.clear();
-      const { lifecycle, connected, state } = this.#client;
-      // The client has closed its session, and the ephemeral znodes with it.
-      if (lifecycle === 'STOPPED') break;
-      if (this.#wanted.kind === 'left' || (this.#wanted.kind === 'unregistered' && this.#sessions.size === 0)) break;
-      if (!connected || state === 'READ_ONLY') await this.#wakeUp.sleep();
-      // The refusal has been reported, and no caller is waiting.
-      else if ((await this.#attempt()) === 'refused' && this.instance === undefined && this.#waiters.size === 0) break;
+  async #step(): Promise<Next<void>> {
+    const { kind } = this.#wanted;
+    if (kind === 'left' || (kind === 'unregistered' && this.#sessions.size === 0)) return this.#end();
+    if (!canWrite(this.#client)) return SLEEP;
+    try {
+      if (this.#wanted.kind === 'registered') return await this.#keep(this.#wanted);
+      await this.#remove();
+      return AGAIN;
+    } catch (error) {
+      this.#isDue = true;
+      if (isOutage(error) || this.#client.lifecycle === 'STOPPED') throw error;
+      if (this.#wanted.kind !== kind) return AGAIN;
+      if (this.#waiters.size === 0) this.#options.onError(error);
+      this.#reject(kind, error);
+      if (this.#wanted.kind === 'registered') return SLEEP;
+      return this.#waiters.size === 0 ? this.#end() : AGAIN;
     }
-    for (const unsubscribe of unsubscribes) unsubscribe();
-    this.#isRunning = false;
-    this.#onEnd();
   }
 
-  #onEnd(): void {
+  /** Ends the loop within its last step, so that the very next call starts another. */
+  #end(): Next<void> {
+    this.#isRunning = false;
+    this.#watches.removeAll();
     this.#reject('registered', new ClientClosedError(`the client was closed: ${this.path}`, { path: this.path }));
     this.#waiters.resolve();
     if (this.#wanted.kind === 'left' || this.#sessions.size === 0) this.#options.onEnd();
-  }
-
-  readonly #onState = (state: ConnectionState): void => {
-    if (state === 'CONNECTED' || state === 'RECONNECTED') {
-      this.#isDue = true;
-      this.#dueAt = this.#client.clock.now() + this.#pause.next();
-    }
-    this.#wakeUp.call();
-  };
-
-  async #attempt(): Promise<'done' | 'refused'> {
-    const { kind } = this.#wanted;
-    try {
-      await (this.#wanted.kind === 'registered' ? this.#keep(this.#wanted) : this.#remove());
-      return 'done';
-    } catch (error) {
-      this.#isDue = true;
-      if (isOutage(error)) {
-        await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-        return 'done';
-      }
-      // The client has closed, or the desired state has changed.
-      if (hasCode(error, 'CLIENT_CLOSED') || this.#wanted.kind !== kind) return 'done';
-      if (this.#waiters.size === 0) this.#options.onError(error);
-      this.#reject(kind, error);
-      if (kind === 'registered') await this.#wakeUp.sleep();
-      return 'refused';
-    }
+    return done(undefined);
   }
 
   /** Takes the next step towards the desired state. */
-  async #keep(wanted: Registered<T>): Promise<void> {
-    const restMs = this.#dueAt - this.#client.clock.now();
-    if (!this.#isDue && this.#written === wanted.data) {
-      if (this.#watchedIn !== this.#client.sessionId) return this.#watch(wanted);
-      if (this.#recreateAt !== undefined) return this.#awaitSuccessor(this.#recreateAt);
+  async #keep(wanted: Registered<T>): Promise<Next<never>> {
+    const { clock, stateChanges } = this.#client;
+    const now = clock.now();
+    if (stateChanges !== this.#stateChanges) {
+      this.#stateChanges = stateChanges;
+      this.#isDue = true;
+      this.#dueAt = now + this.#pause.next();
+    }
+    if (this.#isDue || this.#written !== wanted.data) {
+      // The pause applies only to checks after a reconnect, when no caller is waiting.
+      if (now < this.#dueAt && this.#waiters.size === 0) return sleepFor(this.#dueAt - now);
+      await this.#register(wanted);
+    } else if (!this.#watches.has(this.#actualPath)) {
+      await this.#watch(wanted);
+    } else if (this.#recreateAt !== undefined) {
+      if (now < this.#recreateAt) return sleepFor(this.#recreateAt - now);
+      this.#registerAgain();
+    } else {
+      this.#isKept = true;
       // This includes removals that a later registration has superseded.
       this.#waiters.resolve();
-      await this.#wakeUp.sleep();
-    } else if (restMs > 0 && this.#waiters.size === 0) {
-      // The pause applies only to checks after a reconnect, when no caller is waiting.
-      await this.#wakeUp.sleep({ timeoutMs: restMs });
-    } else {
-      await this.#register(wanted);
+      return SLEEP;
     }
+    return AGAIN;
   }
 
-  async #awaitSuccessor(until: number): Promise<void> {
-    const restMs = until - this.#client.clock.now();
-    if (restMs > 0) await this.#wakeUp.sleep({ timeoutMs: restMs });
-    else this.#registerAgain();
+  get #actualPath(): string {
+    return this.#znode?.path ?? this.path;
   }
 
   async #register({ data }: Registered<T>): Promise<void> {
@@ -319,13 +320,13 @@ export class Registration<T> {
     this.#sessions.add(isEphemeral(mode) ? this.#client.sessionId : NO_SESSION);
     const create = this.#client.create().withMode(mode).creatingParentContainersIfNeeded().storingStat();
     this.#writtenZxid = undefined;
-    const { path, stat } = await create.forPath(this.#znode?.path ?? this.path, data);
+    const { path, stat } = await create.forPath(this.#actualPath, data);
     this.#writtenZxid = stat.mzxid;
     this.#znode = { path, czxid: stat.czxid };
     // Znodes of earlier sessions are deleted, or will expire with those sessions.
     this.#sessions.clear();
     this.#sessions.add(stat.ephemeralOwner);
-    this.#watchedIn = undefined;
+    this.#watches.doubt(path);
     if (!isNumbered) return;
     for (const twin of await this.#numbered()) if (twin !== path) await this.#client.delete(twin, { quietly: true });
   }
@@ -334,7 +335,7 @@ export class Registration<T> {
   async #numbered(): Promise<string[]> {
     const folder = parentOf(this.path);
     const paths: string[] = [];
-    for (const name of await this.#childrenOf(folder)) {
+    for (const name of await childrenOf(this.#client, folder)) {
       const number = name.startsWith(nameOf(this.path)) ? name.slice(nameOf(this.path).length) : '';
       if (!/^(\d{10}|-\d{9,10})$/.test(number)) continue;
       const stat = await this.#client.checkExists(joinPath(folder, name));
@@ -343,19 +344,9 @@ export class Registration<T> {
     return paths;
   }
 
-  async #childrenOf(path: string): Promise<string[]> {
-    try {
-      return await this.#client.getChildren(path);
-    } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return [];
-      throw error;
-    }
-  }
-
   /** Deletes the znodes that we created or took over, but not another client's replacement. */
   async #remove(): Promise<void> {
-    const { path = this.path } = this.#znode ?? {};
-    const paths = isSequential(this.#mode) ? await this.#numbered() : [path];
+    const paths = isSequential(this.#mode) ? await this.#numbered() : [this.#actualPath];
     try {
       for (const each of paths) {
         const stat = await this.#client.checkExists(each);
@@ -402,13 +393,11 @@ export class Registration<T> {
   }
 
   async #watch(wanted: Registered<T>): Promise<void> {
-    const { path = this.path } = this.#znode ?? {};
+    const path = this.#actualPath;
     const mayBeLate = this.#options.isWatched || this.#firstSession !== this.#client.sessionId;
-    // Record the watch before the request: its event may arrive before this function resumes.
-    this.#watchedIn = this.#client.sessionId;
     this.#recreateAt = undefined;
     try {
-      const { data, stat } = await this.#client.getData(path, { watcher: this.#onEvent });
+      const { data, stat } = await this.#watches.read(path, (watcher) => this.#client.getData(path, { watcher }));
       if (this.#wanted !== wanted) return;
       if (this.#isOfAnother(stat)) return this.#giveWay(path);
       if (data.equals(wanted.data)) return;
@@ -416,16 +405,11 @@ export class Registration<T> {
       else if (this.#options.isWatched && data.length > 0) this.#adopt(path, data);
       else if (stat.ephemeralOwner === NO_SESSION && this.#isOfSuccessor(data, wanted)) this.#giveWay(path);
     } catch (error) {
-      if (!hasCode(error, 'NO_NODE')) {
-        this.#watchedIn = undefined;
-        throw error;
-      }
+      if (!hasCode(error, 'NO_NODE')) throw error;
       if (mayBeLate && this.#hasDeleted) return this.#registerAgain();
       // The deletion may be the first step of a successor.
-      if ((await this.#client.checkExists(path, { watcher: this.#onEvent })) !== undefined) {
-        this.#watchedIn = undefined;
-        return;
-      }
+      const stat = await this.#watches.read(path, (watcher) => this.#client.checkExists(path, { watcher }));
+      if (stat !== undefined) return this.#watches.doubt(path);
       this.#recreateAt = this.#client.clock.now() + (this.#hasPredecessor ? 0 : SUCCESSOR_WAIT_MS);
       this.#hasPredecessor = false;
       if (!this.#options.isWatched) return;
@@ -448,13 +432,6 @@ export class Registration<T> {
       this.#options.onError(error);
     }
   }
-
-  readonly #onEvent = (event: WatchedEvent): void => {
-    // Connection events don't use up the watch.
-    if (event.type === EventType.None) return;
-    this.#watchedIn = undefined;
-    this.#wakeUp.call();
-  };
 }
 
 function modeOf(serviceType: ServiceType): CreateMode {

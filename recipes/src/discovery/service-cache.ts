@@ -10,6 +10,7 @@ import { type EventName, type EventSource, type ListenerOf, shareClasses } from 
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
+import { LimitedCalls } from '../limited-call.ts';
 import type { Serializer } from '../serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -43,6 +44,8 @@ export class ServiceCache<T = unknown> extends CacheView {
   readonly #maintenance: PathChildrenCache;
   readonly #events: EventSource<ServiceCacheEvents<T>>;
   readonly #onClose: () => void;
+  readonly #calls: LimitedCalls;
+  readonly #closing = new AbortController();
   #isStarted = false;
   /** Computed on demand; undefined after a change. */
   #instances: readonly ServiceInstance<T>[] | undefined;
@@ -54,6 +57,7 @@ export class ServiceCache<T = unknown> extends CacheView {
     this.#events = eventsOf(client, ['cacheChanged']);
     this.path = path;
     this.#onClose = onClose;
+    this.#calls = new LimitedCalls(client, path);
     this.#cache = instances;
     this.#maintenance = new PathChildrenCache(client, maintenancePath, { cacheData: false });
     const tell = () => {
@@ -88,6 +92,11 @@ export class ServiceCache<T = unknown> extends CacheView {
     return this.#instances;
   }
 
+  /** @internal For providers: fires when the cache is closed. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
   /**
    * `cacheChanged`: an instance was added, removed or updated, or its maintenance began or ended, since `start` has
    * resolved. `error`: see `CuratorCache.on`. Returns a function that removes the listener.
@@ -103,7 +112,7 @@ export class ServiceCache<T = unknown> extends CacheView {
    * Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`.
    */
   override start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(options));
+    return mayBeIgnored(this.#start(options ?? {}));
   }
 
   override async rebuild(options: CacheCallOptions = {}): Promise<void> {
@@ -111,22 +120,27 @@ export class ServiceCache<T = unknown> extends CacheView {
     await Promise.all([super.rebuild(options), isMaintenanceReadable && this.#maintenance.rebuild(options)]);
   }
 
-  override async close(): Promise<void> {
+  override async close(options?: CacheCallOptions): Promise<void> {
     this.#onClose();
-    await Promise.all([this.#cache.close(), this.#maintenance.close()]);
+    this.#closing.abort();
+    await Promise.all([this.#cache.close(options), this.#maintenance.close(options)]);
   }
 
   async #start(options: CacheCallOptions): Promise<this> {
-    // A server error here is only an `error` event. It must not prevent discovery.
-    const maintenanceKnown = this.#maintenance.start(options).catch(() => undefined);
+    // A second call fails too, and must close nothing.
+    const isFirst = this.state === 'LATENT';
     try {
-      await this.#cache.start(options);
-      await maintenanceKnown;
+      await this.#calls.run('start(options)', options, async (signal) => {
+        // A server error here is only an `error` event. It must not prevent discovery.
+        const maintenanceKnown = this.#maintenance.start({ signal }).catch(() => undefined);
+        await this.#cache.start({ signal });
+        await maintenanceKnown;
+        signal.throwIfAborted();
+      });
       this.#isStarted = true;
       return this;
     } catch (error) {
-      // A second call of `start` fails too, and must close nothing.
-      if (this.state === 'CLOSED') void this.close();
+      if (isFirst) void this.close();
       throw error;
     }
   }

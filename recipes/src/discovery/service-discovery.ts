@@ -8,15 +8,11 @@
  * ({@link Registration}). Unreadable znodes of other clients stop nothing.
  */
 import { type CuratorFramework, hasCode, joinPath, type SessionId } from 'zookeeper-client-ts';
-import {
-  checkOptions,
-  checkSignalOption,
-  type EventSource,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts/internal';
+import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
+import { setFlag } from '../flag-znode.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { type DeserializationError, deserialize, type Serializer, toSerializer } from '../serializer.ts';
@@ -64,6 +60,7 @@ const OPTIONS = optionNames<keyof ServiceDiscoveryOptions>({
 export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #paths: DiscoveryPathConstructor;
+  readonly #calls: LimitedCalls;
   readonly #serializer: Serializer<ServiceInstance<T>>;
   readonly #options: ServiceDiscoveryOptions<T>;
   readonly #events: EventSource<ErrorEvents>;
@@ -92,6 +89,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     this.#paths = typeof basePath === 'string' ? inFolder(basePath) : basePath;
     this.#serializer = toSerializer(options.serializer ?? new JsonInstanceSerializer());
     this.#options = options;
+    this.#calls = new LimitedCalls(client, this.#paths.basePath);
     // A constant state is enough: starting or closing cancels the warning.
     const latent = { path: this.#paths.basePath, state: 'LATENT' } as const;
     this.#start = new ExpectedStart(client.clock, latent, 'ServiceDiscovery');
@@ -121,7 +119,6 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     }
     this.#state = 'STARTED';
     this.#start.cancel();
-    // Add this listener first: the listeners of the registrations read the set of sessions.
     this.#stopNoting = this.#client.on('state', this.#noteSession);
     this.#noteSession();
     const { thisInstance } = this.#options;
@@ -133,30 +130,18 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
 
   /**
    * Keeps an instance registered until it is unregistered or this object closes. Updates an instance that is already
-   * registered. Resolves when the znode is stored, and waits through outages. Rejects with a server error, with
-   * `signal.reason`, or when the instance is unregistered or this object or the client closes. A new instance is then
+   * registered. Resolves when the znode is stored, and waits through outages. Rejects with a server error, at
+   * its limit, or when the instance is unregistered or this object or the client closes. A new instance is then
    * not registered.
    * @throws InvalidArgumentError if its name or id is not a valid znode name; RecipeStateError if this isn't started,
    *   or closed; serializer errors
    */
-  async registerService(
-    instance: ServiceInstance<T>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
-    const signal = checkSignalOption('registerService(instance, options)', options);
-    this.#assertStarted();
-    signal?.throwIfAborted();
-    checkNames(instance);
-    const isNew = this.#registrations.get(this.#pathOf(instance))?.instance === undefined;
-    const registration = this.#registrationOf(instance);
-    try {
-      await registration.announce(instance, signal);
-    } catch (error) {
-      if (isNew && (registration.instance === instance || registration.instance === undefined)) {
-        registration.remove().catch(this.#report);
-      }
-      throw error;
-    }
+  registerService(instance: ServiceInstance<T>, options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('registerService(instance, options)', options, async (signal) => {
+      this.#assertStarted();
+      checkNames(instance);
+      await this.#registrationOf(instance).announce(instance, signal);
+    });
   }
 
   /**
@@ -165,29 +150,28 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    * is uncertain until the next update.
    * @throws RecipeStateError if it is not registered here
    */
-  async updateService(
-    instance: ServiceInstance<T>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
-    const signal = checkSignalOption('updateService(instance, options)', options);
-    this.#assertStarted();
-    signal?.throwIfAborted();
-    const path = this.#pathOf(instance);
-    const registration = this.#registrations.get(path);
-    const known = registration?.instance;
-    if (registration === undefined || known === undefined) {
-      throw new RecipeStateError(`the instance is not registered here: ${path}`, { path });
-    }
-    const { otherMembers = known.otherMembers } = instance;
-    await registration.announce(otherMembers === undefined ? instance : { ...instance, otherMembers }, signal);
+  updateService(instance: ServiceInstance<T>, options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('updateService(instance, options)', options, async (signal) => {
+      this.#assertStarted();
+      const path = this.#pathOf(instance);
+      const registration = this.#registrations.get(path);
+      const known = registration?.instance;
+      if (registration === undefined || known === undefined) {
+        throw new RecipeStateError(`the instance is not registered here: ${path}`, { path });
+      }
+      const { otherMembers = known.otherMembers } = instance;
+      await registration.announce(otherMembers === undefined ? instance : { ...instance, otherMembers }, signal);
+    });
   }
 
   /**
    * Deletes the instance's znode. While disconnected, resolves at once and deletes it later. After a server error you
-   * may call it again. Does nothing for an instance that this object did not register.
+   * may call it again. Does nothing for an instance that this object did not register. A limit ends only the wait.
    */
-  async unregisterService(instance: Pick<ServiceInstance<T>, 'name' | 'id'>): Promise<void> {
-    await this.#registrations.get(this.#pathOf(instance))?.remove();
+  unregisterService(instance: Pick<ServiceInstance<T>, 'name' | 'id'>, options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('unregisterService(instance, options)', options, async (signal) => {
+      await this.#registrations.get(this.#pathOf(instance))?.remove(signal);
+    });
   }
 
   /**
@@ -196,68 +180,56 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    * of the instance. Java Curator ignores it.
    * @throws InvalidArgumentError if the name or id is not a valid znode name
    */
-  async startMaintenance(
-    instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
-    const signal = checkSignalOption('startMaintenance(instance, options)', options);
-    try {
-      await this.#client.create(this.#maintenancePathOf(instance), { containers: true, signal });
-    } catch (error) {
-      if (!hasCode(error, 'NODE_EXISTS')) throw error;
-    }
+  startMaintenance(instance: Pick<ServiceInstance<T>, 'name' | 'id'>, options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('startMaintenance(instance, options)', options, async (signal) => {
+      await setFlag(this.#client, this.#maintenancePathOf(instance), true, signal);
+    });
   }
 
   /** Ends an instance's maintenance. Does nothing if it is not in maintenance. */
-  async endMaintenance(
-    instance: Pick<ServiceInstance<T>, 'name' | 'id'>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
-    const signal = checkSignalOption('endMaintenance(instance, options)', options);
-    await this.#client.delete(this.#maintenancePathOf(instance), { quietly: true, signal });
+  endMaintenance(instance: Pick<ServiceInstance<T>, 'name' | 'id'>, options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('endMaintenance(instance, options)', options, async (signal) => {
+      await setFlag(this.#client, this.#maintenancePathOf(instance), false, signal);
+    });
   }
 
   // Queries.
 
   /** The names of all services that have, or had, an instance; sorted. */
-  async queryForNames(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
-    const signal = checkSignalOption('queryForNames(options)', options);
-    return this.#childrenOf(this.#paths.basePath, signal);
+  queryForNames(options: CallLimit = {}): Promise<string[]> {
+    return this.#calls.run('queryForNames(options)', options, async (signal) => {
+      return this.#childrenOf(this.#paths.basePath, signal);
+    });
   }
 
   /**
    * Reads all instances of a service, sorted by znode name. Unreadable data causes an `error` event, unless it is
    * empty.
    */
-  async queryForInstances(
-    name: string,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<ServiceInstance<T>[]> {
-    const signal = checkSignalOption('queryForInstances(name, options)', options);
-    const folder = this.#paths.getPathForInstances(name);
-    const names = await this.#childrenOf(folder, signal);
-    const found = await Promise.all(names.map((id) => this.#readOrReport(joinPath(folder, id), signal)));
-    const inMaintenance = await this.#childrenOf(maintenancePathOf(this.#paths.basePath, name), signal);
-    return withMaintenance(
-      found.flatMap((instance) => instance ?? []),
-      inMaintenance,
-    );
+  queryForInstances(name: string, options: CallLimit = {}): Promise<ServiceInstance<T>[]> {
+    return this.#calls.run('queryForInstances(name, options)', options, async (signal) => {
+      const folder = this.#paths.getPathForInstances(name);
+      const names = await this.#childrenOf(folder, signal);
+      const found = await Promise.all(names.map((id) => this.#readOrReport(joinPath(folder, id), signal)));
+      const inMaintenance = await this.#childrenOf(maintenancePathOf(this.#paths.basePath, name), signal);
+      return withMaintenance(
+        found.flatMap((instance) => instance ?? []),
+        inMaintenance,
+      );
+    });
   }
 
   /**
    * One instance of a service, or undefined if there is none of that id (for a sequential one: with its number).
    * @throws DeserializationError if it can't be read
    */
-  async queryForInstance(
-    name: string,
-    id: string,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<ServiceInstance<T> | undefined> {
-    const signal = checkSignalOption('queryForInstance(name, id, options)', options);
-    const instance = await this.#read(joinPath(this.#paths.getPathForInstances(name), id), signal);
-    if (instance === undefined) return undefined;
-    const stat = await this.#client.checkExists(this.#maintenancePathOf(instance), { signal });
-    return stat === undefined ? instance : { ...instance, enabled: false };
+  queryForInstance(name: string, id: string, options: CallLimit = {}): Promise<ServiceInstance<T> | undefined> {
+    return this.#calls.run('queryForInstance(name, id, options)', options, async (signal) => {
+      const instance = await this.#read(joinPath(this.#paths.getPathForInstances(name), id), signal);
+      if (instance === undefined) return undefined;
+      const stat = await this.#client.checkExists(this.#maintenancePathOf(instance), { signal });
+      return stat === undefined ? instance : { ...instance, enabled: false };
+    });
   }
 
   /** Creates a cache of a service's instances, which you must start. Closing the discovery closes it too. */
@@ -285,9 +257,9 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
    * Unregisters all but PERMANENT instances, and closes caches and providers. While disconnected, resolves at once and
    * deletes the znodes later. A server error is an `error` event. May be called again.
    */
-  close(): Promise<void> {
+  close(options?: CallLimit): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    return this.#calls.close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -327,20 +299,22 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     const path = this.#pathOf(instance);
     const known = this.#registrations.get(path);
     if (known !== undefined) return known;
-    const registration = new Registration<T>({
+    const registration: Registration<T> = new Registration<T>({
       client: this.#client,
       path,
       serializer: this.#serializer,
       isWatched: this.#options.watchInstances ?? false,
       ownSessions: this.#sessions,
       onError: this.#report,
-      onEnd: () => void this.#registrations.delete(path),
+      onEnd: () => {
+        if (this.#registrations.get(path) === registration) this.#registrations.delete(path);
+      },
     });
     this.#registrations.set(path, registration);
     return registration;
   }
 
-  async #childrenOf(path: string, signal: AbortSignal | undefined): Promise<string[]> {
+  async #childrenOf(path: string, signal: AbortSignal): Promise<string[]> {
     try {
       return (await this.#client.getChildren(path, { signal })).sort();
     } catch (error) {
@@ -349,7 +323,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     }
   }
 
-  async #readOrReport(path: string, signal: AbortSignal | undefined): Promise<ServiceInstance<T> | undefined> {
+  async #readOrReport(path: string, signal: AbortSignal): Promise<ServiceInstance<T> | undefined> {
     try {
       return await this.#read(path, signal);
     } catch (error) {
@@ -360,7 +334,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
   }
 
   /** Undefined if there is no such znode, or nothing in it (CURATOR-574). */
-  async #read(path: string, signal: AbortSignal | undefined): Promise<ServiceInstance<T> | undefined> {
+  async #read(path: string, signal: AbortSignal): Promise<ServiceInstance<T> | undefined> {
     try {
       const { data } = await this.#client.getData(path, { signal });
       return data.length === 0 ? undefined : deserialize(this.#serializer, path, data);

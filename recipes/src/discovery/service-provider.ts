@@ -8,7 +8,7 @@ import { checkOptions, onAbort, optionNames, shareClasses, warnOfMistake } from 
 import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { CacheView } from '../cache/cache-view.ts';
 import { RecipeStateError } from '../recipe-state.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
+import { done, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
 import { type ProviderStrategy, RoundRobinStrategy } from './provider-strategy.ts';
 import type { ServiceCache } from './service-cache.ts';
@@ -45,9 +45,6 @@ const WAIT_OPTIONS = optionNames<keyof (GetInstanceOptions & AcquireOptions)>({
   signal: true,
   timeoutMs: true,
 });
-
-/** Some changes cause no event: a down instance returns, or a filter changes its result. */
-const LOOK_AGAIN_MS = 1_000;
 
 /**
  * ```ts
@@ -111,17 +108,18 @@ export class ServiceProvider<T = unknown> extends CacheView {
     checkOptions('waitForInstance(options)', options, WAIT_OPTIONS);
     const { path } = this.#cache;
     return withinTime({ client: this.#client, path, ...options }, async (signal) => {
-      const wakeUp = new WakeUp(this.#client.clock);
-      const stops = [this.#cache.on('cacheChanged', wakeUp.call), onAbort(signal, wakeUp.call)];
+      const loop = new RecipeLoop(this.#client, path);
+      const stops = [this.#cache.on('cacheChanged', loop.wake), onAbort(this.#cache.closing, loop.wake)];
+      const step = () => {
+        const instance = this.#choose(options);
+        if (instance !== undefined) return done(instance);
+        if (this.state === 'CLOSED') throw new RecipeStateError(`the provider of ${path} is closed`, { path });
+        // Some changes cause no event: a down instance returns, or a filter changes its result.
+        return PAUSE;
+      };
       try {
-        for (;;) {
-          wakeUp.clear();
-          const instance = this.#choose(options);
-          if (instance !== undefined) return instance;
-          signal.throwIfAborted();
-          if (this.state === 'CLOSED') throw new RecipeStateError(`the provider of ${path} is closed`, { path });
-          await wakeUp.sleep({ timeoutMs: LOOK_AGAIN_MS });
-        }
+        // The last instances stay readable after the client is closed.
+        return this.#choose(options) ?? (await loop.run(step, { signal, needs: 'nothing' }));
       } finally {
         for (const stop of stops) stop();
       }

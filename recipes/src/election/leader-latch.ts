@@ -8,22 +8,23 @@
  *   RECONNECTED the latch checks its znode and keeps it (CURATOR-644, 645). Only a znode that is gone, or not ours, is
  *   replaced.
  * - Listeners and waiters are notified of each leadership once, and of its end once, in order.
+ * - Whoever waits, waits in `#until` for a condition on the fields. Each change of such a field calls `#changed`.
  */
 import { ClientClosedError, type CuratorFramework } from 'zookeeper-client-ts';
 import {
   checkFlag,
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   type ListenerOf,
-  onAbort,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
+import type { AcquireOptions } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { Contender } from '../ownership/contender.ts';
 import { type Ownership, whenEnded } from '../ownership/ownership.ts';
 import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
@@ -31,6 +32,7 @@ import { checkPlainName, type PlainNameOption } from '../ownership/plain-contend
 import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { Waiters } from '../waiting/waiters.ts';
 import { type Participant, Participants } from './participant.ts';
 
 export interface LeaderLatchOptions extends PlainNameOption {
@@ -55,7 +57,7 @@ export interface LeaderLatchStatus {
 }
 
 /** How to close a latch. */
-export interface CloseLatchOptions {
+export interface CloseLatchOptions extends CallLimit {
   /** Whether `notLeader` is called if this ends a leadership; `closeMode` decides by default. */
   readonly notify?: boolean | undefined;
   /**
@@ -90,12 +92,19 @@ export class LeaderLatch implements AsyncDisposable {
   readonly #closing = new AbortController();
   /** Fires when the latch is to leave the election, for a pause or for good. */
   #standing = new AbortController();
-  /** Set while paused. Resolves when the latch has left the election. */
-  #pause: Promise<void> | undefined;
-  #resolvePause: () => void = () => undefined;
-  #onResume: () => void = () => undefined;
-  /** Pending calls of {@link leadership}. */
-  readonly #waiters = new Set<Waiter>();
+  readonly #calls: LimitedCalls;
+  readonly #waiters = new Waiters<() => boolean>();
+  #isPaused = false;
+  /** The latch has a znode, or may have one. */
+  #isInLine = false;
+  /** The latch is closed and has cleaned up. Only then are callers rejected: that may end the process. */
+  #isOver = false;
+  /** A `close()` without `after` was called. */
+  #isHurried = false;
+  /** The server's latest refusal. */
+  #refusal: { readonly error: unknown } | undefined;
+  /** The leadership whose `notLeader` listeners the latch waits for. */
+  #ending: Ownership | undefined;
   readonly #expectedStart: ExpectedStart;
   #state: RecipeState = 'LATENT';
   /** Set from the grant until its end is reported. */
@@ -105,8 +114,6 @@ export class LeaderLatch implements AsyncDisposable {
   #isSilent = false;
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
-  #stopWaitingForListeners: () => void = () => undefined;
-  #stopWaitingForWork: () => void = () => undefined;
 
   constructor(client: CuratorFramework, path: string, options: LeaderLatchOptions = {}) {
     checkRecipe(client, path);
@@ -120,6 +127,7 @@ export class LeaderLatch implements AsyncDisposable {
     this.#recipe = { recipe: 'LeaderLatch', kind: 'leadership', path, id };
     this.#participants = new Participants(client, { path, lineName: LINE_NAME, plainName });
     this.#closeMode = closeMode;
+    this.#calls = new LimitedCalls(client, path);
     this.#expectedStart = new ExpectedStart(client.clock, this, 'LeaderLatch');
     this.#contender = new Contender(client, path, {
       lineName: LINE_NAME,
@@ -142,7 +150,7 @@ export class LeaderLatch implements AsyncDisposable {
   get status(): LeaderLatchStatus {
     const { path, id, state, hasLeadership: isLeading } = this;
     return {
-      ...{ path, id, state, isLeading, isPaused: this.#pause !== undefined && state !== 'CLOSED' },
+      ...{ path, id, state, isLeading, isPaused: this.#isPaused && state !== 'CLOSED' },
       since: isLeading ? new Date(this.#leadingSince).toISOString() : undefined,
       token: isLeading ? String(this.#leadership?.token) : undefined,
       isConnected: this.#client.connected,
@@ -179,65 +187,55 @@ export class LeaderLatch implements AsyncDisposable {
 
   /**
    * Resolves with the present leadership, or the next one. Giving it up with `release()` sends the latch to the end of
-   * the line. Rejects with `signal.reason`; when the latch or the client is closed; and when the server refuses to let
-   * the latch take part: it goes on trying, and a later call may succeed.
+   * the line. Rejects with `AcquireTimeoutError` or `signal.reason`; when the latch or the client is closed; and when
+   * the server refuses to let the latch take part. An open latch goes on trying, and a later call may succeed.
    */
-  leadership(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Ownership> {
-    return new Promise((resolve, reject) => {
-      checkSignalOption('leadership(options)', options);
-      const { signal } = options;
-      signal?.throwIfAborted();
+  leadership(options: AcquireOptions = {}): Promise<Ownership> {
+    return this.#calls.waitForOthers('leadership(options)', options, async (signal) => {
       if (this.#state === 'CLOSED') throw this.#closing.signal.reason;
       this.#noteCallOfListener();
       this.#expectedStart.expect();
-      if (this.#leadership?.isHeld()) return resolve(this.#leadership);
-      const settleBy =
-        <T>(settle: (value: T) => void) =>
-        (value: T): void => {
-          this.#waiters.delete(waiter);
-          stopListening?.();
-          settle(value);
-        };
-      const waiter: Waiter = { resolve: settleBy(resolve), reject: settleBy(reject) };
-      this.#waiters.add(waiter);
-      const stopListening = signal && onAbort(signal, () => waiter.reject(signal.reason));
+      const earlier = this.#refusal;
+      let held: Ownership | undefined;
+      await this.#until(() => {
+        if (this.hasLeadership) held = this.#leadership;
+        return held !== undefined || this.#refusal !== earlier || this.#isOver;
+      }, signal);
+      if (held !== undefined) return held;
+      throw this.#refusal === earlier ? this.#closing.signal.reason : this.#refusal?.error;
     });
   }
 
   /**
    * Gives up leadership and leaves the election until {@link resume}. Resolves like {@link close} when our znode is
-   * gone, or on `resume`. Pending calls of {@link leadership} keep waiting.
+   * gone, or on `resume`. Pending calls of {@link leadership} keep waiting. A limit ends only the wait.
    */
-  pause(): Promise<void> {
-    this.#noteCallOfListener();
-    if (this.#state === 'CLOSED') return this.close();
-    if (this.#pause === undefined) {
-      this.#pause = new Promise((resolve) => {
-        this.#resolvePause = resolve;
-      });
-      if (this.#state === 'LATENT') this.#resolvePause();
-      this.#standing.abort(new RecipeStateError(`the latch at ${this.path} pauses`));
+  pause(options: CallLimit = {}): Promise<void> {
+    return this.#calls.run('pause(options)', options, (signal) => {
+      this.#noteCallOfListener();
+      const standing = this.#standing;
+      this.#isPaused = true;
+      standing.abort(new RecipeStateError(`the latch at ${this.path} pauses`));
       this.#leadership?.end('RELEASED');
-    }
-    return this.#pause;
+      return this.#until(() => !this.#isInLine || this.#standing !== standing, signal);
+    });
   }
 
   /** Rejoins the election, behind all other participants. */
   resume(): void {
-    if (this.#pause === undefined || this.#state === 'CLOSED') return;
-    this.#pause = undefined;
+    if (!this.#isPaused || this.#state === 'CLOSED') return;
+    this.#isPaused = false;
     this.#standing = new AbortController();
-    this.#resolvePause();
-    this.#onResume();
+    this.#changed();
   }
 
   /** Reads all participants, the leader first. */
-  getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
+  getParticipants(options: CallLimit = {}): Promise<Participant[]> {
     return this.#participants.all(options);
   }
 
   /** Reads the first participant; undefined if there is none. */
-  getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
+  getLeader(options: CallLimit = {}): Promise<Participant | undefined> {
     return this.#participants.first(options);
   }
 
@@ -245,12 +243,14 @@ export class LeaderLatch implements AsyncDisposable {
    * Gives up leadership and leaves the election. Like {@link Ownership.release}, it waits for the deletion only while
    * connected. May be called twice, and before or during `start`.
    */
-  close({ notify = this.#closeMode === 'NOTIFY_LEADER', after }: CloseLatchOptions = {}): Promise<void> {
+  close(options: CloseLatchOptions = {}): Promise<void> {
+    const { notify = this.#closeMode === 'NOTIFY_LEADER', after } = options;
     checkFlag('close(options)', 'notify', notify);
     this.#noteCallOfListener();
-    if (after === undefined) this.#stopWaitingForWork();
+    this.#isHurried ||= after === undefined;
+    this.#changed();
     this.#closed ??= this.#close({ notify, after });
-    return this.#closed;
+    return this.#calls.close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -263,11 +263,12 @@ export class LeaderLatch implements AsyncDisposable {
     this.#isSilent = !notify;
     this.#end(new RecipeStateError(`the latch at ${this.path} is closed`));
     await this.#running;
-    this.#rejectWaiters();
+    this.#finish();
   }
 
   async #run(): Promise<void> {
     const { signal } = this.#closing;
+    const unsubscribe = this.#client.on('lifecycle', this.#changed);
     try {
       for (;;) {
         const standing = this.#standing.signal;
@@ -280,29 +281,35 @@ export class LeaderLatch implements AsyncDisposable {
         this.#lead(leadership);
         await whenEnded(leadership);
         this.#leadership = undefined;
+        this.#changed();
         if (!this.#isSilent) await this.#emitNotLeader(leadership);
       }
     } catch (error) {
       // Only closing the latch or its client ends the loop.
       this.#end(error);
     }
+    unsubscribe();
     await this.#contender.leave().catch(this.#report);
     if (this.#client.lifecycle === 'STOPPED') await this.#client.whenClosed();
-    this.#rejectWaiters();
+    this.#finish();
   }
 
   /** Resolves when the work settles, the leadership ends, or another `close()` cancels the wait. */
   async #finishWork(work: PromiseLike<unknown>): Promise<void> {
-    const done = Promise.resolve(work).catch(this.#report);
-    if (!this.#leadership?.isHeld()) return;
-    const hurried = new Promise<void>((resolve) => {
-      this.#stopWaitingForWork = resolve;
-    });
-    await Promise.race([done, whenEnded(this.#leadership), hurried]);
+    let isDone = false;
+    void Promise.resolve(work)
+      .catch(this.#report)
+      .then(() => {
+        isDone = true;
+        this.#changed();
+      });
+    const leadership = this.#leadership;
+    if (this.hasLeadership) await this.#until(() => isDone || this.#isHurried || this.#leadership !== leadership);
   }
 
   /** Undefined if it was paused meanwhile. */
   async #nextLeadership(signal: AbortSignal): Promise<Ownership | undefined> {
+    this.#isInLine = true;
     try {
       return await traceWait(this.#recipe, signal, () =>
         this.#contender.acquireWithRetries({ signal, onRefusal: this.#onRefusal }),
@@ -316,51 +323,45 @@ export class LeaderLatch implements AsyncDisposable {
   /** Leaves the election, and waits until the latch is resumed or closed. */
   async #waitWhilePaused(): Promise<undefined> {
     await this.#contender.leave().catch(this.#report);
-    this.#resolvePause();
-    if (this.#pause === undefined || this.#closing.signal.aborted) return;
-    const stop: (() => void)[] = [];
-    await new Promise<void>((resolve) => {
-      this.#onResume = resolve;
-      stop.push(
-        onAbort(this.#closing.signal, resolve),
-        this.#client.on('lifecycle', () => resolve()),
-      );
-    });
-    for (const each of stop) each();
+    this.#isInLine = false;
+    this.#changed();
+    await this.#until(() => !this.#isPaused || this.#state === 'CLOSED' || this.#client.lifecycle === 'STOPPED');
     if (this.#client.lifecycle === 'STOPPED') throw new ClientClosedError(`the client was closed: ${this.path}`);
   }
 
   /** Emits `notLeader` and waits for its listeners, so that their work stops before the next leader starts. */
   async #emitNotLeader(leadership: Ownership): Promise<void> {
-    let unsubscribe: (() => void) | undefined;
-    const interrupted = new Promise<void>((resolve) => {
-      this.#stopWaitingForListeners = resolve;
-      unsubscribe = this.#client.on('lifecycle', () => resolve());
+    const { lifecycle } = this.#client;
+    this.#ending = leadership;
+    void runCallback(this, () => this.#events.emitAndWait('notLeader', leadership)).then(() => {
+      if (this.#ending === leadership) this.#ending = undefined;
+      this.#changed();
     });
-    const done = runCallback(this, () => this.#events.emitAndWait('notLeader', leadership));
-    await Promise.race([done, interrupted]);
-    unsubscribe?.();
+    await this.#until(() => this.#ending === undefined || this.#client.lifecycle !== lifecycle);
   }
 
   /** A listener that waits for the latch to close, or to lead again, must not wait for itself. */
   #noteCallOfListener(): void {
-    if (isCalledFrom(this)) this.#stopWaitingForListeners();
+    if (!isCalledFrom(this)) return;
+    this.#ending = undefined;
+    this.#changed();
   }
 
   #lead(leadership: Ownership): void {
     this.#leadership = leadership;
     this.#leadingSince = this.#client.clock.wallTime();
-    for (const waiter of [...this.#waiters]) waiter.resolve(leadership);
+    this.#changed();
     if (!this.#isSilent) this.#events.emit('leader', leadership);
   }
 
   readonly #whyReleased = (): string | undefined => {
     if (this.#state === 'CLOSED') return 'the latch was closed';
-    return this.#pause === undefined ? undefined : 'the latch was paused';
+    return this.#isPaused ? 'the latch was paused' : undefined;
   };
 
   readonly #onRefusal = (error: unknown): void => {
-    for (const waiter of [...this.#waiters]) waiter.reject(error);
+    this.#refusal = { error };
+    this.#changed();
     this.#report(error);
   };
 
@@ -369,21 +370,24 @@ export class LeaderLatch implements AsyncDisposable {
     this.#closing.abort(reason);
     this.#standing.abort(reason);
     this.#leadership?.end('RELEASED');
+    this.#changed();
   }
 
-  /** Call this after the cleanup: an unhandled rejection may end the process. */
-  #rejectWaiters(): void {
-    for (const waiter of [...this.#waiters]) waiter.reject(this.#closing.signal.reason);
+  #finish(): void {
+    this.#isInLine = false;
+    this.#isOver = true;
+    this.#changed();
   }
+
+  #until(isMet: () => boolean, signal?: AbortSignal): Promise<void> {
+    return isMet() ? Promise.resolve() : this.#waiters.wait(isMet, signal);
+  }
+
+  readonly #changed = (): void => this.#waiters.resolve((isMet) => isMet());
 
   readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 }
 
 shareClasses({ LeaderLatch });
-
-interface Waiter {
-  readonly resolve: (leadership: Ownership) => void;
-  readonly reject: (reason: unknown) => void;
-}
 
 const LINE_NAME = 'latch-';

@@ -19,6 +19,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { Contender } from '../ownership/contender.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog, traceWait } from '../ownership/ownership-log.ts';
@@ -27,7 +28,7 @@ import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { GrowingPause } from '../waiting/growing-pause.ts';
-import { pause } from '../waiting/pause.ts';
+import { pauseWhileOpen } from '../waiting/pause.ts';
 import { type Participant, Participants } from './participant.ts';
 
 /** The program's callbacks for a selector. */
@@ -175,12 +176,12 @@ export class LeaderSelector implements AsyncDisposable {
   }
 
   /** Reads all participants, the leader first. */
-  getParticipants(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant[]> {
+  getParticipants(options: CallLimit = {}): Promise<Participant[]> {
     return this.#participants.all(options);
   }
 
   /** Reads the first participant; undefined if there is none. */
-  getLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<Participant | undefined> {
+  getLeader(options: CallLimit = {}): Promise<Participant | undefined> {
     return this.#participants.first(options);
   }
 
@@ -190,9 +191,11 @@ export class LeaderSelector implements AsyncDisposable {
    *
    * Inside `takeLeadership` it resolves at once. The next leader still waits until `takeLeadership` has returned.
    */
-  close(): Promise<void> {
+  close(options?: CallLimit): Promise<void> {
     this.#closed ??= this.#close();
-    return isCalledFrom(this) ? Promise.resolve() : this.#closed;
+    return isCalledFrom(this)
+      ? Promise.resolve()
+      : new LimitedCalls(this.#client, this.path).close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -227,7 +230,7 @@ export class LeaderSelector implements AsyncDisposable {
     }
     if (!this.#isAutoRequeued) return;
     // The pause lets other participants lead, and they may succeed.
-    if (this.#hasFailed) await pause(this.#client.clock, this.#growingPause.next(), this.#closing.signal);
+    if (this.#hasFailed) await pauseWhileOpen(this.#client, this.#growingPause.next(), this.#closing.signal);
     this.requeue();
   }
 

@@ -8,13 +8,14 @@
  * record is written only while the leader's znode exists.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import type { CallLimit } from '../limited-call.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkWhole } from '../recipe-arguments.ts';
 import { pause } from '../waiting/pause.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
 /** Read the servers' time again after this long, because clocks drift. */
-const PAUSE_MS_MAX = 60_000;
+const TIME_TRUSTED_MS = 60_000;
 
 /**
  * Runs `work` once per period, in one of the processes that use the same path. Returns a function that stops the
@@ -33,7 +34,7 @@ export function oncePerPeriod(
   path: string,
   periodMs: number,
   work: (leadership: Ownership, period: Date) => unknown,
-): () => Promise<void> {
+): (options?: CallLimit) => Promise<void> {
   checkWhole('periodMs', periodMs, { min: 1, max: Number.MAX_SAFE_INTEGER });
   const record = `${path}-last-run`;
   const selector = new LeaderSelector(client, path, {
@@ -45,12 +46,12 @@ export function oncePerPeriod(
         if (period > lastPeriod) {
           await work(leadership, new Date(period));
           await write(client, leadership, record, new Date(period).toISOString());
-        } else await pause(client.clock, Math.min(lastPeriod + periodMs - now, PAUSE_MS_MAX), leadership.signal);
+        } else await pause(client.clock, Math.min(lastPeriod + periodMs - now, TIME_TRUSTED_MS), leadership.signal);
       }
     },
   });
   selector.autoRequeue().start();
-  return () => selector.close();
+  return (options) => selector.close(options);
 }
 
 /** Never compress the record: every participant must be able to read it. */

@@ -1,6 +1,6 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { checkSignalOption } from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
 
 export interface Participant {
@@ -21,20 +21,24 @@ interface Election {
 export class Participants {
   readonly #client: CuratorFramework;
   readonly #election: Election;
+  readonly #calls: LimitedCalls;
 
   constructor(client: CuratorFramework, election: Omit<Election, 'signal'>) {
     this.#client = client;
     this.#election = election;
+    this.#calls = new LimitedCalls(client, election.path);
   }
 
-  async all(options: Pick<Election, 'signal'>): Promise<Participant[]> {
-    const signal = checkSignalOption('getParticipants(options)', options);
-    return participantsOf(this.#client, { ...this.#election, signal });
+  all(options: CallLimit): Promise<Participant[]> {
+    return this.#calls.run('getParticipants(options)', options, (signal) =>
+      participantsOf(this.#client, { ...this.#election, signal }),
+    );
   }
 
-  async first(options: Pick<Election, 'signal'>): Promise<Participant | undefined> {
-    const signal = checkSignalOption('getLeader(options)', options);
-    return leaderOf(this.#client, { ...this.#election, signal });
+  first(options: CallLimit): Promise<Participant | undefined> {
+    return this.#calls.run('getLeader(options)', options, (signal) =>
+      leaderOf(this.#client, { ...this.#election, signal }),
+    );
   }
 }
 

@@ -1,19 +1,31 @@
 import { distinctUntilChanged, filter, map, type Observable, of, switchMap } from 'rxjs';
 import { joinPath } from 'zookeeper-client-ts';
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { type WatchingClient, watch } from 'zookeeper-client-ts/rx';
 import { lineUp } from '../ownership/contender-names.ts';
+import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
 import type { Participant } from './participant.ts';
+
+const OPTIONS = optionNames<keyof PlainNameOption>({ plainName: true });
 
 /**
  * Observes an election without taking part. Emits the current leader, then each change; undefined while there is none.
- * It serves `LeaderLatch` and `LeaderSelector` alike, and ends as the streams of `watch` do.
+ * It serves `LeaderLatch` and `LeaderSelector` alike, and ends as the streams of `watch` do. Pass the
+ * `plainName` of the participants, if they have one.
  *
  *     watchLeader(client, '/master').subscribe((leader) => console.log(leader?.id))
  */
-export function watchLeader(client: WatchingClient, path: string): Observable<Participant | undefined> {
+export function watchLeader(
+  client: WatchingClient,
+  path: string,
+  options: PlainNameOption = {},
+): Observable<Participant | undefined> {
+  checkOptions('watchLeader(client, path, options)', options, OPTIONS);
+  const { plainName } = options;
+  checkPlainName(plainName);
   return watch(client, path).children$.pipe(
     // This sorts the znodes of selectors too.
-    map(({ children }) => lineUp(children, 'latch-').names[0]),
+    map(({ children }) => lineUp(children, 'latch-', plainName).names[0]),
     distinctUntilChanged(),
     switchMap((name) => (name === undefined ? of(undefined) : watchParticipant(client, joinPath(path, name)))),
   );

@@ -10,15 +10,24 @@
  * - One client's changes to one znode take turns, even through different objects, so only different clients conflict. A
  *   change never waits for a lock during its turn: the lock's holder may be waiting for that turn.
  */
-import { BadVersionError, type CuratorFramework, hasCode, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
-import { checkOptions, checkSignalOption, onAbort, optionNames, withJson } from 'zookeeper-client-ts/internal';
+import {
+  BadVersionError,
+  type CuratorFramework,
+  hasCode,
+  RetryNTimes,
+  type RetryPolicy,
+  type Stat,
+} from 'zookeeper-client-ts';
+import { checkOptions, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
-import { pause } from '../waiting/pause.ts';
+import { pauseWhileOpen } from '../waiting/pause.ts';
+import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
 /** After too many conflicts, retry under a lock. The lock excludes only writers that use the same lock. */
@@ -57,10 +66,7 @@ export type AtomicResult<T> =
   /** The change was not applied. `preValue` is the last value read. */
   | { readonly succeeded: false; readonly preValue: T; readonly postValue: undefined; readonly stats: AtomicStats };
 
-export interface AtomicCallOptions {
-  /** Aborting rejects with its reason. A change that was sent may be applied. */
-  readonly signal?: AbortSignal | undefined;
-}
+export interface AtomicCallOptions extends CallLimit {}
 
 interface AtomicParts<T, Missing> {
   readonly serializer: Serializer<T>;
@@ -84,6 +90,8 @@ export class AtomicZnode<T, Missing> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #parts: AtomicParts<T, Missing>;
+  /** @internal The cached numbers limit their calls with it too. */
+  readonly calls: LimitedCalls;
   /** Outlives a change, so that the next one need not find out again how many writers there are. */
   readonly #backoff: Backoff;
 
@@ -94,28 +102,23 @@ export class AtomicZnode<T, Missing> {
     this.#client = client;
     this.path = path;
     this.#parts = parts;
+    this.calls = new LimitedCalls(client, path);
     this.#backoff = new Backoff(client);
   }
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
   async get(options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
-    const signal = checkSignalOption('get(options)', options);
-    const { value } = await this.#read(signal);
+    const { value } = await this.calls.run('get(options)', options, (signal) => this.#read(signal));
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
   }
 
   /** Overwrites the value. Creates the znode if it is missing. */
   async forceSet(value: T, options: AtomicCallOptions = {}): Promise<void> {
-    const signal = checkSignalOption('forceSet(value, options)', options);
-    await this.#inTurn(signal, async () => {
-      const { random } = this.#client;
-      // An attempt fails only when another client's write succeeds.
-      for (let tries = 1; ; tries++) {
-        const { kind } = await this.#tryOnce(() => ({ value }), { signal, isForced: true });
-        if (kind === 'written') return;
-        await this.#pause(Math.min(FORCED_PAUSE_MS_MAX, 2 ** tries * random()), signal);
-      }
-    });
+    // An attempt fails only when another client's write succeeds.
+    const retry = growingRetry(this.#backoff, Number.POSITIVE_INFINITY);
+    await this.calls.run('forceSet(value, options)', options, (signal) =>
+      this.#tryUnder(retry, { change: () => ({ value }), signal, isForced: true }),
+    );
   }
 
   /**
@@ -144,12 +147,12 @@ export class AtomicZnode<T, Missing> {
   }
 
   /** Computes the new value from the current one and writes it. Retries after conflicts. */
-  protected async change(
-    change: Change<T, Missing>,
-    options: AtomicCallOptions = {},
-  ): Promise<AtomicResult<T | Missing>> {
-    const signal = checkSignalOption('a change of an atomic value', options);
-    const { retry = defaultRetry(this.#backoff), promotedToLock } = this.#parts.options;
+  protected change(change: Change<T, Missing>, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
+    return this.calls.run('a change of an atomic value', options, (signal) => this.#change(change, signal));
+  }
+
+  async #change(change: Change<T, Missing>, signal: AbortSignal): Promise<AtomicResult<T | Missing>> {
+    const { retry = growingRetry(this.#backoff, DEFAULT_TRIES), promotedToLock } = this.#parts.options;
     const stats = noStats();
     const optimistic = await this.#tryUnder(retry, { change, signal });
     stats.optimisticTries = optimistic.tries;
@@ -172,7 +175,7 @@ export class AtomicZnode<T, Missing> {
     try {
       held = await mutex.acquire({ timeoutMs, signal: request.signal });
     } catch (error) {
-      if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT')) return undefined;
+      if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') && !request.signal.aborted) return undefined;
       throw error;
     }
     try {
@@ -184,108 +187,67 @@ export class AtomicZnode<T, Missing> {
   }
 
   #tryUnder(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
-    return this.#inTurn(request.signal, () => this.#tryWithRetries(retry, request));
+    return takeTurn(this.#client, this.path, () => this.#tryWithRetries(retry, request), request.signal);
   }
 
-  async #tryWithRetries(retry: RetryPolicy, { change, signal }: ChangeRequest<T, Missing>) {
+  async #tryWithRetries(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
     const { clock, random } = this.#client;
     const startedAt = clock.now();
     for (let tries = 1; ; tries++) {
-      const trial = await this.#tryOnce(change, { signal });
+      const trial = await this.#tryOnce(request);
       const elapsedMs = clock.now() - startedAt;
       if (trial.kind === 'written') this.#backoff.onSuccess();
       if (trial.kind !== 'overtaken') return { trial, tries, timeMs: elapsedMs };
       const error = new BadVersionError(`somebody else has written: ${this.path}`, { path: this.path });
       const delayMs = retry.nextDelayMs({ retryCount: tries - 1, elapsedMs, error, random });
       if (delayMs === undefined) return { trial, tries, timeMs: elapsedMs };
-      await this.#pause(delayMs, signal);
+      await pauseWhileOpen(this.#client, delayMs, request.signal);
+      request.signal.throwIfAborted();
     }
   }
 
-  async #tryOnce(
-    change: Change<T, Missing>,
-    { signal, isForced = false }: AtomicCallOptions & { readonly isForced?: boolean },
-  ): Promise<Trial<T, Missing>> {
-    const { value: found, version } = await this.#read(signal, { isForced });
-    const changed = change(found, version !== undefined);
+  async #tryOnce({ change, signal, isForced = false }: ChangeRequest<T, Missing>): Promise<Trial<T, Missing>> {
+    const { value: found, stat } = await this.#read(signal, { isForced });
+    const version = stat?.version;
+    const changed = change(found, stat !== undefined);
     if (changed === undefined) return { kind: 'left', found };
     if (!isForced) assertConditional(this.path, version);
     const data = this.#parts.serializer.serialize(changed.value);
-    return (await writeIfUnchanged(this.#client, this.path, { data, version, signal }))
+    const zxid = !isForced && isYoung(stat) ? stat?.mzxid : undefined;
+    return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, signal }))
       ? { kind: 'written', found, written: changed.value }
       : { kind: 'overtaken', found };
   }
 
   /** @param isForced skips deserialization, so that damaged data can be overwritten */
   async #read(
-    signal: AbortSignal | undefined,
+    signal: AbortSignal,
     { isForced = false } = {},
-  ): Promise<{ readonly value: T | Missing; readonly version: number | undefined }> {
+  ): Promise<{ readonly value: T | Missing; readonly stat: Stat | undefined }> {
     const { serializer, missing } = this.#parts;
     try {
       const { data, stat } = await this.#client.getData(this.path, { signal });
       const value = isForced ? missing : deserialize(serializer, this.path, data, stat);
-      return { value, version: stat.version };
+      return { value, stat };
     } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return { value: missing, version: undefined };
+      if (hasCode(error, 'NO_NODE')) return { value: missing, stat: undefined };
       throw error;
     }
   }
-
-  #inTurn<Result>(signal: AbortSignal | undefined, work: () => Promise<Result>): Promise<Result> {
-    return takeTurn(this.#client, this.path, work, signal);
-  }
-
-  async #pause(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    await pause(this.#client.clock, timeoutMs, signal);
-    signal?.throwIfAborted();
-  }
 }
 
-/**
- * The end of the last queued turn, by connection and server path. All views of a client share the connection. These
- * promises never reject.
- */
-const lastTurns = new WeakMap<object, Map<string, Promise<void>>>();
-
-/**
- * Runs one client's work on one znode in sequence. Turns belong to the znode, because programs may create an object per
- * call.
- */
-export async function takeTurn<Result>(
-  client: CuratorFramework,
-  path: string,
-  work: () => Promise<Result>,
-  signal?: AbortSignal,
-): Promise<Result> {
-  signal?.throwIfAborted();
-  // Test doubles of the client have no `watchScope`.
-  const scope: CuratorFramework['watchScope'] | undefined = client.watchScope;
-  const connection = scope?.connection ?? client;
-  const turns = lastTurns.get(connection) ?? new Map<string, Promise<void>>();
-  lastTurns.set(connection, turns);
-  const serverPath = scope?.namespace.toServer(path) ?? path;
-  const turn = (turns.get(serverPath) ?? Promise.resolve()).then(() => {
-    signal?.throwIfAborted();
-    return work();
-  });
-  const isOver = () => {
-    if (turns.get(serverPath) === over) turns.delete(serverPath);
-  };
-  const over = turn.then(isOver, isOver);
-  turns.set(serverPath, over);
-  if (signal === undefined) return turn;
-  return new Promise<Result>((resolve, reject) => {
-    const stop = onAbort(signal, () => reject(signal.reason));
-    turn.finally(stop).then(resolve, reject);
-  });
-}
-
-interface ChangeRequest<T, Missing> extends AtomicCallOptions {
+interface ChangeRequest<T, Missing> {
   readonly change: Change<T, Missing>;
+  readonly signal: AbortSignal;
+  /** Overwrites whatever is there. */
+  readonly isForced?: boolean;
 }
 
-const FORCED_PAUSE_MS_MAX = 100;
+/**
+ * Whether a znode that is made anew between our read and our write could reach this version. Comparing the zxid doubles
+ * the time of a change, so a busy counter does without.
+ */
+const isYoung = (stat: Stat | undefined): boolean => stat !== undefined && stat.version >= 0 && stat.version < 100;
 
 /** When ten clients increment continuously, nine of ten attempts may conflict. */
 const DEFAULT_TRIES = 100;
@@ -293,11 +255,11 @@ const DEFAULT_TRIES = 100;
 /**
  * The retry policy for one change. Its pauses grow with the time that a try takes, and so with the number of writers.
  */
-function defaultRetry(backoff: Backoff): RetryPolicy {
+function growingRetry(backoff: Backoff, triesMax: number): RetryPolicy {
   let triedAfterMs = 0;
   return {
     nextDelayMs({ retryCount, elapsedMs }) {
-      if (retryCount + 1 >= DEFAULT_TRIES) return undefined;
+      if (retryCount + 1 >= triesMax) return undefined;
       backoff.onCollision(elapsedMs - triedAfterMs);
       const delayMs = backoff.drawPauseMs();
       triedAfterMs = elapsedMs + delayMs;

@@ -7,10 +7,11 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { shareClasses, withJson } from 'zookeeper-client-ts/internal';
+import { unlessAborted } from '../waiting/pause.ts';
 import type { DistributedAtomicInteger } from './atomic-integer.ts';
 import type { DistributedAtomicLong } from './atomic-long.ts';
 import type { Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';
-import type { AtomicResult } from './atomic-znode.ts';
+import type { AtomicCallOptions, AtomicResult } from './atomic-znode.ts';
 
 class CachedAtomicNumber<T extends number | bigint> {
   readonly #number: DistributedAtomicNumber<T>;
@@ -40,7 +41,11 @@ class CachedAtomicNumber<T extends number | bigint> {
    * reserve a block met a conflict.
    * @throws ConnectionLossError if it is unknown whether a block was taken. The next call takes another one.
    */
-  async next(): Promise<AtomicResult<T>> {
+  next(options: AtomicCallOptions = {}): Promise<AtomicResult<T>> {
+    return this.#number.calls.run('next(options)', options, (signal) => this.#draw(signal));
+  }
+
+  async #draw(signal: AbortSignal): Promise<AtomicResult<T>> {
     const { one, add } = this.#arithmetic;
     for (;;) {
       if (this.#next !== undefined && this.#left > 0) {
@@ -51,7 +56,8 @@ class CachedAtomicNumber<T extends number | bigint> {
         return withJson({ succeeded: true, preValue, postValue, stats: fromMemory });
       }
       this.#taking ??= this.#take();
-      const taken = await this.#taking;
+      // Callers share the reservation, so it goes on when one of them gives up.
+      const taken = await unlessAborted(this.#taking, signal);
       if (!taken.succeeded) return taken;
     }
   }

@@ -9,6 +9,10 @@
  *
  *     <path>/_c_<uuid>-write      ephemeral, empty; deleted as soon as the outcome is known
  *
+ * Nor does a version identify a znode: one that is deleted and made anew counts from 0 again, and no transaction can check
+ * a zxid. So a writer first pins the znode with another mark, which prevents its deletion, and then compares the zxid. The
+ * transaction deletes the pin, and fails without it.
+ *
  * The writer needs permission to create and delete children of the znode. The znode cannot be deleted during a write.
  *
  * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is
@@ -23,7 +27,9 @@ import {
   isZooKeeperError,
   joinPath,
   parentOf,
+  type TransactionOp,
   ZooKeeperError,
+  type Zxid,
 } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
@@ -32,6 +38,8 @@ export interface ConditionalWrite {
   readonly data: Uint8Array;
   /** The version that was read. Undefined if the znode was missing and must be created. */
   readonly version: number | undefined;
+  /** The mzxid that was read. Without it, another znode with the same version counts as unchanged. */
+  readonly zxid?: Zxid | undefined;
   /** Aborting rejects with its reason. A write that was sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -67,10 +75,38 @@ const CREATE_ATTEMPTS = 10;
 export async function writeIfUnchanged(
   client: CuratorFramework,
   path: string,
-  { data, version, signal }: ConditionalWrite,
+  write: ConditionalWrite,
 ): Promise<boolean> {
-  const mark = joinPath(path, `_c_${randomUuid(client.random)}-write`);
-  const marking = client.op.create(mark, { mode: 'EPHEMERAL', data: '', compressed: false });
+  const { zxid, signal } = write;
+  if (zxid === undefined) return writeOnce(client, path, write, []);
+  const pin = newMark(client, path);
+  let isApplied = false;
+  try {
+    await client.create(pin, { ...MARK, signal }).catch((error: unknown) => {
+      // The read notices a missing znode. An existing pin is from our own first attempt.
+      if (!hasCode(error, 'NO_NODE', 'NODE_EXISTS')) throw error;
+    });
+    if ((await client.checkExists(path, { signal }))?.mzxid !== zxid) return false;
+    isApplied = await writeOnce(client, path, write, [client.op.delete(pin)]);
+    return isApplied;
+  } finally {
+    if (!isApplied) void cleanUp(client, pin);
+  }
+}
+
+const MARK = { mode: 'EPHEMERAL', data: '', compressed: false } as const;
+const newMark = (client: CuratorFramework, path: string): string =>
+  joinPath(path, `_c_${randomUuid(client.random)}-write`);
+
+/** @param unpinning further operations of the transaction */
+async function writeOnce(
+  client: CuratorFramework,
+  path: string,
+  { data, version, signal }: ConditionalWrite,
+  unpinning: readonly TransactionOp[],
+): Promise<boolean> {
+  const mark = newMark(client, path);
+  const marking = client.op.create(mark, MARK);
   const { sessionId } = client;
   let mayBeThere = true;
   try {
@@ -103,7 +139,7 @@ export async function writeIfUnchanged(
   async function isApplied(): Promise<boolean> {
     try {
       if (version === undefined) await create();
-      else await client.transaction([marking, client.op.setData(path, data, { version })], { signal });
+      else await client.transaction([marking, client.op.setData(path, data, { version }), ...unpinning], { signal });
       return true;
     } catch (error) {
       if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;

@@ -86,8 +86,8 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
   }
 
   /** As {@link SharedValue.close}. */
-  close(): Promise<void> {
-    return this.#value.close();
+  close(options?: SharedValueCallOptions): Promise<void> {
+    return this.#value.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -22,7 +22,6 @@ import {
 } from 'zookeeper-client-ts';
 import {
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   isOtherData,
@@ -35,12 +34,13 @@ import type { ChildData } from '../cache/curator-cache.ts';
 import { NodeCache } from '../cache/node-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
-import { pause } from '../waiting/pause.ts';
-import { takeTurn } from './atomic-znode.ts';
+import { pauseWhileOpen } from '../waiting/pause.ts';
+import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
 export interface SharedValueOptions<T = Uint8Array> {
@@ -64,10 +64,7 @@ export interface SharedValueEvents<T> extends ErrorEvents {
   readonly change: readonly [value: VersionedValue<T>];
 }
 
-export interface SharedValueCallOptions {
-  /** Aborting rejects with its reason. A write that was sent may still be applied. */
-  readonly signal?: AbortSignal | undefined;
-}
+export interface SharedValueCallOptions extends CallLimit {}
 
 /**
  * ```ts
@@ -82,6 +79,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #serializer: Serializer<T>;
   readonly #cache: NodeCache;
+  readonly #calls: LimitedCalls;
   readonly #events: EventSource<SharedValueEvents<T>>;
   #current: VersionedValue<T>;
   /** The stat of the current value, and the session in which it was read or written. */
@@ -104,6 +102,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     this.#serializer = storedBy(toSerializer(serializer));
     this.#current = withJson({ value: seed, version: -1, zxid: toZxid(0n) });
     this.#cache = new NodeCache(client, path);
+    this.#calls = new LimitedCalls(client, path);
     this.#cache.on('nodeChanged', this.#onNode);
     this.#cache.on('error', this.#report);
   }
@@ -138,21 +137,25 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
 
   /**
    * Resolves when the value is known; the seed is written if there is none. Waits until the client is started and
-   * connected. A server error, a `DeserializationError`, an abort, or closing the client or this object rejects the
+   * connected. A server error, a `DeserializationError`, its limit, or closing the client or this object rejects the
    * call and closes the object. Rejects with {@link RecipeStateError} if the object was already started or closed.
    */
   start(options: SharedValueCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start({ signal: options?.signal }));
+    return mayBeIgnored(this.#start(options ?? {}));
   }
 
   /**
    * Overwrites the value. After a lost reply the write is resent, and may then replace another client's newer value.
+   * Calls of one client take turns, so the last one wins.
    * @throws NoNodeError if somebody has deleted the znode
    */
-  async setValue(value: T, options: SharedValueCallOptions = {}): Promise<void> {
-    const signal = checkSignalOption('setValue(value, options)', options);
-    this.#assertStarted();
-    this.#adopt(value, await this.#client.setData(this.path, this.#serializer.serialize(value), { signal }));
+  setValue(value: T, options: SharedValueCallOptions = {}): Promise<void> {
+    return this.#calls.run('setValue(value, options)', options, async (signal) => {
+      this.#assertStarted();
+      const data = this.#serializer.serialize(value);
+      const write = async () => this.#adopt(value, await this.#client.setData(this.path, data, { signal }));
+      await takeTurn(this.#client, this.path, write, signal);
+    });
   }
 
   /**
@@ -163,22 +166,10 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * @throws NoNodeError if somebody has deleted the znode; DeserializationError if the newer value can't be read;
    *   ConnectionLossError if the outcome is unknown; IllegalTrySetVersionError if the version has wrapped to −1
    */
-  async trySetValue(previous: VersionedValue<T>, value: T, options: SharedValueCallOptions = {}): Promise<boolean> {
-    const signal = checkSignalOption('trySetValue(previous, value, options)', options);
-    this.#assertStarted();
-    const { version, zxid } = previous;
-    if (zxid !== this.#current.zxid) return false;
-    assertConditional(this.path, version);
-    const data = this.#serializer.serialize(value);
-    const isWritten = await writeIfUnchanged(this.#client, this.path, { data, version, signal });
-    try {
-      await this.#read(signal);
-    } catch (error) {
-      if (!isWritten && !isRetryable(error)) throw error;
-      // The write's outcome is known. If this read fails, the watch delivers the value later.
-      this.#report(error);
-    }
-    return isWritten;
+  trySetValue(previous: VersionedValue<T>, value: T, options: SharedValueCallOptions = {}): Promise<boolean> {
+    return this.#calls.run('trySetValue(previous, value, options)', options, (signal) =>
+      this.#trySet(previous, value, signal),
+    );
   }
 
   /**
@@ -186,57 +177,75 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * Calls of one client take turns.
    * @throws the errors of {@link trySetValue}; errors of `change`, after which nothing was written
    */
-  async update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
-    this.#assertStarted();
-    const signal = checkSignalOption('update(change, options)', options);
-    const { clock } = this.#client;
-    const backoff = new Backoff(this.#client);
-    return takeTurn(
-      this.#client,
-      this.path,
-      async () => {
-        for (;;) {
-          signal?.throwIfAborted();
-          const triedAt = clock.now();
-          const previous = this.#current;
-          const value = change(previous.value);
-          if (await this.trySetValue(previous, value, { signal })) return value;
-          backoff.onCollision(clock.now() - triedAt);
-          await pause(clock, backoff.drawPauseMs(), signal);
-        }
-      },
-      signal,
-    );
+  update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
+    return this.#calls.run('update(change, options)', options, async (signal) => {
+      this.#assertStarted();
+      return takeTurn(this.#client, this.path, () => this.#update(change, signal), signal);
+    });
   }
 
   /**
    * Stops following the znode and keeps the last value. While connected, waits until the watch is removed. May be
    * called again.
    */
-  close(): Promise<void> {
-    return this.#cache.close();
+  close(options?: SharedValueCallOptions): Promise<void> {
+    return this.#cache.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #start({ signal }: SharedValueCallOptions): Promise<this> {
-    await this.#cache.start({ signal });
+  async #start(options: SharedValueCallOptions): Promise<this> {
+    // A second call fails too, and must close nothing.
+    const isFirst = this.state === 'LATENT';
     try {
-      if (this.#adopted === undefined) await this.#seed(signal);
+      await this.#calls.run('start(options)', options, async (signal) => {
+        await this.#cache.start({ signal });
+        if (this.#adopted === undefined) await this.#seed(signal);
+      });
       if (this.state === 'CLOSED')
         throw new RecipeStateError(`the value of ${this.path} is closed`, { path: this.path });
       this.#isStarted = true;
       return this;
     } catch (error) {
-      await doneUnlessSlow(this.#client, this.close());
+      if (isFirst) await doneUnlessSlow(this.#client, this.close());
       throw error;
     }
   }
 
+  async #update(change: (value: T) => T, signal: AbortSignal): Promise<T> {
+    const { clock } = this.#client;
+    const backoff = new Backoff(this.#client);
+    for (;;) {
+      signal.throwIfAborted();
+      const triedAt = clock.now();
+      const previous = this.#current;
+      const value = change(previous.value);
+      if (await this.#trySet(previous, value, signal)) return value;
+      backoff.onCollision(clock.now() - triedAt);
+      await pauseWhileOpen(this.#client, backoff.drawPauseMs(), signal);
+    }
+  }
+
+  async #trySet({ version, zxid }: VersionedValue<T>, value: T, signal: AbortSignal): Promise<boolean> {
+    this.#assertStarted();
+    if (zxid !== this.#current.zxid) return false;
+    assertConditional(this.path, version);
+    const data = this.#serializer.serialize(value);
+    const isWritten = await writeIfUnchanged(this.#client, this.path, { data, version, zxid, signal });
+    try {
+      await this.#read(signal);
+    } catch (error) {
+      if (!isWritten && !isRetryable(error)) throw error;
+      // The write's outcome is known. If this read fails, the watch delivers the value later.
+      if (!signal.aborted) this.#report(error);
+    }
+    return isWritten;
+  }
+
   /** Stores the seed if the znode is missing or empty. The final read throws if the data is unreadable. */
-  async #seed(signal: AbortSignal | undefined): Promise<void> {
+  async #seed(signal: AbortSignal): Promise<void> {
     const data = this.#serializer.serialize(this.#current.value);
     for (;;) {
       const isCreated = await this.#create(data, signal);
@@ -251,7 +260,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   }
 
   /** False if the znode exists. */
-  async #create(data: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
+  async #create(data: Uint8Array, signal: AbortSignal): Promise<boolean> {
     try {
       await this.#client.create(this.path, { data, containers: true, signal });
       return true;
@@ -262,7 +271,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   }
 
   /** Writes the seed to an empty znode. If several clients try, the first one wins. */
-  async #fill(seed: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+  async #fill(seed: Uint8Array, signal: AbortSignal): Promise<void> {
     const { data, stat } = await this.#client.getData(this.path, { signal });
     if (isValue(this.#serializer, data)) return;
     try {
@@ -272,7 +281,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  async #read(signal: AbortSignal | undefined): Promise<void> {
+  async #read(signal: AbortSignal): Promise<void> {
     const { data, stat } = await this.#client.getData(this.path, { signal });
     this.#adopt(deserialize(this.#serializer, this.path, data, stat), stat);
   }

@@ -38,9 +38,14 @@ export class OneShotWatches {
       return await read(this.#watcher);
     } catch (error) {
       if (hasCode(error, 'NO_NODE', 'NO_AUTH')) this.#watches.delete(path);
-      else if (this.#watches.has(path)) this.#watches.set(path, 'uncertain');
+      else this.doubt(path);
       throw error;
     }
+  }
+
+  /** Makes {@link has} false, so that `path` is read again. */
+  doubt(path: string): void {
+    if (this.#watches.has(path)) this.#watches.set(path, 'uncertain');
   }
 
   /** Removes the watches that have not fired, in the background. */

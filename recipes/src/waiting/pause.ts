@@ -1,18 +1,25 @@
-/** Waits that a signal cuts short, and that nothing else ends. */
-import type { Clock } from 'zookeeper-client-ts';
+/** Waits that no event about a znode or the connection ends. */
+import type { Clock, CuratorFramework } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 
 /** Resolves after `timeoutMs`, or as soon as `signal` fires. */
-export function pause(clock: Clock, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+export const pause = (clock: Clock, timeoutMs: number, signal?: AbortSignal): Promise<void> =>
+  sleep(clock, timeoutMs, signal, undefined);
+
+/** Like {@link pause}, and closing the client ends it too. */
+export const pauseWhileOpen = (client: CuratorFramework, timeoutMs: number, signal?: AbortSignal): Promise<void> =>
+  sleep(client.clock, timeoutMs, signal, client);
+
+function sleep(clock: Clock, timeoutMs: number, signal?: AbortSignal, client?: CuratorFramework): Promise<void> {
   return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
+    if (signal?.aborted || client?.lifecycle === 'STOPPED') return resolve();
     const end = (): void => {
       timer.cancel();
-      stopListening?.();
+      for (const stop of stops) stop?.();
       resolve();
     };
     const timer = clock.after(timeoutMs, end);
-    const stopListening = signal && onAbort(signal, end);
+    const stops = [signal && onAbort(signal, end), client?.on('lifecycle', end)];
   });
 }
 

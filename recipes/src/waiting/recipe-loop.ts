@@ -26,6 +26,8 @@ export const AGAIN: Next<never> = { kind: 'again' };
 export const SLEEP: Next<never> = { kind: 'sleep' };
 /** For a step that must be repeated although no event is certain to arrive. */
 export const PAUSE = sleepFor(1_000);
+/** For an expensive step that the server has refused. */
+export const LONG_PAUSE = sleepFor(5_000);
 
 export interface RunOptions {
   /** Ends the loop with its reason. A running step is awaited, so it should pass the signal to its requests. */
@@ -34,6 +36,8 @@ export interface RunOptions {
   readonly needs?: 'quorum' | 'server' | 'nothing' | undefined;
   /** Receives a step's errors that are no outage. The loop then pauses and goes on. Default: it rejects with them. */
   readonly onRefusal?: ((error: unknown) => void) | undefined;
+  /** What follows `onRefusal`. Default: {@link PAUSE}. */
+  readonly afterRefusal?: Next<never> | undefined;
 }
 
 export class RecipeLoop {
@@ -59,7 +63,8 @@ export class RecipeLoop {
    * Repeats `step` until it is done. A step that fails in an outage is repeated after a pause. One run at a time.
    * @throws `signal.reason`, ClientClosedError, and the other errors of `step`
    */
-  async run<T>(step: () => Next<T> | Promise<Next<T>>, { signal, needs, onRefusal }: RunOptions = {}): Promise<T> {
+  async run<T>(step: () => Next<T> | Promise<Next<T>>, options: RunOptions = {}): Promise<T> {
+    const { signal, needs, onRefusal, afterRefusal = PAUSE } = options;
     const client = this.#client;
     for (;;) {
       this.#isDue = false;
@@ -74,11 +79,12 @@ export class RecipeLoop {
         if (hasCode(error, 'CLIENT_CLOSED')) throw error;
         // The client of a `withSession` has ended with its session.
         if (client.lifecycle === 'STOPPED' && hasCode(error, 'SESSION_FAILED')) throw this.#closedError(error);
-        if (!isOutage(error)) {
-          if (onRefusal === undefined) throw error;
+        if (isOutage(error)) next = PAUSE;
+        else if (onRefusal === undefined) throw error;
+        else {
           onRefusal(error);
+          next = afterRefusal;
         }
-        next = PAUSE;
       }
       if (next.kind === 'done') return next.value;
       const hasChanged = client.stateChanges !== stateChanges || client.lifecycle !== lifecycle;

@@ -15,6 +15,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer.ts';
@@ -109,32 +110,34 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Joins the group. Resolves to this when its znode is there and the members are known. A server error, an abort, or
+   * Joins the group. Resolves to this when its znode is there and the members are known. A server error, its limit, or
    * closing this object or the client rejects the call and leaves the group.
    * @throws RecipeStateError if it was started or closed before
    */
-  start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<this> {
+  start(options: CallLimit = {}): Promise<this> {
     this.#node.start();
-    return mayBeIgnored(this.#start({ signal: options?.signal }));
+    return mayBeIgnored(this.#start(options ?? {}));
   }
 
   /** Updates this member's data. Settles as {@link PersistentNode.setData}. */
-  setThisData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  setThisData(value: T, options: CallLimit = {}): Promise<void> {
     return this.#node.setData(value, options);
   }
 
   /** Leaves the group. Waits for that only while connected. May be called again. */
-  async close(): Promise<void> {
-    await Promise.all([this.#cache.close(), this.#node.close()]);
+  async close(options?: CallLimit): Promise<void> {
+    await Promise.all([this.#cache.close(options), this.#node.close(options)]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #start(options: { readonly signal?: AbortSignal | undefined }): Promise<this> {
+  async #start(options: CallLimit): Promise<this> {
     try {
-      await Promise.all([this.#node.waitForInitialCreate(options), this.#cache.start(options)]);
+      await new LimitedCalls(this.#client, this.path).run('start(options)', options, (signal) =>
+        Promise.all([this.#node.waitForInitialCreate({ signal }), this.#cache.start({ signal })]),
+      );
       this.#isStarted = true;
       return this;
     } catch (error) {

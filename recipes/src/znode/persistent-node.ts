@@ -15,11 +15,9 @@
  *   is under way (CURATOR-506).
  */
 import {
-  ClientClosedError,
   CreateMode,
   type CreateModeName,
   type CuratorFramework,
-  EventType,
   hasCode,
   InvalidArgumentError,
   isEphemeral,
@@ -29,12 +27,10 @@ import {
   NotEmptyError,
   type SessionId,
   type Stat,
-  type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
 import {
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   type ListenerOf,
@@ -43,13 +39,14 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
+import { type CallLimit, checkLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
-import { isOutage } from '../waiting/outage.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { Waiters } from '../waiting/waiters.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
 import { OwnWrites } from './own-writes.ts';
 
 /** How to keep a znode. */
@@ -85,9 +82,6 @@ export interface PersistentNodeEvents extends ErrorEvents {
   readonly nodeCreated: readonly [path: string];
 }
 
-/** The pause before a retry when no event is certain to arrive, in ms. */
-const PAUSE_MS = 1_000;
-
 /**
  * ```ts
  * await using node = new PersistentNode(client, '/workers/w1', { data: 'host:1', serializer: string }).start();
@@ -103,7 +97,9 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   readonly #serializer: Serializer<T>;
   readonly #options: PersistentNodeOptions<T>;
   readonly #events: EventSource<PersistentNodeEvents>;
-  readonly #wakeUp: WakeUp;
+  readonly #calls: LimitedCalls;
+  readonly #loop: RecipeLoop;
+  readonly #watches: OneShotWatches;
   readonly #start: ExpectedStart;
   /** Aborts writes on close, so that they do not overwrite a successor's data. */
   readonly #closing = new AbortController();
@@ -121,8 +117,6 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   #unconfirmed: Uint8Array | undefined;
   /** The revision that was written to that znode. */
   #written: number | undefined;
-  /** The session that has our watch on it; undefined when that was used up. */
-  #watchedIn: SessionId | undefined;
   /** Sessions in which a create was sent, as long as one of their znodes may be there. */
   readonly #sessions = new Set<SessionId>();
   /** The znode was created or taken over, and `nodeCreated` has not been emitted yet. */
@@ -145,7 +139,9 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     this.#mode = toMode(options.mode);
     this.#serializer = toSerializer(options.serializer);
     this.#wanted = { value: options.data, data: this.#toBytes(options.data), revision: 0 };
-    this.#wakeUp = new WakeUp(client.clock);
+    this.#calls = new LimitedCalls(client, path);
+    this.#loop = new RecipeLoop(client, path);
+    this.#watches = new OneShotWatches(client, this.#loop.wake);
     this.#start = new ExpectedStart(client.clock, this, 'PersistentNode');
   }
 
@@ -187,29 +183,31 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Resolves to the actual path when the znode is first created or taken over. Rejects with `signal.reason`, with a
+   * Resolves to the actual path when the znode is first created or taken over. Rejects at its limit, with a
    * server error, and when this object or the client is closed. May be called before `start`, if that comes soon.
    */
-  async waitForInitialCreate(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string> {
-    const signal = checkSignalOption('waitForInitialCreate(options)', options);
-    this.#start.expect();
-    await this.#untilStored(0, signal);
-    return this.#actualPath ?? this.path;
+  waitForInitialCreate(options: CallLimit = {}): Promise<string> {
+    return this.#calls.run('waitForInitialCreate(options)', options, async (signal) => {
+      this.#start.expect();
+      await this.#untilStored(0, signal);
+      return this.#path;
+    });
   }
 
   /**
    * Sets the znode's value. Resolves when this or a later value is stored, and waits through outages. Rejects like
-   * {@link waitForInitialCreate}; aborting does not undo the change. You need not await it: server errors are also
+   * {@link waitForInitialCreate}; a limit does not undo the change. You need not await it: server errors are also
    * `error` events.
    * @throws RecipeStateError if it is not started or closed; serializer errors
    */
-  setData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    const signal = checkSignalOption('setData(value, options)', options);
+  setData(value: T, options: CallLimit = {}): Promise<void> {
+    checkLimit('setData(value, options)', options);
     if (this.#state !== 'STARTED') throw new RecipeStateError(`the node at ${this.path} is ${this.#state}`);
     const revision = this.#wanted.revision + 1;
     this.#wanted = { value, data: this.#toBytes(value), revision };
-    this.#wakeUp.call();
-    return mayBeIgnored(this.#untilStored(revision, signal));
+    this.#loop.wake();
+    const untilStored = (signal: AbortSignal) => this.#untilStored(revision, signal);
+    return mayBeIgnored(this.#calls.run('setData(value, options)', options, untilStored));
   }
 
   /** Lets a recipe that wraps this node emit an `error` event. */
@@ -221,21 +219,24 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
    * Deletes the znode, unless it was taken over. While disconnected, resolves at once and deletes it later. May be
    * called again.
    */
-  close(): Promise<void> {
+  close(options?: CallLimit): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    return this.#calls.close(options, this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
+  get #path(): string {
+    return this.#actualPath ?? this.path;
+  }
+
   #toBytes(value: T | undefined): Uint8Array | undefined {
     return value === undefined ? undefined : this.#serializer.serialize(value);
   }
 
-  async #untilStored(revision: number, signal: AbortSignal | undefined): Promise<void> {
-    signal?.throwIfAborted();
+  async #untilStored(revision: number, signal: AbortSignal): Promise<void> {
     if (this.#stored >= revision) return;
     if (this.#state === 'CLOSED') throw new RecipeStateError(`the node at ${this.path} is closed`);
     await this.#waiters.wait(revision, signal);
@@ -246,7 +247,6 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     this.#start.cancel();
     this.#waiters.reject(reason);
     this.#closing.abort(reason);
-    this.#wakeUp.call();
   }
 
   async #close(): Promise<void> {
@@ -258,58 +258,29 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    const unsubscribes = [this.#client.on('state', this.#wakeUp.call), this.#client.on('lifecycle', this.#wakeUp.call)];
+    const onRefusal = (error: unknown): void => {
+      this.#waiters.reject(error);
+      this.report(error);
+    };
     try {
-      await this.#whileOnline(() => this.#state !== 'STARTED' || this.#keep());
-      if (!this.#options.keepOnClose) await this.#whileOnline(() => this.#remove());
-    } catch (error) {
-      // Only a closed client ends the loop this way. Its ephemeral znodes end with its session.
-      this.#end(error);
-    } finally {
-      for (const unsubscribe of unsubscribes) unsubscribe();
+      await this.#loop.run(() => this.#keep(), { signal: this.#closing.signal, onRefusal, afterRefusal: SLEEP });
+    } catch (reason) {
+      this.#end(reason);
     }
-  }
-
-  /** Repeats `step` until it returns true. Pauses while the client is disconnected. */
-  async #whileOnline(step: () => boolean | Promise<boolean>): Promise<void> {
-    for (;;) {
-      this.#wakeUp.clear();
-      const { lifecycle, connected, state } = this.#client;
-      if (lifecycle === 'STOPPED') throw new ClientClosedError('the client was closed', { path: this.path });
-      // Nothing was made, so there is nothing to be removed.
-      if (this.#state === 'CLOSED' && this.#sessions.size === 0) return;
-      if (!connected || state === 'READ_ONLY') await this.#wakeUp.sleep();
-      else if (await this.#attempt(step)) return;
+    // Without a session that sent a create, there is nothing to be removed.
+    if (!this.#options.keepOnClose && this.#sessions.size > 0) {
+      await this.#loop.run(() => this.#remove()).catch((error: unknown) => this.report(error));
     }
-  }
-
-  async #attempt(step: () => boolean | Promise<boolean>): Promise<boolean> {
-    try {
-      return await step();
-    } catch (error) {
-      if (hasCode(error, 'CLIENT_CLOSED')) throw error;
-      const { signal } = this.#closing;
-      if (signal.aborted && error === signal.reason) return false;
-      if (isOutage(error)) {
-        await this.#wakeUp.sleep({ timeoutMs: PAUSE_MS });
-      } else {
-        this.#waiters.reject(error);
-        this.report(error);
-        // After `close`, nothing would end the sleep.
-        if (this.#state === 'CLOSED') return true;
-        await this.#wakeUp.sleep();
-      }
-      return false;
-    }
+    this.#watches.removeAll();
   }
 
   /** Takes the next step towards the desired state. */
-  async #keep(): Promise<false> {
+  async #keep(): Promise<Next<never>> {
     if (!this.#isThere()) await this.#make();
-    else if (this.#watchedIn !== this.#client.sessionId) await this.#watch();
+    else if (!this.#watches.has(this.#path)) await this.#watch();
     else if (this.#written !== this.#wanted.revision) await this.#write();
-    else await this.#rest();
-    return false;
+    else return this.#rest();
+    return AGAIN;
   }
 
   /** An ephemeral znode from an earlier session counts as missing, because it will expire. */
@@ -336,7 +307,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     if (data !== undefined) this.#sent.add(data);
     this.#znode = undefined;
     try {
-      const { path, stat } = await create.storingStat().forPath(this.#actualPath ?? this.path, data);
+      const { path, stat } = await create.storingStat().forPath(this.#path, data);
       this.#actualPath = path;
       this.#created = stat.czxid;
       this.#unconfirmed = undefined;
@@ -353,7 +324,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     } finally {
       stopListening();
     }
-    this.#watchedIn = undefined;
+    this.#watches.doubt(this.#path);
     this.#isNews = true;
   }
 
@@ -370,14 +341,11 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
 
   /** Uses getData, which sets no watch on a missing znode. */
   async #watch(): Promise<void> {
-    const { sessionId } = this.#client;
-    // Record the watch before the request: its event may arrive before this function resumes.
-    this.#watchedIn = sessionId;
+    const path = this.#path;
     try {
-      const path = this.#actualPath ?? this.path;
-      const { data, stat } = await this.#client.getData(path, { watcher: this.#onEvent });
+      const { data, stat } = await this.#watches.read(path, (watcher) => this.#client.getData(path, { watcher }));
       // The watch fired before we processed the reply, so the reply is outdated.
-      if (this.#watchedIn === undefined || this.#znode === undefined) return;
+      if (!this.#watches.has(path) || this.#znode === undefined) return;
       if (isEphemeral(this.#mode) && stat.ephemeralOwner === NO_SESSION) return await this.#makeRoom(path, stat);
       if (this.#unconfirmed !== undefined && stat.version === 0 && data.equals(this.#unconfirmed))
         this.#created = stat.czxid;
@@ -388,7 +356,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       if (stat.czxid !== this.#znode.czxid || isLate) this.#written = undefined;
       this.#znode = { ...this.#znode, czxid: stat.czxid };
     } catch (error) {
-      this.#watchedIn = undefined;
+      this.#watches.doubt(path);
       if (!hasCode(error, 'NO_NODE')) throw error;
       this.#znode = undefined;
     }
@@ -406,23 +374,15 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       }
       // Somebody has written to it meanwhile: look again.
       if (!hasCode(error, 'BAD_VERSION')) throw error;
-      this.#watchedIn = undefined;
+      this.#watches.doubt(path);
     }
   }
-
-  readonly #onEvent = (event: WatchedEvent): void => {
-    // Connection events don't use up the watch. Whatever has happened, the next read shows it.
-    if (event.type === EventType.None) return;
-    this.#watchedIn = undefined;
-    this.#wakeUp.call();
-  };
 
   async #write(): Promise<void> {
     const { data, revision } = this.#wanted;
     if (data !== undefined) this.#sent.add(data);
     try {
-      const path = this.#actualPath ?? this.path;
-      await this.#client.setData(path, data ?? this.#client.defaultData, { signal: this.#closing.signal });
+      await this.#client.setData(this.#path, data ?? this.#client.defaultData, { signal: this.#closing.signal });
       this.#written = revision;
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
@@ -430,29 +390,29 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  async #rest(): Promise<void> {
+  #rest(): Next<never> {
     this.#stored = this.#wanted.revision;
     this.#waiters.resolve((revision) => revision <= this.#stored);
     if (this.#isNews) {
       this.#isNews = false;
-      this.#events.emit('nodeCreated', this.#actualPath ?? this.path);
+      this.#events.emit('nodeCreated', this.#path);
     }
-    await this.#wakeUp.sleep();
+    return SLEEP;
   }
 
-  /** True when it is gone, or was never ours. */
-  async #remove(): Promise<boolean> {
+  /** Done when it is gone, or was never ours. */
+  async #remove(): Promise<Next<void>> {
     const path = this.#knownPath;
     // The name is unknown. A leftover znode expires with its session, or the client finds it by its protection prefix.
-    if (path === undefined) return true;
+    if (path === undefined) return done(undefined);
     const stat = await this.#client.checkExists(path);
-    if (stat === undefined || !this.#isOurs(stat)) return true;
+    if (stat === undefined || !this.#isOurs(stat)) return done(undefined);
     try {
       await this.#client.delete(path, { version: stat.version, quietly: true });
-      return true;
+      return done(undefined);
     } catch (error) {
       // Somebody has written to it meanwhile, or put another in its place.
-      if (hasCode(error, 'BAD_VERSION')) return false;
+      if (hasCode(error, 'BAD_VERSION')) return AGAIN;
       throw error;
     }
   }

@@ -11,10 +11,11 @@
  */
 import { CreateMode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { mayBeIgnored } from '../error-events.ts';
+import type { CallLimit } from '../limited-call.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
-import { isOutage } from '../waiting/outage.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
+import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 
 /** Options of a {@link PersistentTtlNode}. */
@@ -51,12 +52,10 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #node: PersistentNode<T>;
   readonly #ttlMs: number;
-  readonly #intervalMs: number;
+  readonly #interval: Next<never>;
   readonly #childPath: string;
-  readonly #wakeUp: WakeUp;
+  readonly #loop: RecipeLoop;
   readonly #closing = new AbortController();
-  #running: Promise<void> | undefined;
-  #closed: Promise<void> | undefined;
 
   constructor(client: CuratorFramework, path: string, options: PersistentTtlNodeOptions<T>) {
     checkRecipe(client, path);
@@ -69,12 +68,12 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     this.path = path;
     this.#client = client;
     this.#ttlMs = ttlMs;
-    this.#intervalMs = ttlMs / touchFactor;
+    this.#interval = sleepFor(ttlMs / touchFactor);
     this.#childPath = joinPath(path, childNodeName);
-    this.#wakeUp = new WakeUp(client.clock);
+    this.#loop = new RecipeLoop(client, path);
     const mode = CreateMode.PERSISTENT_WITH_TTL;
     this.#node = new PersistentNode(client, path, { ...nodeOptions, mode, ttlMs, keepOnClose: true });
-    this.#node.on('nodeCreated', this.#wakeUp.call);
+    this.#node.on('nodeCreated', this.#loop.wake);
   }
 
   get state(): RecipeState {
@@ -97,64 +96,47 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
   /** As {@link PersistentNode.start}. */
   start(): this {
     this.#node.start();
-    this.#running = this.#run();
+    const onRefusal = (error: unknown): void => {
+      // A missing parent is being recreated.
+      if (!hasCode(error, 'NO_NODE')) this.#node.report(error);
+    };
+    const options = { signal: this.#closing.signal, onRefusal, afterRefusal: this.#interval };
+    // It rejects when this object or the client is closed.
+    mayBeIgnored(this.#loop.run(() => this.#touch(), options));
     return this;
   }
 
   /** As {@link PersistentNode.waitForInitialCreate}. */
-  async waitForInitialCreate(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  async waitForInitialCreate(options: CallLimit = {}): Promise<void> {
     await this.#node.waitForInitialCreate(options);
   }
 
   /** As {@link PersistentNode.setData}. */
-  setData(value: T, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  setData(value: T, options: CallLimit = {}): Promise<void> {
     return this.#node.setData(value, options);
   }
 
   /** Stops the writes. The znode stays until it expires. May be called again. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+  close(options?: CallLimit): Promise<void> {
+    this.#closing.abort();
+    return this.#node.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #close(): Promise<void> {
-    this.#closing.abort();
-    this.#wakeUp.call();
-    await this.#node.close();
-    await this.#running;
-  }
-
-  /** Never rejects. */
-  async #run(): Promise<void> {
-    const unsubscribe = this.#client.on('lifecycle', this.#wakeUp.call);
-    while (!this.#closing.signal.aborted && this.#client.lifecycle !== 'STOPPED') {
-      this.#wakeUp.clear();
-      if (this.#node.actualPath !== undefined) await this.#touch();
-      await this.#wakeUp.sleep({ timeoutMs: this.#intervalMs });
-    }
-    unsubscribe();
-  }
-
-  async #touch(): Promise<void> {
+  async #touch(): Promise<Next<never>> {
+    if (this.#node.actualPath === undefined) return SLEEP;
     const { signal } = this.#closing;
     try {
-      try {
-        await this.#client.setData(this.#childPath, this.#client.defaultData, { signal });
-      } catch (error) {
-        if (!hasCode(error, 'NO_NODE')) throw error;
-        const create = this.#client.create().withMode(CreateMode.PERSISTENT_WITH_TTL).withTtl(this.#ttlMs);
-        await create.orSetData().withSignal(signal).forPath(this.#childPath);
-      }
+      await this.#client.setData(this.#childPath, this.#client.defaultData, { signal });
     } catch (error) {
-      const isOver = signal.aborted || hasCode(error, 'CLIENT_CLOSED');
-      // A missing parent is being recreated. After a connection error, the next interval tries again.
-      if (isOver || hasCode(error, 'NO_NODE') || isOutage(error)) return;
-      this.#node.report(error);
+      if (!hasCode(error, 'NO_NODE')) throw error;
+      const create = this.#client.create().withMode(CreateMode.PERSISTENT_WITH_TTL).withTtl(this.#ttlMs);
+      await create.orSetData().withSignal(signal).forPath(this.#childPath);
     }
+    return this.#interval;
   }
 }
 

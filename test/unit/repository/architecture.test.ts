@@ -87,7 +87,7 @@ const layers: Record<PackageName, readonly string[]> = {
   recipes: [
     'waiting',
     'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children',
-    'forgotten-start ownership',
+    'flag-znode forgotten-start limited-call ownership',
     'barrier cache election lock queue',
     'rx telemetry value znode',
     'discovery',

@@ -5,6 +5,8 @@ export {
   type AtomicStats,
   AtomicZnode,
   type PromotedToLock,
+} from '../../value/atomic-znode.ts';
+export {
   /** @deprecated Not meant for programs. */
   takeTurn,
-} from '../../value/atomic-znode.ts';
+} from '../../waiting/take-turn.ts';

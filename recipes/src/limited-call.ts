@@ -1,0 +1,71 @@
+/**
+ * The contract of the recipes' public calls: each takes `signal` and `timeoutMs`, and refuses options that are no object.
+ * The work of a call sees one signal, which stands for both.
+ */
+import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
+import { unlessAborted } from './waiting/pause.ts';
+
+/** How long a call may wait. Neither option undoes a write that was sent. */
+export interface CallLimit {
+  /** Aborting rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** After this time the call rejects with `OperationTimeoutError`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+const OPTIONS = optionNames<keyof CallLimit>({ signal: true, timeoutMs: true });
+
+/** For a call that does something before it waits. @throws InvalidArgumentError */
+export function checkLimit(call: string, options: CallLimit): void {
+  checkOptions(call, options, OPTIONS);
+  checkTimeout(options.timeoutMs);
+}
+
+/** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
+type Work<T> = (signal: AbortSignal) => Promise<T>;
+
+/** The calls of one recipe. `call` is the signature to show in messages, such as `start(options)`. */
+export class LimitedCalls {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+
+  constructor(client: CuratorFramework, path: string) {
+    this.#client = client;
+    this.#path = path;
+  }
+
+  /** A call that waits for other clients. @throws AcquireTimeoutError */
+  async waitForOthers<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+    checkOptions(call, options, OPTIONS);
+    const { signal, timeoutMs } = options;
+    return await withinTime({ client: this.#client, path: this.#path, signal, timeoutMs }, work);
+  }
+
+  /** A call that waits for a server. @throws OperationTimeoutError */
+  async run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+    try {
+      return await this.waitForOthers(call, options, work);
+    } catch (error) {
+      if (!hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') || error === options.signal?.reason) throw error;
+      const { cause, timeoutMs } = error;
+      const why = cause instanceof Error ? `: ${cause.message}` : '';
+      const path = this.#path;
+      throw new OperationTimeoutError(`${call} at ${path} did not finish within ${timeoutMs} ms${why}`, {
+        path,
+        cause,
+      });
+    }
+  }
+
+  /**
+   * Limits only the wait for `closed`: closing always goes on. Programs pass `close` as a listener, so an argument that
+   * sets no limit is ignored.
+   */
+  close(options: CallLimit | undefined, closed: Promise<void>): Promise<void> {
+    const { signal, timeoutMs } = options ?? {};
+    if (signal === undefined && timeoutMs === undefined) return closed;
+    return this.run('close(options)', { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
+  }
+}
