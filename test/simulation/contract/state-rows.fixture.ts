@@ -73,7 +73,6 @@ const atomics = [
   ...rowsOf(
     { make: (stage) => five(stage).then((number) => new CachedAtomicLong(number, 1)) },
     {
-      // @ts-expect-error TODO: until the method takes options.
       'CachedAtomicNumber.next': { ...changing(6n), call: (ids, options) => ids.next(options) },
     },
   ),
