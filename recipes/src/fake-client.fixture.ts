@@ -167,7 +167,7 @@ export class FakeClient {
     return this.#events.on(name, listener);
   }
 
-  readonly watchScope = { connection: {} };
+  readonly watchScope = { connection: {}, namespace: { toServer: (path: string) => path } };
   readonly lockData = Buffer.from('default');
   /** Lines logged, as `level line`. */
   readonly logged: string[] = [];

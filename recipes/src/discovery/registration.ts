@@ -233,12 +233,15 @@ export class Registration<T> {
 
   /** Takes the next step towards the desired state. */
   async #keep(wanted: Registered<T>): Promise<Next<never>> {
-    const { clock, stateChanges } = this.#client;
+    const { clock, sessionId, stateChanges } = this.#client;
     const now = clock.now();
     if (stateChanges !== this.#stateChanges) {
       this.#stateChanges = stateChanges;
       this.#isDue = true;
-      this.#dueAt = now + this.#pause.next();
+      const pauseMs = this.#pause.next();
+      // An ephemeral znode has gone with its session, and gateways wait for it only briefly.
+      const isGone = isEphemeral(this.#mode) && !this.#sessions.has(sessionId);
+      this.#dueAt = isGone ? now : now + pauseMs;
     }
     if (this.#isDue || this.#written !== wanted.data) {
       // The pause applies only to checks after a reconnect, when no caller is waiting.

@@ -3,12 +3,14 @@
  * children.
  *
  * What must always hold: `cacheChanged` is emitted only after the start has finished (CURATOR-452). Empty or invalid
- * data is skipped and does not stop the cache (CURATOR-574).
+ * data is skipped and does not stop the cache (CURATOR-574). An instance that outlives an outage of the servers
+ * stays listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, nameOf, parentOf } from 'zookeeper-client-ts';
 import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
+import { SteadyChildren } from '../cache/steady-children.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { LimitedCalls } from '../limited-call.ts';
 import type { Serializer } from '../serializer.ts';
@@ -41,6 +43,7 @@ export interface ServiceCacheParts<T> {
 export class ServiceCache<T = unknown> extends CacheView {
   readonly path: string;
   readonly #cache: PathChildrenCache<ServiceInstance<T>>;
+  readonly #children: SteadyChildren<ServiceInstance<T>>;
   readonly #maintenance: PathChildrenCache;
   readonly #events: EventSource<ServiceCacheEvents<T>>;
   readonly #onClose: () => void;
@@ -64,8 +67,9 @@ export class ServiceCache<T = unknown> extends CacheView {
       this.#instances = undefined;
       if (this.#isStarted && this.#events.has('cacheChanged')) this.#events.emit('cacheChanged', this.getInstances());
     };
+    this.#children = new SteadyChildren(client, instances, tell);
+    for (const event of ['childAdded', 'childUpdated', 'childRemoved'] as const) this.#maintenance.on(event, tell);
     for (const cache of [this.#cache, this.#maintenance]) {
-      for (const event of ['childAdded', 'childUpdated', 'childRemoved'] as const) cache.on(event, tell);
       cache.on('error', (error) => emitError(this.#events, client, error));
     }
   }
@@ -82,10 +86,7 @@ export class ServiceCache<T = unknown> extends CacheView {
   get latest(): readonly ServiceInstance<T>[] {
     const isInstance = (value?: ServiceInstance<T>) => value !== undefined;
     this.#instances ??= withMaintenance(
-      this.#cache
-        .getCurrentData()
-        .map(({ value }) => value)
-        .filter(isInstance),
+      this.#children.all.map(({ value }) => value).filter(isInstance),
       // A forgotten start needs one warning, with the path of the service.
       this.state === 'LATENT' ? [] : this.#maintenance.getCurrentData().map(({ path }) => nameOf(path)),
     );
@@ -118,6 +119,7 @@ export class ServiceCache<T = unknown> extends CacheView {
   override async rebuild(options: CacheCallOptions = {}): Promise<void> {
     const isMaintenanceReadable = this.#maintenance.state === 'STARTED';
     await Promise.all([super.rebuild(options), isMaintenanceReadable && this.#maintenance.rebuild(options)]);
+    this.#children.drop();
   }
 
   override async close(options?: CacheCallOptions): Promise<void> {
@@ -138,6 +140,7 @@ export class ServiceCache<T = unknown> extends CacheView {
         signal.throwIfAborted();
       });
       this.#isStarted = true;
+      this.#children.follow(this.closing);
       return this;
     } catch (error) {
       if (isFirst) void this.close();

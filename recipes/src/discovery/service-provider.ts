@@ -148,7 +148,7 @@ export class ServiceProvider<T = unknown> extends CacheView {
     if (instances.length === 0) return undefined;
     const instance =
       key === undefined
-        ? this.#strategy.getInstance(instances, this.#random)
+        ? this.#strategy.getInstance(instances, this.#random, this)
         : this.#byKey.getInstanceForKey(instances, String(key));
     if (instance !== undefined) this.#downInstances.noteCall(instance);
     return instance;

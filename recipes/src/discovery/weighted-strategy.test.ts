@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { makeServiceInstance, type ServiceInstance } from './service-instance.ts';
 import { WeightedStrategy } from './weighted-strategy.ts';
 
@@ -31,7 +31,7 @@ it('gives keys by the weights', () => {
   expect(sharesOf((call) => byPayload.getInstanceForKey(instances, keys[call] ?? ''))).toEqual({ a: 10, b: 30, c: 60 });
 });
 
-it.each([undefined, Number.NaN, -1, 0, '2', Number.POSITIVE_INFINITY])('gives no calls to the weight %j', (weight) => {
+it.each([-1, 0])('gives no calls to the weight %j', (weight) => {
   const [good, bad] = [weighted('a', 1), weighted('b', weight)];
   expect(sharesOf((call) => byPayload.getInstance([bad, good], () => call / 10), 10)).toEqual({ a: 100 });
   expect(byPayload.getInstance([bad], () => 0)).toBeUndefined();
@@ -65,4 +65,22 @@ it('chooses as it always has', () => {
     (key) => equal.getInstanceForKey(instances, key)?.id,
   );
   expect(chosen.join('')).toBe('cdcdba');
+});
+
+it.each([
+  ['8', 80],
+  [8n, 80],
+  ['', 50],
+  ['heavy', 50],
+  [undefined, 50],
+  [Number.NaN, 50],
+  [Number.POSITIVE_INFINITY, 50],
+])('warns of the weight %s, and gives its instance %i calls of 100', (weight, share) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const odd = weighted(`odd-${typeof weight}-${weight}`, weight);
+  const instances = [odd, weighted('a', 2)];
+  const chosen = Array.from({ length: 100 }, (_, call) => byPayload.getInstance(instances, () => (call + 0.5) / 100));
+  expect(chosen.filter((instance) => instance === odd)).toHaveLength(share);
+  expect(byPayload.getInstanceForKey([odd], 'user-1')).toBe(odd);
+  expect(warn.mock.calls).toMatchObject([[{ message: expect.stringContaining(`s/${odd.id}`) }]]);
 });

@@ -7,14 +7,12 @@
  *   of a removed instance spread over the others. No other key moves.
  * - Weights and hashes are computed once per change of the instances, not per call.
  */
-import { shareClasses } from 'zookeeper-client-ts/internal';
+import { nameOfKind, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
 import type { ProviderStrategy } from './provider-strategy.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
 /** Precomputed values for the instances with a positive weight, in their order. */
 interface Weighed<T> {
-  /** The source list. */
-  readonly of: readonly ServiceInstance<T>[];
   readonly instances: readonly ServiceInstance<T>[];
   readonly weights: Float64Array;
   /** Cumulative weights. */
@@ -31,9 +29,14 @@ interface Weighed<T> {
  */
 export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
   readonly #weightOf: (instance: ServiceInstance<T>) => number;
-  #weighed: Weighed<T> | undefined;
+  /** By the list of instances, of which each provider has its own. */
+  readonly #weighed = new WeakMap<readonly ServiceInstance<T>[], Weighed<T>>();
 
-  /** @param weightOf called again when the instances change. An instance without a positive weight gets no calls. */
+  /**
+   * @param weightOf called again when the instances change. An instance with a weight of 0 or less gets no calls. A weight
+   *   that is no finite number causes a warning. Text such as `'20'` then counts as its number, and anything else as the
+   *   average weight.
+   */
   constructor(weightOf: (instance: ServiceInstance<T>) => number = () => 1) {
     this.#weightOf = weightOf;
   }
@@ -68,22 +71,40 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
   }
 
   #weigh(of: readonly ServiceInstance<T>[]): Weighed<T> {
-    if (this.#weighed?.of === of) return this.#weighed;
-    const given = of.map((instance) => ({ instance, weight: this.#weightOf(instance) }));
-    const weighed = given.filter(({ weight }) => Number.isFinite(weight) && weight > 0);
+    const known = this.#weighed.get(of);
+    if (known !== undefined) return known;
+    const given = of.map((instance) => toWeight(this.#weightOf(instance), instance));
+    const positive = given.filter((weight): weight is number => weight !== undefined && weight > 0);
+    const average = positive.length === 0 ? 1 : positive.reduce((sum, weight) => sum + weight) / positive.length;
+    const weighed = of
+      .map((instance, index) => ({ instance, weight: given[index] ?? average }))
+      .filter(({ weight }) => weight > 0);
     let sum = 0;
-    this.#weighed = {
-      of,
+    const result = {
       instances: weighed.map(({ instance }) => instance),
       weights: Float64Array.from(weighed, ({ weight }) => weight),
       sums: Float64Array.from(weighed, ({ weight }) => (sum += weight)),
       hashes: Int32Array.from(weighed, ({ instance }) => hashOf(instance.id)),
     };
-    return this.#weighed;
+    this.#weighed.set(of, result);
+    return result;
   }
 }
 
 shareClasses({ WeightedStrategy });
+
+/** Undefined if the weight is unreadable. It comes from another process, whatever its type says. */
+function toWeight(given: unknown, { name, id }: ServiceInstance<unknown>): number | undefined {
+  if (typeof given === 'number' && Number.isFinite(given)) return given;
+  const isNumeral = typeof given === 'bigint' || (typeof given === 'string' && given.trim() !== '');
+  const weight = isNumeral && Number.isFinite(Number(given)) ? Number(given) : undefined;
+  const kind = typeof given === 'number' ? given : nameOfKind(given);
+  warnOfMistake(
+    `the weight of the instance ${name}/${id} is ${kind}, not a finite number: it counts as ${weight ?? 'the average'}`,
+    toWeight,
+  );
+  return weight;
+}
 
 /** FNV-1a. */
 function hashOf(text: string): number {

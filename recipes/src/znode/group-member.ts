@@ -2,7 +2,8 @@
  * A member of a group, with a view of all members (Curator's `GroupMember`, znodes `<path>/<id>`). It combines an
  * ephemeral {@link PersistentNode} and a {@link PathChildrenCache}.
  *
- * What must always hold: a member always lists itself, even while its znode is missing.
+ * What must always hold: a member always lists itself, even while its znode is missing. Members that outlive an outage
+ * of the servers stay listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, InvalidArgumentError, joinPath, nameOf } from 'zookeeper-client-ts';
 import {
@@ -14,6 +15,7 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
+import { SteadyChildren } from '../cache/steady-children.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
@@ -52,6 +54,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #node: PersistentNode<T>;
   readonly #cache: PathChildrenCache<T>;
+  readonly #members: SteadyChildren<T>;
+  readonly #closing = new AbortController();
   readonly #events: EventSource<GroupMemberEvents<T>>;
   /** The cache is synced: before that, members that were always there would seem to join. */
   #isStarted = false;
@@ -80,9 +84,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     const tell = () => {
       if (this.#isStarted) this.#events.emit('membersChanged', this.getCurrentMembers());
     };
-    this.#cache.on('childAdded', tell);
-    this.#cache.on('childUpdated', tell);
-    this.#cache.on('childRemoved', tell);
+    this.#members = new SteadyChildren(client, this.#cache, tell);
     for (const part of [this.#node, this.#cache]) part.on('error', (error) => emitError(this.#events, client, error));
   }
 
@@ -92,7 +94,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
 
   /** Returns the cached members, always including this one. */
   getCurrentMembers(): GroupMembers<T> {
-    const members = this.#cache.getCurrentData().map(({ path, value }) => [nameOf(path), value] as const);
+    const members = this.#members.all.map(({ path, value }) => [nameOf(path), value] as const);
     const shown = new Map([...members, [this.id, undefined] as const].sort(([a], [b]) => (a < b ? -1 : 1)));
     const own = this.#node.getData() ?? this.#cache.getCurrentData(joinPath(this.path, this.id))?.value;
     return shown.set(this.id, own);
@@ -126,6 +128,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
 
   /** Leaves the group. Waits for that only while connected. May be called again. */
   async close(options?: CallLimit): Promise<void> {
+    this.#closing.abort();
     await Promise.all([this.#cache.close(options), this.#node.close(options)]);
   }
 
@@ -139,6 +142,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
         Promise.all([this.#node.waitForInitialCreate({ signal }), this.#cache.start({ signal })]),
       );
       this.#isStarted = true;
+      this.#members.follow(this.#closing.signal);
       return this;
     } catch (error) {
       await doneUnlessSlow(this.#client, this.close());

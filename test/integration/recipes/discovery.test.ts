@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type ConnectOptions, type CuratorFramework, connect, READ_ACL, RetryNTimes } from 'zookeeper-client-ts';
 import {
+  GroupMember,
   makeServiceInstance,
   ServiceDiscovery,
   type ServiceDiscoveryOptions,
@@ -200,4 +201,19 @@ it('what others write to a watched instance is what the next session announces',
   await loseSession(client);
   await expect.poll(() => ownerOf('/services/billing/a')).toBe(client.sessionId);
   expect(await discovery.queryForInstance('billing', 'a')).toMatchObject({ port: 82, otherMembers: { zone: 7 } });
+});
+
+it('instances and group members that outlive their sessions in an outage stay listed', async () => {
+  const [worker, gateway] = [await newClient({ sessionTimeoutMs: 4_000 }), await newClient()];
+  await discover(worker).registerService(instanceOf('a'));
+  open(await new GroupMember(worker, '/group', 'worker').start());
+  const cache = open(await discover(gateway).serviceCache('billing').start());
+  const member = open(await new GroupMember(gateway, '/group', 'gateway').start());
+  const [instances, members]: [number[], number[]] = [[], []];
+  cache.on('cacheChanged', ({ length }) => instances.push(length));
+  member.on('membersChanged', ({ size }) => members.push(size));
+  await server.stop();
+  await expect.poll(() => worker.state, { timeout: 10_000 }).toBe('LOST');
+  await server.start();
+  await expect.poll(() => [instances, members], { timeout: 10_000 }).toEqual([[1], [2]]);
 });
