@@ -80,6 +80,7 @@ export async function writeIfUnchanged(
   const { zxid, signal } = write;
   if (zxid === undefined) return writeOnce(client, path, write, []);
   const pin = newMark(client, path);
+  const { sessionId } = client;
   let isApplied = false;
   try {
     await client.create(pin, { ...MARK, signal }).catch((error: unknown) => {
@@ -88,10 +89,11 @@ export async function writeIfUnchanged(
     });
     if ((await client.checkExists(path, { signal }))?.mzxid !== zxid) return false;
     isApplied = await writeOnce(client, path, write, [client.op.delete(pin)]);
-    return isApplied;
   } finally {
     if (!isApplied) void cleanUp(client, pin);
   }
+  // A pin that has gone with its session is no conflict with another writer.
+  return isApplied || (client.sessionId !== sessionId && writeIfUnchanged(client, path, write));
 }
 
 const MARK = { mode: 'EPHEMERAL', data: '', compressed: false } as const;
@@ -116,7 +118,7 @@ async function writeOnce(
     mayBeThere = false;
     return false;
   } catch (error) {
-    mayBeThere &&= !isRefused(error);
+    mayBeThere &&= signal?.aborted === true || !isRefused(error);
     throw error;
   } finally {
     // No need to wait: this client's later requests run after the deletion.
@@ -154,7 +156,7 @@ async function writeOnce(
 /** A conflict with another writer, or with our own first attempt. */
 const hasChanged = (error: unknown): boolean => hasCode(error, 'BAD_VERSION', 'NODE_EXISTS', 'NO_NODE');
 
-/** Neither an unknown outcome nor the caller's signal. */
+/** The server's answer, and not an unknown outcome. */
 const isRefused = (error: unknown): boolean =>
   isZooKeeperError(error) && !isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED');
 

@@ -39,7 +39,9 @@ import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
+import { canWrite } from '../waiting/outage.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
+import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 
@@ -80,6 +82,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   readonly #serializer: Serializer<T>;
   readonly #cache: NodeCache;
   readonly #calls: LimitedCalls;
+  readonly #seeding: RecipeLoop;
   readonly #events: EventSource<SharedValueEvents<T>>;
   #current: VersionedValue<T>;
   /** The stat of the current value, and the session in which it was read or written. */
@@ -103,6 +106,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     this.#current = withJson({ value: seed, version: -1, zxid: toZxid(0n) });
     this.#cache = new NodeCache(client, path);
     this.#calls = new LimitedCalls(client, path);
+    this.#seeding = new RecipeLoop(client, path);
     this.#cache.on('nodeChanged', this.#onNode);
     this.#cache.on('error', this.#report);
   }
@@ -189,6 +193,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * called again.
    */
   close(options?: SharedValueCallOptions): Promise<void> {
+    this.#seeding.wake();
     return this.#cache.close(options);
   }
 
@@ -202,7 +207,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     try {
       await this.#calls.run('start(options)', options, async (signal) => {
         await this.#cache.start({ signal });
-        if (this.#adopted === undefined) await this.#seed(signal);
+        await this.#seeding.run(() => this.#seed(signal), { signal, needs: 'nothing' });
       });
       if (this.state === 'CLOSED')
         throw new RecipeStateError(`the value of ${this.path} is closed`, { path: this.path });
@@ -245,18 +250,19 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   }
 
   /** Stores the seed if the znode is missing or empty. The final read throws if the data is unreadable. */
-  async #seed(signal: AbortSignal): Promise<void> {
+  async #seed(signal: AbortSignal): Promise<Next<void>> {
+    if (this.#adopted !== undefined || this.state === 'CLOSED') return done(undefined);
+    if (!canWrite(this.#client)) return SLEEP;
     const data = this.#serializer.serialize(this.#current.value);
-    for (;;) {
-      const isCreated = await this.#create(data, signal);
-      try {
-        if (!isCreated) await this.#fill(data, signal);
-        return await this.#read(signal);
-      } catch (error) {
-        // Somebody has deleted it meanwhile, as the server does with an empty container.
-        if (!hasCode(error, 'NO_NODE')) throw error;
-      }
+    const isCreated = await this.#create(data, signal);
+    try {
+      if (!isCreated) await this.#fill(data, signal);
+      await this.#read(signal);
+    } catch (error) {
+      // Somebody has deleted it meanwhile, as the server does with an empty container.
+      if (!hasCode(error, 'NO_NODE')) throw error;
     }
+    return AGAIN;
   }
 
   /** False if the znode exists. */

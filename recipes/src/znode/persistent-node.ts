@@ -203,11 +203,13 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
   setData(value: T, options: CallLimit = {}): Promise<void> {
     checkLimit('setData(value, options)', options);
     if (this.#state !== 'STARTED') throw new RecipeStateError(`the node at ${this.path} is ${this.#state}`);
-    const revision = this.#wanted.revision + 1;
-    this.#wanted = { value, data: this.#toBytes(value), revision };
-    this.#loop.wake();
-    const untilStored = (signal: AbortSignal) => this.#untilStored(revision, signal);
-    return mayBeIgnored(this.#calls.run('setData(value, options)', options, untilStored));
+    const data = this.#toBytes(value);
+    const store = (signal: AbortSignal): Promise<void> => {
+      this.#wanted = { value, data, revision: this.#wanted.revision + 1 };
+      this.#loop.wake();
+      return this.#untilStored(this.#wanted.revision, signal);
+    };
+    return mayBeIgnored(this.#calls.run('setData(value, options)', options, store));
   }
 
   /** Lets a recipe that wraps this node emit an `error` event. */

@@ -18,7 +18,17 @@ import {
   string,
   TreeCache,
 } from 'zookeeper-recipes-ts';
-import { bookkeeping, once, query, recipeRequest, recipeWait, request, start, upkeep } from './kinds.fixture.ts';
+import {
+  absent,
+  bookkeeping,
+  once,
+  query,
+  recipeRequest,
+  recipeWait,
+  request,
+  start,
+  upkeep,
+} from './kinds.fixture.ts';
 import { type Call, closable, closing, isStarted, type Options, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
@@ -184,7 +194,7 @@ const withTree =
   (stage: Stage) =>
     stage.other.create(CHILD, { parents: true }).then(() => make(stage));
 const rebuilding = {
-  kind: upkeep,
+  kind: { ...upkeep, clientLimit: absent('only its first request, a `sync`, has the client’s limit') },
   call: (cache: { rebuild(options: Options): Promise<void> }, options: Options) => cache.rebuild(options),
 };
 
