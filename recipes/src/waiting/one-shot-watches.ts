@@ -19,6 +19,8 @@ export class OneShotWatches {
   readonly #onEvent: (event: WatchedEvent) => void;
   /** Path → the session of its watch, or `uncertain` after a read without an answer. One kind of watch for each path. */
   readonly #watches = new Map<string, SessionId | 'uncertain'>();
+  /** Reads that have not settled. */
+  #reading = 0;
 
   /** @param onEvent receives the events about znodes. The client's state tells the rest. */
   constructor(client: CuratorFramework, onEvent: (event: WatchedEvent) => void) {
@@ -34,12 +36,15 @@ export class OneShotWatches {
   /** Runs a read of `path` that sets a watch, and settles as it does. */
   async read<T>(path: string, read: (watcher: Watcher) => Promise<T>): Promise<T> {
     this.#watches.set(path, this.#client.sessionId);
+    this.#reading++;
     try {
       return await read(this.#watcher);
     } catch (error) {
       if (hasCode(error, 'NO_NODE', 'NO_AUTH')) this.#watches.delete(path);
       else this.doubt(path);
       throw error;
+    } finally {
+      this.#reading--;
     }
   }
 
@@ -56,7 +61,9 @@ export class OneShotWatches {
 
   readonly #watcher = (event: WatchedEvent): void => {
     if (event.type === EventType.None) return;
-    this.#watches.delete(event.path);
+    // The event may be that of an earlier watch, while a pending read sets the next.
+    if (this.#reading > 0) this.doubt(event.path);
+    else this.#watches.delete(event.path);
     this.#onEvent(event);
   };
 }

@@ -87,6 +87,10 @@ it('OneShotWatches knows which watches are set, and removes them', async () => {
   expect(['/fired', '/set', '/missing'].filter((path) => watches.has(path))).toEqual(['/set']);
   watches.doubt('/set');
   expect(watches.has('/set')).toBe(false);
+  await read('/fired');
+  // The watch fires while the next read is on its way.
+  client.onRequest = () => servers.setData('/fired', 'newer');
+  await read('/fired');
   watches.removeAll();
   expect(servers.watches).toEqual([]);
 });
