@@ -10,7 +10,15 @@ export {
   type ListenerOf,
 } from './event-source.ts';
 export { onAbort } from './on-abort.ts';
-export { BOOKKEEPING, bookkeeping, FATE, type Fate, newFate, ONE_ATTEMPT } from './operations/call-fate.ts';
+export {
+  BOOKKEEPING,
+  bookkeeping,
+  FATE,
+  type Fate,
+  newFate,
+  ONE_ATTEMPT,
+  PROTECTED_ID,
+} from './operations/call-fate.ts';
 export { randomUuid } from './operations/protection.ts';
 export {
   type AppliedTransaction,

@@ -63,9 +63,9 @@ export class LimitedCalls {
    * Limits only the wait for `closed`: closing always goes on. Programs pass `close` as a listener, so an argument that
    * sets no limit is ignored.
    */
-  close(options: CallLimit | undefined, closed: Promise<void>): Promise<void> {
+  close(options: CallLimit | undefined, closed: Promise<void>, method = 'close'): Promise<void> {
     const { signal, timeoutMs } = options ?? {};
     if (signal === undefined && timeoutMs === undefined) return closed;
-    return this.run('close(options)', { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
+    return this.run(`${method}(options)`, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
   }
 }

@@ -22,12 +22,12 @@ const { TestingServer }: typeof Testing = installed('curator-ts/testing');
 /** The reader's own code. Its work lasts until the test closes the standard input. */
 const SHOP = `
 import { finished } from 'node:stream/promises';
-import type { Ownership } from 'curator-ts';
+import type { Lock } from 'curator-ts';
 
-export async function checkOut(id: string, held: Ownership) {
+export async function checkOut(id: string, lock: Lock) {
   console.log('checking out');
   await finished(process.stdin.resume());
-  return { id, isHeld: held.isHeld() };
+  return { id, isHeld: !lock.signal.aborted };
 }
 
 export async function writeReport(day: Date, signal: AbortSignal) {

@@ -12,6 +12,9 @@ export const FATE: unique symbol = Symbol.for('curator-ts.fate');
  */
 export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
 
+/** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
+export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');
+
 /** The member of a client that holds its view for bookkeeping. */
 export const BOOKKEEPING: unique symbol = Symbol.for('curator-ts.bookkeeping');
 

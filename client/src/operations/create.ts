@@ -17,6 +17,7 @@ import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/argume
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
+import { PROTECTED_ID } from './call-fate.ts';
 import { toGiven, toStored } from './compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
 import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
@@ -37,6 +38,8 @@ export interface CreateOptions extends NewZnodeOptions, OperationOptions {
    * the znode first. If the call finally fails or is aborted, the znode is deleted in the background.
    */
   readonly protect?: boolean | undefined;
+  /** @internal */
+  readonly [PROTECTED_ID]?: string | undefined;
   /**
    * If the znode exists, sets its data instead. With a version, the znode must have that version. The result has the
    * updated `Stat`.
@@ -246,7 +249,7 @@ class ProtectedCreate {
   constructor(scope: OperationScope, path: string, request: CreateRequest) {
     this.#scope = scope;
     this.#request = request;
-    this.#id = randomUuid(scope.random);
+    this.#id = request.options[PROTECTED_ID] ?? randomUuid(scope.random);
     this.#target = toProtectedPath(path, this.#id);
   }
 

@@ -13,7 +13,6 @@
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import {
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   type ListenerOf,
@@ -22,14 +21,14 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { Contender } from '../ownership/contender.ts';
-import { childrenOf, type LineName, lineNameOf, lineUp } from '../ownership/contender-names.ts';
+import { childrenOf, lineNameOf, lineUp } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
-import { namingOf } from '../ownership/naming.ts';
+import { type NamingOptions, namingOf } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
 import { Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
-import type { PlainNameOption } from '../ownership/plain-contender.ts';
 import { heldInScope, runHolding, type ScopeGrant, warnOfReentry } from '../ownership/reentrancy.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
@@ -68,10 +67,9 @@ export interface LockEvents extends ErrorEvents {
   readonly revoke: readonly [held: Ownership];
 }
 
-interface FairLockOptions extends LockOptions, PlainNameOption {
+interface FairLockOptions extends LockOptions, Pick<NamingOptions, 'lineName' | 'plainName' | 'neverDowngrades'> {
   /** Its name in logs and diagnostics. A lock without one is part of another recipe, and reports nothing. */
   readonly recipe?: string | undefined;
-  readonly lineName: LineName;
   /**
    * Handles a caller that holds the other side of a read-write lock. Creates a znode that is granted without waiting,
    * or refuses the call. Returns undefined if the caller must wait as usual.
@@ -182,10 +180,14 @@ export class FairLock implements InterProcessLock<Ownership> {
   }
 
   /** Lists the znodes of all holders and waiters, in order. A side of a read-write lock lists only that side. */
-  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
-    const signal = checkSignalOption('getParticipantNodes(options)', options);
+  async getParticipantNodes(options: CallLimit = {}): Promise<string[]> {
+    const children = await new LimitedCalls(this.#client, this.path).run(
+      'getParticipantNodes(options)',
+      options,
+      (signal) => childrenOf(this.#client, this.path, { signal }),
+    );
     const { lineName, plainName } = this.#options;
-    const { names } = lineUp(await childrenOf(this.#client, this.path, { signal }), lineName, plainName);
+    const { names } = lineUp(children, lineName, plainName);
     return names
       .filter((name) => lineName === 'lock-' || lineNameOf(name) === lineName)
       .map((name) => joinPath(this.path, name));
@@ -283,6 +285,7 @@ export class FairLock implements InterProcessLock<Ownership> {
     const contender = new Contender(this.#client, this.path, {
       lineName: this.#options.lineName,
       plainName: this.#options.plainName,
+      neverDowngrades: this.#options.neverDowngrades,
       id: '',
       data: this.#options.data ?? (this.#events?.has('revoke') ? '' : this.#client.lockData),
       report: this.#report,

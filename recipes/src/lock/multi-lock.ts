@@ -12,6 +12,7 @@
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions } from '../acquire-timeout.ts';
+import { LimitedCalls } from '../limited-call.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
 import { FairLock, type LockOptions, scopesOf } from './fair-lock.ts';
@@ -119,7 +120,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
       await giveBack();
       throw error;
     }
-    return new OwnershipGroup(this.path, granted);
+    return new OwnershipGroup(this.path, granted, new LimitedCalls(this.#client, this.path));
   }
 
   async #acquireOne(

@@ -5,6 +5,7 @@
  * thrown.
  */
 import { outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
+import type { CallLimit, LimitedCalls } from '../limited-call.ts';
 import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 
@@ -14,11 +15,13 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
   /** Fires with the reason of the first part that ends. */
   readonly signal: Held['signal'];
   readonly #path: string;
+  readonly #calls: LimitedCalls | undefined;
   readonly #controller = new AbortController();
   #released: Promise<void> | undefined;
 
   /** For recipes. @param path the recipe's path, for error messages */
-  constructor(path: string, parts: readonly Part[]) {
+  constructor(path: string, parts: readonly Part[], calls?: LimitedCalls) {
+    this.#calls = calls;
     this.#path = path;
     this.parts = parts;
     this.signal = askFirst(this.#controller.signal, () => this.#endIfAnyHas());
@@ -31,11 +34,11 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
     return !this.signal.aborted;
   }
 
-  /** Fires the signal, then releases all parts in reverse order. May be called again. */
-  release(): Promise<void> {
+  /** Fires the signal, then releases all parts in reverse order. May be called again. A limit ends only the wait. */
+  release(options?: CallLimit): Promise<void> {
     this.#end(new OwnershipLostError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);
-    return this.#released;
+    return this.#calls?.close(options, this.#released, 'release') ?? this.#released;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -5,7 +5,7 @@
  * As in Curator, the request overwrites the data of the holder's znode with the ASCII bytes `__REVOKE__`.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { checkSignalOption } from 'zookeeper-client-ts/internal';
+import { type CallLimit, checkLimit } from '../limited-call.ts';
 
 const REQUEST = Buffer.from('__REVOKE__', 'ascii');
 
@@ -16,14 +16,11 @@ export const isRevocation = (data: Uint8Array): boolean => REQUEST.equals(data);
  * Asks a holder or waiter to release the lock. Does nothing if its znode is gone.
  * @param path the contender's znode, from `getParticipantNodes()`
  */
-export async function attemptRevoke(
-  client: CuratorFramework,
-  path: string,
-  options: { readonly signal?: AbortSignal | undefined } = {},
-): Promise<void> {
-  const signal = checkSignalOption('attemptRevoke(client, path, options)', options);
+export async function attemptRevoke(client: CuratorFramework, path: string, options: CallLimit = {}): Promise<void> {
+  checkLimit('attemptRevoke(client, path, options)', options);
+  const { signal, timeoutMs } = options;
   try {
-    await client.setData(path, REQUEST, { signal });
+    await client.setData(path, REQUEST, { signal, timeoutMs });
   } catch (error) {
     if (!hasCode(error, 'NO_NODE')) throw error;
   }

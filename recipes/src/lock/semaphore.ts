@@ -21,7 +21,6 @@ import { type CuratorFramework, InvalidArgumentError, joinPath } from 'zookeeper
 import {
   checkMethods,
   checkOptions,
-  checkSignalOption,
   type EventName,
   type EventSource,
   type ListenerOf,
@@ -31,6 +30,7 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { childrenOf, lineUp } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -69,6 +69,7 @@ const OPTIONS = optionNames<keyof SemaphoreOptions>({ data: true });
 export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   readonly path: string;
   readonly #client: CuratorFramework;
+  readonly #calls: LimitedCalls;
   readonly #limit: SharedCountReader;
   readonly #isFixed: boolean;
   readonly #data: Uint8Array | string | undefined;
@@ -89,6 +90,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     this.#events = eventsOf(client, []);
     this.path = path;
     this.#client = client;
+    this.#calls = new LimitedCalls(client, path);
     this.#isFixed = typeof maxLeases === 'number';
     this.#limit = typeof maxLeases === 'number' ? { getCount: () => maxLeases, on: () => () => undefined } : maxLeases;
     this.#data = data ?? client.lockData;
@@ -132,7 +134,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
       throw new InvalidArgumentError('quantity', `must be a whole number from 1 on, not ${quantity}`);
     if (this.#isFixed && quantity > this.#limit.getCount())
       throw new InvalidArgumentError('quantity', `${quantity} leases of ${this.#limit.getCount()} can't be granted`);
-    return new OwnershipGroup(this.path, await this.#acquire(quantity, options));
+    return new OwnershipGroup(this.path, await this.#acquire(quantity, options), this.#calls);
   }
 
   /** Resolves to undefined if no lease is free or another caller is taking one. See {@link InterProcessLock.tryAcquire}. */
@@ -149,12 +151,12 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   }
 
   /** Lists the lease znodes of all processes, including those that are not granted yet. */
-  async getParticipantNodes(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<string[]> {
-    const signal = checkSignalOption('getParticipantNodes(options)', options);
+  async getParticipantNodes(options: CallLimit = {}): Promise<string[]> {
     const folder = joinPath(this.path, LEASES);
-    return lineUp(await childrenOf(this.#client, folder, { signal }), LEASE).names.map((name) =>
-      joinPath(folder, name),
+    const children = await this.#calls.run('getParticipantNodes(options)', options, (signal) =>
+      childrenOf(this.#client, folder, { signal }),
     );
+    return lineUp(children, LEASE).names.map((name) => joinPath(folder, name));
   }
 
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {

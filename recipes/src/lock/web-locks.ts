@@ -5,7 +5,8 @@
  */
 import { type AbortSignalWith, type CuratorFramework, joinPath, toHex, type Zxid } from 'zookeeper-client-ts';
 import { checkOptions, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import type { AcquireOptions } from '../acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { childrenOf, lineNameOf, lineUp } from '../ownership/contender-names.ts';
 import type { Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
@@ -62,7 +63,7 @@ export interface LockManager {
   ): Promise<Awaited<T>>;
   request<T>(name: string, options: LockRequestOptions, callback: (lock: Lock | null) => T): Promise<Awaited<T>>;
   /** Lists who holds and who waits. Each name is read at another moment. */
-  query(options?: AcquireOptions): Promise<LockManagerSnapshot>;
+  query(options?: CallLimit): Promise<LockManagerSnapshot>;
 }
 
 /**
@@ -107,6 +108,7 @@ class ZnodeLockManager implements LockManager {
       recipe: 'lockManager',
       lineName: mode === 'shared' ? '__READ__' : '__WRIT__',
       reentrant: false,
+      neverDowngrades: mode === 'exclusive',
     });
     const held = await (ifAvailable ? lock.tryAcquire({ timeoutMs }) : lock.acquire({ signal, timeoutMs }));
     if (held === undefined) return await callback(null);
@@ -117,9 +119,8 @@ class ZnodeLockManager implements LockManager {
     return await runAndRelease(held, { work, report: this.#report });
   }
 
-  async query(options: AcquireOptions = {}): Promise<LockManagerSnapshot> {
-    checkAcquireOptions('query', options);
-    return withinTime({ ...options, client: this.#client, path: this.#path }, async (signal) => {
+  query(options: CallLimit = {}): Promise<LockManagerSnapshot> {
+    return new LimitedCalls(this.#client, this.#path).run('query(options)', options, async (signal) => {
       const snapshot: LockManagerSnapshot = { held: [], pending: [] };
       const znodeNames = (await childrenOf(this.#client, this.#path, { signal })).sort();
       for (let from = 0; from < znodeNames.length; from += QUERIED_NAMES_MAX) {

@@ -63,6 +63,16 @@ export function lineNameOf(name: string): LineName {
 /** Which side of a read-write lock a contender is on. */
 export const isWriter = (name: string): boolean => lineNameOf(name) === '__WRIT__';
 
+/** Where the version stands in a UUID, and in a protected name. */
+const VERSION_AT = 14;
+const VERSION_IN_NAME_AT = '_c_'.length + VERSION_AT;
+
+/** The id of a writer that promises never to downgrade: a UUID of version 8, which RFC 9562 leaves to applications. */
+export const toFinalWriterId = (uuid: string): string => `${uuid.slice(0, VERSION_AT)}8${uuid.slice(VERSION_AT + 1)}`;
+
+/** Whether a reader may appear with this contender's number. */
+export const mayDowngrade = (name: string): boolean => isWriter(name) && !name.startsWith('-8', VERSION_IN_NAME_AT - 1);
+
 /** The recipe behind each prefix, as warnings name it. */
 export const kindOf: Readonly<Record<LineName, string>> = {
   'lock-': 'a LeaderSelector or a mutex',

@@ -9,21 +9,13 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { BlockerWatch } from './blocker-watch.ts';
-import type { LineName } from './contender-names.ts';
 import { Line, type Place } from './line.ts';
-import { type Naming, namingOf } from './naming.ts';
+import { type Naming, type NamingOptions, namingOf } from './naming.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
-import type { PlainNameOption } from './plain-contender.ts';
 import { SiblingWatch } from './sibling-watch.ts';
 
-export interface ContenderOptions extends PlainNameOption, Pick<OwnedZnodeOptions, 'id' | 'onData'> {
-  readonly lineName: LineName;
-  /** Content of its znode; the client's default data if left out. */
-  readonly data?: Uint8Array | string | undefined;
-  /** Receives errors that do not stop the contender. */
-  readonly report: (error: unknown) => void;
-}
+export type ContenderOptions = NamingOptions & Pick<OwnedZnodeOptions, 'id' | 'onData'>;
 
 interface Request {
   readonly signal: AbortSignal;

@@ -13,7 +13,7 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { unlessAborted } from '../waiting/pause.ts';
-import { childrenOf, isBefore, isWriter, kindOf } from './contender-names.ts';
+import { childrenOf, isBefore, kindOf, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
 import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
@@ -210,7 +210,7 @@ export class Line {
 
   #noteGone(name: string): void {
     this.#list?.noteGone(name);
-    if (!this.#ours.has(name) && isWriter(name)) this.#forget();
+    if (!this.#ours.has(name) && mayDowngrade(name)) this.#forget();
   }
 
   #part(waiter: Waiter, isGranted: boolean): void {

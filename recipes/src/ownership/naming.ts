@@ -1,12 +1,17 @@
 /** How a contender names its znode, and which children it counts: Curator's way, or that of an older program. */
 import { type CreatedZnode, CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { type LineName, type LineUp, lineUp } from './contender-names.ts';
+import { PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
+import { type LineName, type LineUp, lineUp, toFinalWriterId } from './contender-names.ts';
 import { ContenderWarnings } from './contender-warnings.ts';
 import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
 
 export interface NamingOptions extends PlainNameOption {
   readonly lineName: LineName;
+  /** A writer's promise. It saves the next writer a round trip. */
+  readonly neverDowngrades?: boolean | undefined;
+  /** Content of its znode; the client's default data if left out. */
   readonly data?: Uint8Array | string | undefined;
+  /** Receives errors that do not stop the contender. */
   readonly report: (error: unknown) => void;
 }
 
@@ -33,6 +38,7 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
         protect: true,
         storingStat: true,
         signal,
+        [PROTECTED_ID]: options.neverDowngrades ? toFinalWriterId(randomUuid(client.random)) : undefined,
       });
     return { lineName, key: path, warnings, create, lineUp: lineUpByCurator };
   }

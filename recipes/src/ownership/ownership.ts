@@ -27,6 +27,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { checkSignalOption, outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { LeaseWatch } from './lease-watch.ts';
 
 /**
@@ -192,12 +193,13 @@ export class Ownership implements AsyncDisposable {
   /**
    * Fires the signal, then deletes the znode. While disconnected, resolves at once and deletes it after the reconnect;
    * other contenders wait until then or until the session ends. May be called again, even after a loss, because the
-   * znode may still exist. Rejects only with server errors.
+   * znode may still exist. A limit ends only the wait. Otherwise it rejects only with server errors.
    */
-  release(): Promise<void> {
+  release(options?: CallLimit): Promise<void> {
     this.end('RELEASED');
     this.#released ??= this.#deleteZnode();
-    return this.#released;
+    if (options === undefined) return this.#released;
+    return new LimitedCalls(this.#client, this.path).close(options, this.#released, 'release');
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { describe, it } from 'vitest';
 import {
-  type FairLock,
+  FairLock,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
@@ -94,10 +94,13 @@ async function runReadWriteLock(seed: number, callers = 1): Promise<Marks> {
   };
   await run.play(async (actor) => {
     const lock = new InterProcessReadWriteLock(actor.client, '/catalog');
+    // The writer of `lockManager`, whose handle the checks need.
+    const finalWriter = new FairLock(actor.client, '/catalog', { lineName: '__WRIT__', neverDowngrades: true });
     await inEachCall(callers, async () => {
       while (run.isWorking) {
         if (actor.chance(0.15)) await downgrade(actor, lock);
-        else if (actor.chance(0.4)) await takeTurn(run, actor, holdings, lock.writeLock, 'write');
+        else if (actor.chance(0.2)) await takeTurn(run, actor, holdings, lock.writeLock, 'write');
+        else if (actor.chance(0.25)) await takeTurn(run, actor, holdings, finalWriter, 'write');
         else await takeTurn(run, actor, holdings, lock.readLock, 'read');
         await actor.pause([0, 300]);
       }

@@ -2,7 +2,7 @@
 // @module-tag long
 import { expect, it, vi } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
-import { DistributedDoubleBarrier, InterProcessMutex, type OnMessageOptions } from 'zookeeper-recipes-ts';
+import { DistributedDoubleBarrier, InterProcessMutex, lockManager, type OnMessageOptions } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { left, messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
 
@@ -42,6 +42,35 @@ it('a free lock takes three requests', async () => {
   await run.perform(async () => (await mutex.acquire()).release());
   expect(requests).toHaveLength(3);
 });
+
+const lockForms = {
+  mutex: (client, work) => new InterProcessMutex(client, '/lock').using(work),
+  lockManager: (client, work) => lockManager(client, '/locks').request('a', work),
+};
+
+it.each(Object.entries(lockForms).flatMap(([name, form]) => [2, 3, 8].map((count) => ({ name, form, count }))))(
+  'a release grants the next of $count waiters of a $name without another request',
+  async ({ form, count }) => {
+    const run = await connected();
+    const clients = await moreClients(run, count);
+    const requests = countRequests();
+    const betweenHolders: string[] = [];
+    let releasedAt: number | undefined;
+    const work = (client) => async () => {
+      const since = requests.slice(releasedAt ?? requests.length);
+      const own = since.filter(({ sessionId }) => sessionId === client.sessionId);
+      betweenHolders.push(...own.map(({ operation }) => operation));
+      await new Promise<void>((resolve) => client.clock.after(100, resolve));
+      releasedAt = requests.length;
+    };
+    const takeTurns = async (client) => {
+      for (let turn = 0; turn < 3; turn++) await form(client, work(client));
+    };
+    await run.perform(() => Promise.all(clients.map(takeTurns)));
+    expect(requests.filter(({ sessionId }) => sessionId === clients[0]?.sessionId)).not.toEqual([]);
+    expect(betweenHolders).toEqual([]);
+  },
+);
 
 it('a worker acknowledges a job and locks the next in one transaction, and keeps to its prefetch', async () => {
   const { requests, locksMax } = await consume(1, 100, {});

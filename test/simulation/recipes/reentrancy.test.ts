@@ -1,0 +1,168 @@
+/** Who is inside a lock besides its holder? On a server in simulated time. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { describe, expect, it, vi } from 'vitest';
+import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
+import { states, watch } from 'zookeeper-client-ts/rx';
+import {
+  CuratorCache,
+  DistributedQueue,
+  InterProcessMultiLock,
+  InterProcessMutex,
+  InterProcessReadWriteLock,
+  InterProcessSemaphoreMutex,
+  LeaderLatch,
+  LeaderSelector,
+  lockManager,
+  oncePerPeriod,
+  SharedCount,
+  string,
+} from 'zookeeper-recipes-ts';
+import { messages$, watchLeader } from 'zookeeper-recipes-ts/rx';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+
+/** Each has `using`, and holds `/lock` in it. */
+const locks = {
+  mutex: (client, options) => new InterProcessMutex(client, '/lock', options),
+  'write lock': (client, options) => new InterProcessReadWriteLock(client, '/lock', options).writeLock,
+  'multi lock': (client, options) => new InterProcessMultiLock(client, ['/other', '/lock', '/lock'], options),
+  'semaphore mutex': (client, options) => new InterProcessSemaphoreMutex(client, '/lock', options),
+};
+
+async function clientWith(reentrant) {
+  const run = await connected();
+  const builder = CuratorFramework.builder().connectString('s1:2181').retryPolicy(new RetryNTimes(0, 0));
+  builder.ensembleTracker(false).ports(run.world.spawn('c3', { usesPromises: true }).clientPorts);
+  const client = (reentrant === undefined ? builder : builder.reentrant(reentrant)).build();
+  await run.perform(() => client.start().blockUntilConnected());
+  return { run, client };
+}
+
+async function enters(client, options = {}, path = '/lock') {
+  const held = await new InterProcessMutex(client, path, options).tryAcquire();
+  await held?.release();
+  return held !== undefined;
+}
+
+describe.each(Object.entries(locks))('code inside the `using` of a %s', (_, lockOf) => {
+  it.each([
+    { ofClient: undefined, ofLock: true, isInside: true },
+    { ofClient: undefined, ofLock: false, isInside: false },
+    { ofClient: true, ofLock: undefined, isInside: true },
+    { ofClient: false, ofLock: undefined, isInside: false },
+    { ofClient: false, ofLock: true, isInside: true },
+    { ofClient: true, ofLock: false, isInside: false },
+  ])('follows the option reentrant: %o', async ({ ofClient, ofLock, isInside }) => {
+    const { run, client } = await clientWith(ofClient);
+    const options = { reentrant: ofLock };
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    expect(await run.perform(() => lockOf(client, options).using(() => enters(client, options)))).toBe(isInside);
+    expect(warn.mock.calls.join()).not.toContain('reentrant');
+    warn.mockRestore();
+  });
+});
+
+it('a lock without the option re-enters by context, and warns once for a client', async () => {
+  const { run, client } = await clientWith(undefined);
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const mutex = new InterProcessMutex(client, '/with-owner');
+  await run.perform(() => mutex.using((owner) => mutex.using(() => undefined, { owner })));
+  for (const path of ['/first', '/second']) {
+    expect(await run.perform(() => new InterProcessMutex(client, path).using(() => enters(client, {}, path)))).toBe(
+      true,
+    );
+  }
+  expect(warn.mock.calls.map(String)).toEqual([expect.stringMatching(/\/first.*limiter.*reentrant: false/)]);
+  warn.mockRestore();
+});
+
+it('a lock that is not re-entrant still admits an explicit owner', async () => {
+  const { run, client } = await clientWith(false);
+  const { readLock, writeLock } = new InterProcessReadWriteLock(client, '/lock');
+  const isInside = (lock) => writeLock.using((owner) => lock.using((held) => held.isHeld(), { owner }));
+  expect([await run.perform(() => isInside(writeLock)), await run.perform(() => isInside(readLock))]).toEqual([
+    true,
+    true,
+  ]);
+});
+
+it('the async context is on only while a re-entrant lock is held', async () => {
+  const { run, client } = await clientWith(undefined);
+  const [on, off] = [vi.spyOn(AsyncLocalStorage.prototype, 'run'), vi.spyOn(AsyncLocalStorage.prototype, 'disable')];
+  const countsIn = (using) => run.perform(() => using(() => [on.mock.calls.length, off.mock.calls.length]));
+  expect(await countsIn((work) => lockManager(client, '/locks').request('a', work))).toEqual([0, 0]);
+  for (const lockOf of Object.values(locks)) {
+    expect(await countsIn((work) => lockOf(client, { reentrant: false }).using(work))).toEqual([0, 0]);
+  }
+  expect(await countsIn((work) => locks.mutex(client, {}).using(work))).toEqual([1, 0]);
+  expect(off).toHaveBeenCalledOnce();
+  vi.restoreAllMocks();
+});
+
+const queueOf = (client) => new DistributedQueue(client, '/queue', { serializer: string });
+
+/** Each makes the client or a recipe call the program. */
+const causes = {
+  "a read's watcher": async (client, call) => {
+    await client.checkExists('/a', { watcher: call });
+    await client.create('/a');
+  },
+  "the client's error listener": (client, call) => {
+    client.on('error', call);
+    client.reportError(new Error());
+  },
+  "a shared value's listener": async (client, call) => {
+    const count = await new SharedCount(client, '/count', 0).start();
+    count.on('change', call);
+    await count.setCount(1);
+  },
+  "a cache's listener": async (client, call) => {
+    const cache = new CuratorCache(client, '/');
+    cache.on('synced', call);
+    await cache.start();
+  },
+  "a latch's listener": (client, call) => new LeaderLatch(client, '/latch').start().on('leader', call),
+  takeLeadership: (client, call) => new LeaderSelector(client, '/selector', { takeLeadership: call }).start(),
+  'the work of oncePerPeriod': (client, call) => oncePerPeriod(client, '/period', 60_000, call),
+  "a signal's listener": async (client, call) => {
+    const held = await new InterProcessMutex(client, '/inner').acquire();
+    held.signal.addEventListener('abort', call);
+    await held.release();
+  },
+  "a multi lock's signal's listener": async (client, call) => {
+    const held = await new InterProcessMultiLock(client, ['/inner']).acquire();
+    held.signal.addEventListener('abort', call);
+    await held.release();
+  },
+  onMessage: async (client, call) => {
+    queueOf(client).onMessage(call);
+    await queueOf(client).put('job');
+  },
+  'a subscriber of messages$': async (client, call) => {
+    messages$(queueOf(client)).subscribe(call);
+    await queueOf(client).put('job');
+  },
+  'a subscriber of data$': (client, call) => watch(client, '/').data$.subscribe(call),
+  'a subscriber of states': (client, call) => states(client).subscribe(call),
+  'a subscriber of watchLeader': (client, call) => watchLeader(client, '/latch').subscribe(call),
+};
+
+it.each(Object.entries(causes))('%s does not inherit the lock of the code that caused it', async (_, cause) => {
+  const { run, client } = await clientWith(true);
+  const isInside = await run.perform(() =>
+    new InterProcessMutex(client, '/lock').using(
+      () => new Promise((resolve) => cause(client, () => resolve(enters(client)))),
+    ),
+  );
+  expect(isInside).toBe(false);
+});
+
+it('a listener keeps the async stores of other libraries', async () => {
+  const { run, client } = await clientWith(true);
+  const storage = new AsyncLocalStorage();
+  const cause = () =>
+    new Promise((resolve) => causes["the client's error listener"](client, () => resolve(storage.getStore())));
+  expect(await run.perform(() => new InterProcessMutex(client, '/lock').using(() => storage.run('mine', cause)))).toBe(
+    'mine',
+  );
+  storage.disable();
+});
