@@ -13,6 +13,7 @@ export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,
   bookkeeping,
+  CLEAN_UP,
   FATE,
   type Fate,
   newFate,

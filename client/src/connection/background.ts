@@ -13,6 +13,8 @@ export class Background {
   /** Tasks that have not started, oldest first. */
   readonly #waiting: CallAttempt<void>[] = [];
   #runningCount = 0;
+  /** Present while tasks run. */
+  #busy: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 
   constructor(calls: RetriedCalls, report: (error: unknown) => void) {
     this.#calls = calls;
@@ -26,8 +28,19 @@ export class Background {
     if (this.#runningCount < RUNNING_MAX) void this.#work();
   }
 
+  /** Resolves when no task is left. Undefined if there is none. */
+  get done(): Promise<void> | undefined {
+    return this.#busy?.done;
+  }
+
   async #work(): Promise<void> {
-    this.#runningCount++;
+    if (this.#runningCount++ === 0) {
+      let end = (): void => undefined;
+      const done = new Promise<void>((resolve) => {
+        end = resolve;
+      });
+      this.#busy = { done, end };
+    }
     for (let task = this.#waiting.shift(); task !== undefined && this.#isOpen(); task = this.#waiting.shift()) {
       try {
         await this.#calls.run(task, {}, UNTIL_CLOSED);
@@ -35,7 +48,9 @@ export class Background {
         if (this.#isOpen()) this.#report(error);
       }
     }
-    this.#runningCount--;
+    if (--this.#runningCount > 0) return;
+    this.#busy?.end();
+    this.#busy = undefined;
   }
 
   #isOpen(): boolean {

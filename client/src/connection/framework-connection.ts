@@ -162,7 +162,8 @@ export class FrameworkConnection {
   readonly #connectionWaiters = new Set<() => void>();
   /** Each pending wait has a listener here that rejects it. */
   readonly #closeListeners = new ListenerList();
-  readonly #background: Background;
+  /** @internal */
+  readonly background: Background;
 
   constructor(options: FrameworkConnectionOptions) {
     this.#options = options;
@@ -175,7 +176,7 @@ export class FrameworkConnection {
     const { retryPolicy, operationTimeoutMs } = options;
     const logRetry = (line: string) => this.#log.write('debug', { line });
     this.calls = new RetriedCalls(this, { retryPolicy, operationTimeoutMs, logRetry });
-    this.#background = new Background(this.calls, (error) => this.reportError(error));
+    this.background = new Background(this.calls, (error) => this.reportError(error));
     this.#credentials = new Credentials(options.authorization ?? []);
     this.#events = new EventSource(options.logger, this.#onListenerError, EVENTS);
     this.#breaker = this.#newBreaker(options.circuitBreaking);
@@ -594,7 +595,7 @@ export class FrameworkConnection {
 
   /** Retries until the attempt succeeds, the server refuses it (an `error` event), or the client closes. */
   guarantee(attempt: Attempt<void>): void {
-    this.#background.add((zk, caller) => attempt(zk, caller.attemptNumber));
+    this.background.add((zk, caller) => attempt(zk, caller.attemptNumber));
   }
 
   /**

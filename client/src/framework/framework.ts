@@ -29,7 +29,7 @@ import { type ConnectionState, isErrorState } from '../connection-state.ts';
 import { hasCode, OperationTimeoutError } from '../errors.ts';
 import { isLogging, type LogEntry, type LogLevel, log } from '../logger.ts';
 import { aclFor } from '../operations/acl-provider.ts';
-import { BOOKKEEPING } from '../operations/call-fate.ts';
+import { BOOKKEEPING, CLEAN_UP } from '../operations/call-fate.ts';
 import { fromStored } from '../operations/compression.ts';
 import {
   GetConfigBuilder,
@@ -375,6 +375,11 @@ export class CuratorFramework implements AsyncDisposable {
     if (this.#parts.lasting === 'session') return this;
     this.#bookkeeping ??= new CuratorFramework({ ...this.#parts, lasting: 'session', isView: true });
     return this.#bookkeeping;
+  }
+
+  /** @internal */
+  get [CLEAN_UP](): Promise<void> | undefined {
+    return this.#connection.background.done;
   }
 
   /**

@@ -18,6 +18,9 @@ export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id')
 /** The member of a client that holds its view for bookkeeping. */
 export const BOOKKEEPING: unique symbol = Symbol.for('curator-ts.bookkeeping');
 
+/** The member of a client that holds a promise while it deletes in the background what failed calls have left. */
+export const CLEAN_UP: unique symbol = Symbol.for('curator-ts.clean-up');
+
 /** What has become of a call's requests so far. It may be read while the call is pending. */
 export interface Fate {
   /** Set when an attempt ends without an answer. That attempt may have been applied, and a later one may conflict with it. */

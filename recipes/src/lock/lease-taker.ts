@@ -3,7 +3,7 @@
  * and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
 import { Contender } from '../ownership/contender.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -193,7 +193,7 @@ export class LeaseTaker implements LeaseWaiter {
     const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
     for (;;) {
       const making = Array.from({ length: quantity - this.#leases.length }, async () => {
-        const made = await client.create(joinPath(this.#leasesPath, LEASE), options);
+        const made = await bookkeeping(client).create(joinPath(this.#leasesPath, LEASE), options);
         this.#leases.push(new OwnedZnode(client, made, { id: '' }));
       });
       const listing = childrenOf(client, this.#leasesPath, { signal });

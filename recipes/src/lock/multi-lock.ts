@@ -98,9 +98,14 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
     // A program's own lock may never remove its listeners, so it must not get a signal that calls share.
     const { signal = new AbortController().signal, timeoutMs } = limit;
-    return waitForLock({ client: this.#client, path: this.path, signal, timeoutMs, undo }, (signal) =>
-      this.#acquireAll(method, signal, []),
-    );
+    return waitForLock({ client: this.#client, path: this.path, signal, timeoutMs, undo }, async (signal) => {
+      for (;;) {
+        const group = await this.#acquireAll(method, signal, []);
+        if (group === undefined || handlesOf(group).every((held) => held.isHeld())) return group;
+        // One lock was lost while the call waited for a later one.
+        await group.release().catch(this.#report);
+      }
+    });
   }
 
   /** @param outer what the multi lock around this one has acquired */

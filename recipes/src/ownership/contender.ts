@@ -7,6 +7,8 @@
  * thrown), 307 and 211 (not being in the list is a case).
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { CLEAN_UP } from 'zookeeper-client-ts/internal';
+import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { BlockerWatch } from './blocker-watch.ts';
 import { Line, type Place } from './line.ts';
@@ -112,8 +114,11 @@ export class Contender {
   }
 
   /** Like {@link acquire}, but leaves and resolves to undefined if another contender blocks it. */
-  tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
-    return this.#contend({ signal, mayWait: false });
+  async tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
+    // A znode that this client has given up, and is still deleting, would pass for another contender.
+    const cleanUp = this.#client[CLEAN_UP];
+    if (cleanUp !== undefined && !signal.aborted) await unlessAborted(cleanUp, signal);
+    return await this.#contend({ signal, mayWait: false });
   }
 
   /**

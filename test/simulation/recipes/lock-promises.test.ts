@@ -84,6 +84,24 @@ describe.each(Object.entries(locks))('a %s', (_, lockOf) => {
     }
   });
 
+  it('is free for a try at the reconnect, wherever the outage has struck the call before', async () => {
+    for (let reply = 1, wasStruck = true; wasStruck; reply++) {
+      const faults: MessageFault[] = [];
+      const run = await connected({ faults });
+      await run.perform(async () => (await lockOf(run.client).acquire()).release());
+      faults.push({ direction: 'reply', message: run.wire.messages.reply + reply, kind: 'cut before' });
+      const stop = new AbortController();
+      run.client.on('state', () => stop.abort());
+      const held = await run.perform(async () => {
+        const first = lockOf(run.client).acquire({ signal: stop.signal });
+        await first.then((held) => held.release()).catch((error) => expect(error).toBe(stop.signal.reason));
+        return lockOf(run.client).tryAcquire();
+      });
+      expect(held?.isHeld(), `reply ${reply}`).toBe(true);
+      wasStruck = run.wire.struck.length > 0;
+    }
+  });
+
   it('names the holder when its time is up', async () => {
     const run = await connected();
     const before = run.other.clock.wallTime();

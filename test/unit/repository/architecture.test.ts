@@ -87,7 +87,8 @@ const layers: Record<PackageName, readonly string[]> = {
   recipes: [
     'waiting',
     'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children',
-    'flag-znode forgotten-start limited-call ownership',
+    'limited-call',
+    'flag-znode forgotten-start ownership',
     'barrier cache election lock queue',
     'rx telemetry value znode',
     'discovery',
