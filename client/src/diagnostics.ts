@@ -13,7 +13,7 @@
 import diagnostics from 'node:diagnostics_channel';
 import { type KeeperStateName, type SessionId, withJson } from 'zookeeper-protocol-ts';
 import type { ConnectionState } from './connection-state.ts';
-import type { RequestTrace } from './session/request-trace.ts';
+import type { RequestTrace } from './session/session-request.ts';
 import type { Clock } from './session/transport.ts';
 
 /** The message of `tracing:zookeeper:request:*`: the same object for all events of one request. */

@@ -196,8 +196,8 @@ export {
   type SchemaWrite,
 } from './schema/schema-set.ts';
 export type { ZookeeperCompatibility } from './session/persistent-watch-support.ts';
-export type { RequestTrace } from './session/request-trace.ts';
 export type { SessionState } from './session/session.ts';
+export type { RequestTrace } from './session/session-request.ts';
 export { systemPorts } from './session/tcp-transport.ts';
 export type {
   Clock,

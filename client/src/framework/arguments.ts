@@ -47,6 +47,7 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   clock: true,
   tls: true,
   signal: true,
+  timeoutMs: true,
 });
 
 const BOOLEANS = [

@@ -82,7 +82,7 @@ import { type ConnectOptions, CuratorFrameworkBuilder, type Ensemble, type Frame
 import { type FrameworkParts, makeParts } from './parts.ts';
 
 /**
- * Creates and starts a client, and waits up to the connection timeout for it to connect.
+ * Creates and starts a client, and waits up to `timeoutMs` for it to connect.
  *
  * @throws ConnectionLossError naming each host and why it could not be reached; AuthFailedError;
  *   InvalidConnectStringError
@@ -90,6 +90,7 @@ import { type FrameworkParts, makeParts } from './parts.ts';
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<CuratorFramework> {
   checkOptionNames(options);
   const { signal, retryPolicy = new ExponentialBackoffRetry(1000, 3), retry = retryPolicy } = options;
+  if (options.timeoutMs !== undefined) checkMs(options.timeoutMs, 'timeoutMs');
   checkSignal(signal)?.throwIfAborted();
   const client = openFramework(connectString, { ...options, retry }).start();
   let stopListening: (() => void) | undefined;
@@ -97,7 +98,9 @@ export async function connect(connectString: string, options: ConnectOptions = {
     await new Promise((resolve, reject) => {
       // Before the first connection, the only error is that the server refuses the credentials.
       stopListening = client.on('error', reject);
-      client.blockUntilConnected({ signal, timeoutMs: client.connectionTimeoutMs }).then(resolve, reject);
+      client
+        .blockUntilConnected({ signal, timeoutMs: options.timeoutMs ?? client.connectionTimeoutMs })
+        .then(resolve, reject);
     });
     return client;
   } catch (error) {
@@ -165,6 +168,7 @@ export class CuratorFramework implements AsyncDisposable {
       random: connection.random,
       containers: parts.shared.containers,
       unwantedZnodes: parts.shared.unwantedZnodes,
+      pendingAdds: parts.shared.pendingAdds,
       defaultWatcher: connection.defaultWatcher,
       watcherRecord: parts.watcherRecord,
       timeoutMs: parts.lasting === 'no' ? connection.calls.settings.operationTimeoutMs : undefined,

@@ -101,6 +101,8 @@ export interface FrameworkOptions {
 export interface ConnectOptions extends FrameworkOptions {
   /** Aborting gives up; the client is then closed. */
   readonly signal?: AbortSignal | undefined;
+  /** How long to wait for the first connection. `connectionTimeoutMs` by default. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** A connect string, or a provider of one. */

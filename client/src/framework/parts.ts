@@ -10,7 +10,7 @@ import { debugLogger, type Logger } from '../logger.ts';
 import { type ACLProvider, openAclProvider } from '../operations/acl-provider.ts';
 import type { Compression } from '../operations/compression.ts';
 import { Namespace } from '../operations/namespace.ts';
-import type { UnwantedZnodes } from '../operations/operation-scope.ts';
+import type { PendingAdd, UnwantedZnodes } from '../operations/operation-scope.ts';
 import type { WatcherRecord } from '../operations/watcher-record.ts';
 import { ExponentialBackoffRetry } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
@@ -45,6 +45,7 @@ export interface FrameworkParts {
     /** Roots of namespaces whose znodes are known to have been made. */
     readonly namespacesMade: Set<string>;
     readonly unwantedZnodes: UnwantedZnodes;
+    readonly pendingAdds: Set<PendingAdd>;
   };
   /** Shared by a `WatcherRemoveCuratorFramework` and the views derived from it. */
   readonly watcherRecord: WatcherRecord | undefined;
@@ -116,6 +117,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
       containers: { refused: !useContainerParents },
       namespacesMade: new Set(),
       unwantedZnodes: new Map(),
+      pendingAdds: new Set(),
     },
     watcherRecord: undefined,
     isView: false,

@@ -2,6 +2,7 @@
  * What an operation works with: its client's retry loop, namespace and defaults. One scope for each view of a client.
  */
 
+import type { WatcherType } from 'zookeeper-protocol-ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import type { Caller } from '../zookeeper/call.ts';
@@ -24,6 +25,8 @@ export interface OperationScope {
   readonly random: () => number;
   readonly containers: ContainerSupport;
   readonly unwantedZnodes: UnwantedZnodes;
+  /** The pending calls of `addWatch`, of all views. */
+  readonly pendingAdds: Set<PendingAdd>;
   /** Receives the events of reads with `watched`, with the user's paths. */
   readonly defaultWatcher: Watcher;
   /** Records the view's one-shot watches, if the view can remove them. */
@@ -47,6 +50,14 @@ export interface OperationScope {
    * closes.
    */
   guarantee(attempt: (zk: ZooKeeper) => Promise<void>): void;
+}
+
+/** A call of `addWatch` that a removal may overrule. Path and watcher are those that the session receives. */
+export interface PendingAdd {
+  readonly path: string;
+  readonly watcher: Watcher;
+  readonly type: WatcherType;
+  readonly overrule: () => void;
 }
 
 /** Parent → the ids of abandoned protected znodes that may exist below it. One listing of the parent finds them all. */

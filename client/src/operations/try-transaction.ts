@@ -2,12 +2,14 @@
 
 import { isZooKeeperError, type ZooKeeperError } from '../errors.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
-import { FATE, type Fate, newFate } from './call-fate.ts';
+import { FATE, newFate } from './call-fate.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { TransactionOp } from './transaction.ts';
 
 export interface AppliedTransaction {
   readonly kind: 'applied';
+  /** The results of all operations, in their order. */
+  readonly results: readonly MultiResult[];
   /** The result of one of the operations. */
   resultOf(op: TransactionOp): MultiResult | undefined;
 }
@@ -29,17 +31,13 @@ interface TransactionClient {
   transaction(ops: readonly TransactionOp[], options: OperationOptions): Promise<MultiResult[]>;
 }
 
-export interface TryOptions extends Pick<OperationOptions, 'signal' | 'timeoutMs'> {
-  /** For a caller that needs the fate before the outcome. */
-  readonly fate?: Fate | undefined;
-}
-
 /** Rejects if the outcome is unknown, or if the transaction is refused as a whole, for example for its size. */
 export async function tryTransaction(
   client: TransactionClient,
   ops: readonly TransactionOp[],
-  { signal, timeoutMs, fate = newFate() }: TryOptions = {},
+  { signal, timeoutMs }: OperationOptions = {},
 ): Promise<TransactionOutcome> {
+  const fate = newFate();
   try {
     const results = await client.transaction(ops, { signal, timeoutMs, [FATE]: fate });
     let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;
@@ -47,7 +45,7 @@ export async function tryTransaction(
       byOp ??= new Map(ops.map((each, index) => [each, results[index]]));
       return byOp.get(op);
     };
-    return { kind: 'applied', resultOf };
+    return { kind: 'applied', results, resultOf };
   } catch (error) {
     if (!isZooKeeperError(error)) throw error;
     const op = ops[error.operationCodes?.findIndex((code) => code !== 'OK') ?? -1];

@@ -2,11 +2,12 @@
  * Adds persistent watches and removes watches (Curator's `WatchesBuilder`, `AddWatchBuilder`, `RemoveWatchesBuilder`).
  */
 
-import { AddWatchMode, type WatcherType } from 'zookeeper-protocol-ts';
+import { AddWatchMode, WatcherType } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
+import { onAbort } from '../on-abort.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
-import { checkWatcher } from '../zookeeper/arguments.ts';
+import { checkSignal, checkWatcher } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { Modifiers } from './modifiers.ts';
 import type { OperationOptions } from './operation-options.ts';
@@ -23,7 +24,8 @@ const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: 
 
 /**
  * Sets a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it
- * does not report what changed during an outage. The znode need not exist.
+ * does not report what changed during an outage. The znode need not exist. If the watch is removed while this call is
+ * pending, the call resolves and leaves no watch.
  */
 export async function addWatch(
   scope: OperationScope,
@@ -38,7 +40,24 @@ export async function addWatch(
   scope.schemaSet?.checkWatch(path, true);
   // Persistent watches are not recorded. The caller removes them explicitly, as in Curator.
   const onServer = toServerWatcher(scope, watcher);
-  await scope.retry((zk, caller) => zk.addWatch(target, onServer, { recursive, [CALLER]: caller }), options);
+  const { signal, timeoutMs } = options;
+  checkSignal(signal)?.throwIfAborted();
+  const ending = new AbortController();
+  const stopListening = signal && onAbort(signal, () => ending.abort(signal.reason));
+  const type = recursive ? WatcherType.PersistentRecursive : WatcherType.Persistent;
+  const pending = { path: target, watcher: onServer, type, overrule: () => ending.abort(pending) };
+  scope.pendingAdds.add(pending);
+  try {
+    await scope.retry((zk, caller) => zk.addWatch(target, onServer, { recursive, [CALLER]: caller }), {
+      signal: ending.signal,
+      timeoutMs,
+    });
+  } catch (error) {
+    if (error !== pending) throw error;
+  } finally {
+    scope.pendingAdds.delete(pending);
+    stopListening?.();
+  }
 }
 
 /** Which watches of a path to remove. */
@@ -71,14 +90,27 @@ const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
  */
 export async function removeWatches(scope: OperationScope, path: string, options: RemoveWatchesOptions): Promise<void> {
   checkOptions('removeWatches(path, options)', options, REMOVE_OPTIONS);
-  const { watcher, type, local, quietly = false, signal, timeoutMs = scope.timeoutMs } = options;
+  const { watcher, type = WatcherType.Any, local, quietly = false, signal, timeoutMs = scope.timeoutMs } = options;
   const target = scope.namespace.toServer(path);
   checkWatcher(watcher);
   const onServer = watcher && toServerWatcher(scope, watcher);
+  const { zookeeper } = scope;
+  const overruled = [...scope.pendingAdds].filter(
+    (add) =>
+      add.path === target &&
+      (onServer ?? add.watcher) === add.watcher &&
+      (type === WatcherType.Any || type === add.type),
+  );
+  for (const add of overruled) {
+    scope.pendingAdds.delete(add);
+    add.overrule();
+  }
   try {
-    await scope.zookeeper.removeWatches(target, { watcher: onServer, type, local, signal, timeoutMs });
+    await zookeeper.removeWatches(target, { watcher: onServer, type, local, signal, timeoutMs });
   } catch (error) {
-    if (!(quietly && hasCode(error, 'NO_WATCHER'))) throw error;
+    // The server drops all watches with their session.
+    if (hasCode(error, 'SESSION_EXPIRED')) return;
+    if (!((quietly || overruled.length > 0) && hasCode(error, 'NO_WATCHER'))) throw error;
   }
 }
 

@@ -1,7 +1,15 @@
 /** The requests and credentials that a session sends, and their errors when it ends. */
-import { type JuteReader, type JuteWriter, KeeperState, type OpCode, opCodeName } from 'zookeeper-protocol-ts';
+import {
+  type JuteReader,
+  type JuteWriter,
+  KeeperState,
+  type OpCode,
+  opCodeName,
+  type SessionId,
+  type Xid,
+  type Zxid,
+} from 'zookeeper-protocol-ts';
 import { AuthFailedError, ClientClosedError, SessionExpiredError, type ZooKeeperError } from '../errors.ts';
-import type { RequestTrace } from './request-trace.ts';
 
 /** One request, from the call to its answer. */
 export interface SessionRequest {
@@ -24,6 +32,22 @@ export interface SessionRequest {
    */
   onReply(err: number, body: JuteReader): void;
   onFailure(error: ZooKeeperError): void;
+}
+
+/** Wire details of one request, for tracing. The session fills them in as the request proceeds. */
+
+export interface RequestTrace {
+  /** `host:port` that it was sent to. Undefined, like the next three, as long as it was not sent. */
+  server: string | undefined;
+  sessionId: SessionId | undefined;
+  xid: Xid | undefined;
+  /** The size of the request, including its header but not the length prefix. */
+  requestBytes: number | undefined;
+  /** The zxid of the reply. This field and the next two are undefined until the reply arrives. */
+  zxid: Zxid | undefined;
+  responseBytes: number | undefined;
+  /** `OK`, or the name of the code that the server refused with (`NO_NODE`); the number of an unknown one. */
+  errorCode: string | undefined;
 }
 
 /** An identity of the connection, sent anew on each one. */

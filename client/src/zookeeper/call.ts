@@ -8,8 +8,7 @@ import { fromNetwork } from '../call-site.ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type { Deliveries } from '../session/deliveries.ts';
-import type { RequestTrace } from '../session/request-trace.ts';
-import type { SessionRequest } from '../session/session-request.ts';
+import type { RequestTrace, SessionRequest } from '../session/session-request.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
 
 /** The option that names the {@link Caller} of a request. */
@@ -47,15 +46,15 @@ export interface CallPlan<Request, Response, Result> {
   /** The size of the data in the request. Default: 0. */
   readonly dataBytes?: number;
   readonly replyBytesMax?: number | undefined;
-  /**
-   * Builds the result and registers any watch, in order with the events. If it throws, the call rejects.
-   * `isAwaited` is false if the call was given up before.
-   */
-  readonly onOk: (response: Response, isAwaited: boolean) => Result;
+  /** Builds the result and registers any watch, in order with the events. If it throws, the call rejects. */
+  readonly onOk: (response: Response) => Result;
   /** The same for a code other than OK. Without it, the call rejects with the error for that code. */
-  readonly onRefused?: (code: number, isAwaited: boolean) => Result;
-  /** Called once, when the call is answered, has failed, or is given up. */
-  readonly onSettled?: (() => void) | undefined;
+  readonly onRefused?: (code: number) => Result;
+  /**
+   * Called once, when the call is answered, has failed, or is given up.
+   * @param isReplyDropped it was given up after its request was sent
+   */
+  readonly onSettled?: ((isReplyDropped: boolean) => void) | undefined;
 }
 
 export class Call<Request, Response, Result> implements SessionRequest {
@@ -67,6 +66,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
   readonly #reject: (reason: unknown) => void;
   readonly #timer: Timer | undefined;
   readonly #stopWaiting: (() => void) | undefined;
+  #isSent = false;
   #settled = false;
 
   constructor(
@@ -106,6 +106,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
   }
 
   write(writer: JuteWriter): void {
+    this.#isSent = true;
     this.#plan.operation.request.write(writer, this.#plan.request);
   }
 
@@ -114,12 +115,12 @@ export class Call<Request, Response, Result> implements SessionRequest {
     if (err === ErrorCode.OK) {
       // Decode outside `#answer`, so that the session handles a malformed reply.
       const response = operation.response.read(body);
-      this.#answer(() => onOk(response, !this.#settled));
+      this.#answer(() => onOk(response));
     } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
       const limits = 'connectionWatchBytesMax or watchBytesMax';
       this.onFailure(new QuotaExceededError(`the watch would exceed the server's ${limits}: ${path}`, { path }));
     } else if (onRefused !== undefined) {
-      this.#answer(() => onRefused(err, !this.#settled));
+      this.#answer(() => onRefused(err));
     } else {
       this.onFailure(errorFromCode(err, path));
     }
@@ -141,21 +142,21 @@ export class Call<Request, Response, Result> implements SessionRequest {
   /** Settles the promise in order with the events. */
   #settle(run: () => void): void {
     if (this.#settled) return;
-    this.#release();
+    this.#release(false);
     this.#deliveries.add('answer', run);
   }
 
   giveUp(reason: unknown): void {
     if (this.#settled) return;
-    this.#release();
+    this.#release(this.#isSent);
     this.#reject(reason);
   }
 
-  #release(): void {
+  #release(isReplyDropped: boolean): void {
     this.#settled = true;
     this.#timer?.cancel();
     this.#stopWaiting?.();
-    this.#plan.onSettled?.();
+    this.#plan.onSettled?.(isReplyDropped);
   }
 
   #timeoutError(timeoutMs: number): OperationTimeoutError {

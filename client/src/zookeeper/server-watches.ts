@@ -29,14 +29,15 @@ export class ServerWatches {
     this.#server = server;
   }
 
-  /** Records a call that sets a watch. Call the returned function when it settles. */
-  beginSetting(path: string): () => void {
+  /** Records a call that sets a watch. Call the returned function when it settles. One that was given up leaves no watch. */
+  beginSetting(path: string): (isReplyDropped: boolean) => void {
     this.#setting.set(path, (this.#setting.get(path) ?? 0) + 1);
-    return () => {
+    return (isReplyDropped) => {
       const left = (this.#setting.get(path) ?? 0) - 1;
       if (left > 0) this.#setting.set(path, left);
       else this.#setting.delete(path);
-      this.#review(path);
+      if (isReplyDropped) this.#dropSurplus(path);
+      else this.#review(path);
     };
   }
 
@@ -53,13 +54,13 @@ export class ServerWatches {
       // The server no longer has the watch: it has just fired, or it ended with the connection.
       if (hasCode(error, 'NO_WATCHER', 'CONNECTION_LOSS')) return;
       // The caller may have given up before the request was sent.
-      if (options.signal?.aborted || hasCode(error, 'OPERATION_TIMEOUT')) this.dropSurplus(path);
+      if (options.signal?.aborted || hasCode(error, 'OPERATION_TIMEOUT')) this.#dropSurplus(path);
       throw error;
     }
   }
 
-  /** The server has a watch on the path that nobody wants. */
-  dropSurplus(path: string): void {
+  /** The server may have a watch on the path that nobody wants. */
+  #dropSurplus(path: string): void {
     if (!this.#server.isConnected()) return;
     this.#surplus.set(path, undefined);
     this.#review(path);

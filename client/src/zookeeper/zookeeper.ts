@@ -47,9 +47,9 @@ import {
   persistentWatchRefusal,
   type ZookeeperCompatibility,
 } from '../session/persistent-watch-support.ts';
-import type { RequestTrace } from '../session/request-trace.ts';
 import { Session, type SessionState } from '../session/session.ts';
 import { logConnectionFailure, logSessionState } from '../session/session-log.ts';
+import type { RequestTrace } from '../session/session-request.ts';
 import { systemPorts } from '../session/tcp-transport.ts';
 import type { Clock, HostAddress, Ports } from '../session/transport.ts';
 import { toSingleRequest, type Watcher, WatchRegistry } from '../session/watch-registry.ts';
@@ -451,13 +451,13 @@ export class ZooKeeper implements AsyncDisposable {
         request,
         path,
         options,
-        onOk: ({ stat }, isAwaited) => {
-          this.#watchRead('data', request, watcher, isAwaited);
+        onOk: ({ stat }) => {
+          this.#watchRead('data', request, watcher);
           return stat;
         },
-        onRefused: (code, isAwaited) => {
+        onRefused: (code) => {
           if (code !== ErrorCode.NO_NODE) throw errorFromCode(code, path);
-          this.#watchRead('exist', request, watcher, isAwaited);
+          this.#watchRead('exist', request, watcher);
           return undefined;
         },
         onSettled: watcher && this.#serverWatches.beginSetting(request.path),
@@ -490,8 +490,8 @@ export class ZooKeeper implements AsyncDisposable {
         request,
         path,
         options,
-        onOk: ({ children, stat }, isAwaited) => {
-          this.#watchRead('child', request, watcher, isAwaited);
+        onOk: ({ children, stat }) => {
+          this.#watchRead('child', request, watcher);
           return { children: [...children], stat };
         },
         onSettled: watcher && this.#serverWatches.beginSetting(request.path),
@@ -564,11 +564,10 @@ export class ZooKeeper implements AsyncDisposable {
         request: { path: serverPath, mode },
         path,
         options,
-        onOk: (_, isAwaited) => {
+        onOk: () => {
           this.#persistentWatches.onAnswer(this.server, ErrorCode.OK);
           this.#watches.noteMode(serverPath, mode);
-          if (isAwaited) this.#watches.add(kind, serverPath, watcher);
-          else this.#serverWatches.dropSurplus(serverPath);
+          this.#watches.add(kind, serverPath, watcher);
         },
         onSettled: this.#serverWatches.beginSetting(serverPath),
         onRefused: (code) => {
@@ -707,8 +706,8 @@ export class ZooKeeper implements AsyncDisposable {
       request,
       path,
       options,
-      onOk: ({ data, stat }, isAwaited) => {
-        this.#watchRead('data', request, watcher, isAwaited);
+      onOk: ({ data, stat }) => {
+        this.#watchRead('data', request, watcher);
         // Copy the data, so that it does not keep the larger receive buffer alive.
         return { data: data === null ? Buffer.alloc(0) : Buffer.from(data), stat };
       },
@@ -724,7 +723,7 @@ export class ZooKeeper implements AsyncDisposable {
       if (signal !== undefined) checkSignal(signal)?.throwIfAborted();
       if (caller?.givenUp !== undefined) throw caller.givenUp.reason;
     } catch (error) {
-      plan.onSettled?.();
+      plan.onSettled?.(false);
       throw error;
     }
     if (!isTracingRequests()) return this.#submit(plan);
@@ -753,16 +752,10 @@ export class ZooKeeper implements AsyncDisposable {
 
   /**
    * Registers the watch of a read. Sets it on the server if the read relied on a persistent watch that was then
-   * refused. A read that was given up leaves no watch.
+   * refused.
    */
-  #watchRead(
-    kind: 'data' | 'exist' | 'child',
-    { path, watch }: ReadRequest,
-    watcher: Watcher | undefined,
-    isAwaited: boolean,
-  ): void {
+  #watchRead(kind: 'data' | 'exist' | 'child', { path, watch }: ReadRequest, watcher: Watcher | undefined): void {
     if (watcher === undefined) return;
-    if (!isAwaited) return this.#serverWatches.dropSurplus(path);
     this.#watches.add(kind, path, watcher);
     if (watch || this.#watches.covers(kind === 'child' ? kind : 'data', path)) return;
     this.#session.leaveWatches([toSingleRequest(kind, path, this.lastZxid)]);

@@ -323,7 +323,11 @@ const removal: Kind = {
   clientClosed: ['result', 'CLIENT_CLOSED'],
   offlineMsMax: 1_000,
 };
-const unwatching = { applied: async (stage: Stage) => !(await isWatched(stage)), isVolatile: true };
+const unwatching = {
+  applied: async (stage: Stage) => !(await isWatched(stage)),
+  isVolatile: true,
+  outlastsAbort: true,
+};
 
 const removals = rowsOf<CuratorFramework>(
   {
@@ -364,7 +368,12 @@ const recorded = rowsOf(
       return view;
     },
   },
-  { 'WatcherRemoveCuratorFramework.removeWatchers': { kind: bookkeeping, call: (view) => view.removeWatchers() } },
+  {
+    'WatcherRemoveCuratorFramework.removeWatchers': {
+      kind: { ...removal, clientClosed: ['result'] },
+      call: (view, options) => view.removeWatchers(options),
+    },
+  },
 );
 
 const ofSession = (calls: Record<string, Omit<Call<ZooKeeper>, 'kind'> & { readonly kind?: Kind }>): Row[] =>

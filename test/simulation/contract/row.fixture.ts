@@ -27,6 +27,8 @@ export interface Call<S> {
   applied?(stage: Stage, subject: S): number | boolean | Promise<boolean>;
   /** The effect needs the recipe and its session, so nothing is promised after their end. */
   readonly isVolatile?: boolean;
+  /** Its signal ends only the wait: the effect comes even if it was aborted before. */
+  readonly outlastsAbort?: boolean;
   /** A call that rejects has no effect. */
   readonly isAllOrNothing?: boolean;
   /** Makes the call wait for the other client, before the subject is made. Resolves to what ends the wait. */

@@ -114,7 +114,7 @@ function endings(name: string, clause: keyof Clauses, end: (cell: Cell) => unkno
         const ended = ending(cell);
         cell.call(optionsOf(cell));
         await Promise.all([ended, cell.expect(allowed, PROMPT_MS)]);
-        if (cell.settled?.outcome !== 'result') cell.effects = 0;
+        if (cell.settled?.outcome !== 'result' && !cell.row.outlastsAbort) cell.effects = 0;
       },
     },
     {
