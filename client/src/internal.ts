@@ -12,20 +12,14 @@ export {
 export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,
-  BOOKKEEPING,
-  bookkeeping,
   bookkeeping,
   CLEAN_UP,
   FATE,
-  FATE,
   type Fate,
   newFate,
-  newFate,
-  ONE_ATTEMPT,
   ONE_ATTEMPT,
   PROTECTED_ID,
 } from './operations/call-fate.ts';
-export { OPERATION_OPTIONS } from './operations/operation-options.ts';
 export { randomUuid } from './operations/protection.ts';
 export {
   type AppliedTransaction,

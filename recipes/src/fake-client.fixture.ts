@@ -7,6 +7,7 @@ import {
   ConnectionLossError,
   type ConnectionState,
   CreateMode,
+  type CreateOptions,
   type CuratorFramework,
   type DeleteOptions,
   EventType,
@@ -237,10 +238,16 @@ export class FakeClient {
   }
 
   create(): FakeCreateBuilder;
-  create(path: string, options: { data: string; protect?: boolean }): Promise<unknown>;
-  create(path?: string, { data = 'default', protect = false } = {}): FakeCreateBuilder | Promise<unknown> {
-    if (path !== undefined && protect) return this.create().withProtection().forPath(path, data);
-    if (path !== undefined) return this.#execute('create', path, () => this.#servers.create(path, data));
+  create(path: string, options: CreateOptions): Promise<unknown>;
+  create(
+    path?: string,
+    { data = 'default', protect = false, mode }: CreateOptions = {},
+  ): FakeCreateBuilder | Promise<unknown> {
+    if (path !== undefined) {
+      const builder = protect ? this.create().withProtection() : this.create();
+      const byDefault = protect ? CreateMode.EPHEMERAL_SEQUENTIAL : CreateMode.PERSISTENT;
+      return builder.withMode(typeof mode === 'string' ? CreateMode[mode] : (mode ?? byDefault)).forPath(path, data);
+    }
     return new FakeCreateBuilder((path, data = 'default', { mode, isProtected }) => {
       const prefix = isProtected ? '_c_00000000-0000-4000-8000-000000000000-' : '';
       const name = joinPath(parentOf(path), `${prefix}${nameOf(path)}`);

@@ -20,6 +20,7 @@
  * - The first create fixes the number of a sequential znode, and later creates reuse it. A lost reply leaves no second
  *   znode.
  */
+
 import {
   ClientClosedError,
   CreateMode,
@@ -37,6 +38,7 @@ import {
   type Stat,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { bookkeeping } from 'zookeeper-client-ts/internal';
 import { childrenOf } from '../ownership/contender-names.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer } from '../serializer.ts';
@@ -309,7 +311,7 @@ export class Registration<T> {
 
   async #delete(path: string, { version }: Stat): Promise<void> {
     this.#hasDeleted = true;
-    await this.#client.delete(path, { version, quietly: true });
+    await bookkeeping(this.#client).delete(path, { version, quietly: true });
   }
 
   /** An ephemeral znode must belong to this session, and a persistent one to none. */
@@ -331,7 +333,8 @@ export class Registration<T> {
     this.#sessions.add(stat.ephemeralOwner);
     this.#watches.doubt(path);
     if (!isNumbered) return;
-    for (const twin of await this.#numbered()) if (twin !== path) await this.#client.delete(twin, { quietly: true });
+    for (const twin of await this.#numbered())
+      if (twin !== path) await bookkeeping(this.#client).delete(twin, { quietly: true });
   }
 
   /** Paths of our sequential znodes; more than one if an reply was lost. */
@@ -352,7 +355,7 @@ export class Registration<T> {
     const paths = isSequential(this.#mode) ? await this.#numbered() : [this.#actualPath];
     try {
       for (const each of paths) {
-        const stat = await this.#client.checkExists(each);
+        const stat = await bookkeeping(this.#client).checkExists(each);
         if (stat !== undefined && (await this.#isOurs(each, stat))) await this.#delete(each, stat);
       }
     } catch (error) {

@@ -7,7 +7,9 @@
  * What must always hold: the time comes from the mtime of the leader's writes, so client clocks do not matter. The
  * record is written only while the leader's znode exists.
  */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { bookkeeping } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../limited-call.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkWhole } from '../recipe-arguments.ts';
@@ -45,7 +47,7 @@ export function oncePerPeriod(
         const period = now - (now % periodMs);
         if (period > lastPeriod) {
           await work(leadership, new Date(period));
-          await write(client, leadership, record, new Date(period).toISOString());
+          await write(bookkeeping(client), leadership, record, new Date(period).toISOString());
         } else await pause(client.clock, Math.min(lastPeriod + periodMs - now, TIME_TRUSTED_MS), leadership.signal);
       }
     },

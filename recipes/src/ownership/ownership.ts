@@ -16,18 +16,18 @@
  * Related Curator bugs: CURATOR-604, 620, 653, 696 (a znode of an earlier session is not ours), 537 (the token is that
  * of the znode that won), 206, 465 (holders must be notified), 678 (a pending clean-up stays visible).
  */
+
 import {
   type AbortSignalWith,
   type CuratorFramework,
-  hasCode,
   type MultiResult,
   type SessionId,
   type TransactionOp,
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { checkSignalOption, outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { outsideLocks, shareClasses, tryTransaction } from 'zookeeper-client-ts/internal';
+import { type CallLimit, checkLimit, LimitedCalls } from '../limited-call.ts';
 import { LeaseWatch } from './lease-watch.ts';
 
 /**
@@ -174,20 +174,15 @@ export class Ownership implements AsyncDisposable {
    * `client.transaction` says more.
    * @throws OwnershipLostError if it isn't held any more: nothing was applied
    */
-  async transaction(
-    ops: readonly TransactionOp[],
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<MultiResult[]> {
-    const signal = checkSignalOption('transaction(ops, options)', options);
+  async transaction(ops: readonly TransactionOp[], options: CallLimit = {}): Promise<MultiResult[]> {
+    checkLimit('transaction(ops, options)', options);
     this.signal.throwIfAborted();
-    try {
-      const [, ...results] = await this.#client.transaction([this.op.check(this.path), ...ops], { signal });
-      return results;
-    } catch (error) {
-      if (!(hasCode(error, 'NO_NODE') && error.operationCodes?.[0] === error.code)) throw error;
-      this.end('NODE_DELETED');
-      throw this.signal.reason;
-    }
+    const check = this.op.check(this.path);
+    const outcome = await tryTransaction(this.#client, [check, ...ops], options);
+    if (outcome.kind === 'applied') return outcome.results.slice(1);
+    if (outcome.op !== check || outcome.code !== 'NO_NODE') throw outcome.error;
+    this.end('NODE_DELETED');
+    throw this.signal.reason;
   }
 
   /**

@@ -2,18 +2,14 @@
  * Creates a contender's znode under a name without `_c_<uuid>-`, because older programs sort their contenders by name.
  *
  * Without the uuid, a create whose reply is lost leaves an unknown znode, which would block the line for the rest of
- * the session. So one client creates one such znode at a time. After a connection fault it deletes each other znode
+ * the session. So one client creates one such znode at a time. After a lost reply it deletes each other znode
  * that this call may have created: same name, same session, same data, and newer than the start of the call.
  */
-import {
-  type CreatedZnode,
-  type CuratorFramework,
-  hasCode,
-  InvalidArgumentError,
-  isRetryable,
-  joinPath,
-} from 'zookeeper-client-ts';
+
+import { type CreatedZnode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
+import { bookkeeping, FATE, newFate } from 'zookeeper-client-ts/internal';
 import { checkRecipePath } from '../recipe-arguments.ts';
+import { isOutage } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { childrenOf } from './contender-names.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
@@ -67,20 +63,16 @@ export async function joinUnderPlainName(client: CuratorFramework, join: PlainJo
 async function createOnlyOne(client: CuratorFramework, join: PlainJoin): Promise<CreatedZnode> {
   const { path, plainName, data, signal, report } = join;
   const after = (await client.checkExists(path, { signal }))?.pzxid ?? 0n;
-  let wasDisconnected = false;
-  const unsubscribe = client.zookeeper.on('session', () => {
-    wasDisconnected = true;
-  });
+  const fate = newFate();
   let created: CreatedZnode | undefined;
   try {
     // Persistent parents: the older program may expect the path to stay.
-    const options = { mode: 'EPHEMERAL_SEQUENTIAL', parents: true, storingStat: true, data } as const;
+    const options = { mode: 'EPHEMERAL_SEQUENTIAL', parents: true, storingStat: true, data, [FATE]: fate } as const;
     created = await client.create(`${path === '/' ? '' : path}/${plainName}`, options);
     return created;
   } finally {
-    unsubscribe();
-    if (wasDisconnected || created === undefined)
-      await deleteOrphans(client, { ...join, after, keep: created?.path }).catch(report);
+    if (fate.wasResent || created === undefined)
+      await deleteOrphans(bookkeeping(client), { ...join, after, keep: created?.path }).catch(report);
   }
 }
 
@@ -90,21 +82,16 @@ interface OrphanSearch extends PlainJoin {
   readonly keep: string | undefined;
 }
 
-/** Retries until it is done, or the client is closed. */
 async function deleteOrphans(client: CuratorFramework, search: OrphanSearch): Promise<void> {
   const { path, plainName } = search;
-  for (;;) {
-    await client.blockUntilConnected();
-    try {
-      // Another server may have executed the create.
-      await client.sync(path);
-      const names = (await childrenOf(client, path)).filter((name) => name.startsWith(plainName));
-      await Promise.all(names.map((name) => deleteIfOrphan(client, joinPath(path, name), search)));
-      return;
-    } catch (error) {
-      if (hasCode(error, 'NOT_READ_ONLY')) await client.waitForState('CONNECTED');
-      else if (!isRetryable(error)) throw error;
-    }
+  try {
+    // Another server may have executed the create.
+    await client.sync(path);
+    const names = (await childrenOf(client, path)).filter((name) => name.startsWith(plainName));
+    await Promise.all(names.map((name) => deleteIfOrphan(client, joinPath(path, name), search)));
+  } catch (error) {
+    // Bookkeeping fails in an outage only when the session is lost, and its znodes go with it.
+    if (!isOutage(error)) throw error;
   }
 }
 

@@ -5,11 +5,13 @@
  *
  * A requeued item keeps its time. (Curator's requeue drops it: the item then comes before all others.)
  */
+
 import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath, type ZnodeData } from 'zookeeper-client-ts';
 import { nameOfKind, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
+import type { CallLimit } from '../limited-call.ts';
 import type { OptionsFor } from '../serializer.ts';
 import { storeItem } from './consumer/delivery.ts';
-import { ExactlyOnce } from './item/exactly-once.ts';
+import { APPLIED_UNSEEN } from './item/exactly-once.ts';
 import { byDueTime, delayLabel, ITEM_PREFIX } from './item/item-names.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';
@@ -58,9 +60,11 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
    * @param path what {@link schedule} or {@link reschedule} resolved to, or `message.path`
    * @throws ItemNotWaitingError if a consumer holds the item, or the item is gone: its `reason` says which
    */
-  async cancel(path: string): Promise<void> {
+  async cancel(path: string, options: CallLimit = {}): Promise<void> {
     const item = this.#itemAt(path);
-    await this.#exactlyOnce((once) => takeOut(this.#client, once, item));
+    await this.edit({ call: 'cancel(path, options)', options }, (once, signal) =>
+      takeOut(this.#client, once, item, { signal }),
+    );
   }
 
   /**
@@ -68,37 +72,28 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
    * Resolves to its new path.
    * @throws ItemNotWaitingError as {@link cancel}
    */
-  async reschedule(path: string, dueAt: Date | number): Promise<string> {
+  async reschedule(path: string, dueAt: Date | number, options: CallLimit = {}): Promise<string> {
     const item = this.#itemAt(path);
     const label = toLabel(dueAt);
     const client = this.#client;
-    return this.#exactlyOnce(async (once) => {
-      const { data, stat } = await this.#read(path);
+    return await this.edit({ call: 'reschedule(path, dueAt, options)', options }, async (once, signal) => {
+      const { data, stat } = await this.#read(path, signal);
       const storing = storeItem(client, this.path, { label, data });
-      const [result] = await takeOut(client, once, { ...item, version: stat.version }, [storing]);
-      if (result !== undefined) return createdPath(result) ?? this.#pathOfNone(label);
+      const outcome = await takeOut(client, once, { ...item, version: stat.version }, { signal, instead: [storing] });
+      if (outcome !== APPLIED_UNSEEN) return createdPath(outcome.resultOf(storing)) ?? this.#pathOfNone(label);
       const stored = [{ name: `${ITEM_PREFIX}${label}`, data }];
       const [found] = await findStored(client, this.path, { zxid: await once.lastZxid(), stored });
       return found ?? this.#pathOfNone(label);
     });
   }
 
-  async #read(path: string): Promise<ZnodeData> {
+  async #read(path: string, signal: AbortSignal): Promise<ZnodeData> {
     try {
       // The producer may have used a server that is ahead of ours.
-      await this.#client.sync(this.path);
-      return await this.#client.getData(path);
+      await this.#client.sync(this.path, { signal });
+      return await this.#client.getData(path, { signal });
     } catch (error) {
       throw hasCode(error, 'NO_NODE') ? new ItemNotWaitingError(path, 'GONE') : error;
-    }
-  }
-
-  async #exactlyOnce<R>(run: (once: ExactlyOnce) => Promise<R>): Promise<R> {
-    const once = new ExactlyOnce(this.#client, this.path, this.report);
-    try {
-      return await run(once);
-    } finally {
-      await once.close();
     }
   }
 

@@ -2,10 +2,12 @@
  * A queue whose items have ids, by which they can be removed (Curator's `DistributedIdQueue`, compatible with it on the
  * same path). Several items may have the same id, unless `uniqueIds` is set; ids don't change the order.
  */
+
 import { type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
+import type { CallLimit } from '../limited-call.ts';
 import type { OptionsFor } from '../serializer.ts';
-import { ExactlyOnce } from './item/exactly-once.ts';
+import type { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence, compareItems, type ItemName, idLabel } from './item/item-names.ts';
 import { QueueView, type ViewUser } from './item/view.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
@@ -51,18 +53,15 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
 
   /**
    * Deletes the items with this id that no consumer holds, and resolves to their number. Rejects at the first failure;
-   * earlier deletions stay in effect.
+   * earlier deletions stay in effect. It follows this object's earlier puts of the id, unless they wait for room.
    */
-  async remove(id: string): Promise<number> {
-    const items = await this.#find(toLabel(id));
-    const once = new ExactlyOnce(this.#client, this.path, this.report);
-    let removed = 0;
-    try {
-      for (const { name } of items) if (await this.#remove(once, name)) removed++;
-    } finally {
-      await once.close();
-    }
-    return removed;
+  async remove(id: string, options: CallLimit = {}): Promise<number> {
+    const label = toLabel(id);
+    return await this.edit({ call: 'remove(id, options)', options, label }, async (once, signal) => {
+      let removed = 0;
+      for (const { name } of await this.#find(label, signal)) if (await this.#remove(once, name, signal)) removed++;
+      return removed;
+    });
   }
 
   protected override async onClose(): Promise<void> {
@@ -70,9 +69,9 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
     await this.#view?.exit(this.#user, this.report);
   }
 
-  async #find(label: string): Promise<ItemName[]> {
+  async #find(label: string, signal: AbortSignal): Promise<ItemName[]> {
     // The events of all earlier changes arrive before this reply.
-    if ((await this.#client.checkExists(this.path)) === undefined) return [];
+    if ((await this.#client.checkExists(this.path, { signal })) === undefined) return [];
     const enter = (user: ViewUser) => QueueView.enter(this.#client, { path: this.path, order: bySequence }, user);
     if (!this.#isClosed) this.#view ??= enter(this.#user);
     // The call is a user of its own, because it may outlast the queue.
@@ -86,9 +85,14 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
     }
   }
 
-  async #remove(once: ExactlyOnce, name: string): Promise<boolean> {
+  async #remove(once: ExactlyOnce, name: string, signal: AbortSignal): Promise<boolean> {
     try {
-      await takeOut(this.#client, once, { path: joinPath(this.path, name), lock: joinPath(this.lockPath, name) });
+      await takeOut(
+        this.#client,
+        once,
+        { path: joinPath(this.path, name), lock: joinPath(this.lockPath, name) },
+        { signal },
+      );
       return true;
     } catch (error) {
       if (hasCode<ItemNotWaitingError>(error, 'ITEM_NOT_WAITING')) return false;

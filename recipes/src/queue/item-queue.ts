@@ -6,6 +6,7 @@
  *     <lockPath>/<name of the item>       ephemeral: the lock of the consumer that holds the item (`at-least-once`)
  *     <path>-producers/<uuid>             ephemeral: see `queue/item/exactly-once.ts`
  */
+
 import {
   type CuratorFramework,
   hasCode,
@@ -15,8 +16,8 @@ import {
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import {
+  bookkeeping,
   checkOptions,
-  checkSignalOption,
   type EventName,
   EventSource,
   type ListenerOf,
@@ -26,6 +27,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
 import { startQueueItem } from '../diagnostics.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
@@ -33,11 +35,13 @@ import { deserialize, type Serializer, toSerializer } from '../serializer.ts';
 import { reportUnknownChildren } from '../unknown-children.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
 import { canWrite } from '../waiting/outage.ts';
+import { unlessAborted } from '../waiting/pause.ts';
 import { BacklogGauge, type QueueBacklog } from './backlog.ts';
 import { type ConsumedQueue, QueueConsumer } from './consumer/consumer.ts';
 import type { Delivery } from './consumer/delivery.ts';
 import { type CallbackConsumer, MessageLoop } from './consumer/message-loop.ts';
 import { type AttemptLimit, RETRY_PAUSE_MS_MAX } from './item/attempts.ts';
+import { ExactlyOnce } from './item/exactly-once.ts';
 import { decodeItems, encodeItems } from './item/item-format.ts';
 import { ITEM_PREFIX, type QueueOrder } from './item/item-names.ts';
 import type { QueueMessage, ReadItem } from './item/message.ts';
@@ -184,6 +188,7 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly #client: CuratorFramework;
   readonly #recipe: string;
   readonly #gauge: BacklogGauge;
+  readonly #calls: LimitedCalls;
   readonly #serializer: Serializer<T> & Partial<TracingSerializer<T>>;
   readonly #producer: QueueProducer;
   /** Stores what consumers give back, also while the queue is full, or being closed. */
@@ -211,13 +216,17 @@ export class ItemQueue<T> implements AsyncDisposable {
     this.lockPath = lockPath;
     this.errorPath = errorPath;
     this.#client = client;
+    this.#calls = new LimitedCalls(client, path);
     this.#serializer = toSerializer(options.serializer);
     const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
     this.#recipe = recipe;
     const hasConsumers = () => this.#consumers.size > 0;
     this.#gauge = new BacklogGauge(client, { recipe, path, lockPath, prefix: ITEM_PREFIX, hasConsumers });
     this.#producer = new QueueProducer(client, path, { maxItems, report: this.#report, hasUniqueIds });
-    this.#returns = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report: this.#report });
+    this.#returns = new QueueProducer(bookkeeping(client), path, {
+      maxItems: Number.POSITIVE_INFINITY,
+      report: this.#report,
+    });
     this.#consumed = {
       ...{ client, path, lockPath, errorPath, report: this.#report },
       order: kind.order,
@@ -284,9 +293,9 @@ export class ItemQueue<T> implements AsyncDisposable {
    * Locked and unreadable items do not count; items of a `DistributedDelayQueue` that are not due yet do. A requeued
    * item counts as new.
    */
-  async backlog(): Promise<QueueBacklog> {
+  async backlog(options: CallLimit = {}): Promise<QueueBacklog> {
     this.#gauge.onUse();
-    return this.#gauge.measure();
+    return await this.#calls.run('backlog(options)', options, (signal) => unlessAborted(this.#gauge.measure(), signal));
   }
 
   /**
@@ -294,8 +303,7 @@ export class ItemQueue<T> implements AsyncDisposable {
    * (Curator only reports whether they finished in time.)
    */
   async flushPuts(options: PutOptions = {}): Promise<void> {
-    checkSignalOption('flushPuts(options)', options);
-    return this.#producer.flush(options);
+    await this.#calls.run('flushPuts(options)', options, (signal) => this.#producer.flush({ signal }));
   }
 
   /**
@@ -330,16 +338,42 @@ export class ItemQueue<T> implements AsyncDisposable {
 
   /** Stores the values in one znode. @throws as `QueueProducer.put`, and serializer errors */
   protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
-    checkSignalOption('put(…, options)', options);
     this.#gauge.onUse();
-    await this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
+    await this.#calls.run('put(…, options)', options, (signal) =>
+      this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), { signal }),
+    );
   }
 
   /** {@link store}, and resolves to the path of the znode: undefined if it was gone before its path was known. */
   protected async storeAndFind(label: string, values: readonly T[], options: PutOptions): Promise<string | undefined> {
-    checkSignalOption('schedule(value, dueAt, options)', options);
     this.#gauge.onUse();
-    return this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), options);
+    return await this.#calls.run('schedule(value, dueAt, options)', options, (signal) =>
+      this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), { signal }),
+    );
+  }
+
+  /**
+   * Runs a call that changes stored items, with a mark of its own. The call ends with its limit, and `change` must then
+   * send no further write. With a `label`, it keeps its order among the puts of that label.
+   */
+  protected edit<Result>(
+    { call, options, label }: { readonly call: string; readonly options: CallLimit; readonly label?: string },
+    change: (once: ExactlyOnce, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#calls.run(call, options, (signal) => {
+      const work = async () => {
+        const once = new ExactlyOnce(this.#client, this.path, this.#report);
+        try {
+          return await change(once, signal);
+        } finally {
+          await once.close();
+        }
+      };
+      return unlessAborted(
+        label === undefined ? work() : this.#producer.inTurn(`${ITEM_PREFIX}${label}`, work),
+        signal,
+      );
+    });
   }
 
   /** Reports an error that no caller receives. */

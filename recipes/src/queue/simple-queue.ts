@@ -9,14 +9,17 @@
  * the call rejects and the item may be lost. {@link DistributedQueue} has stronger guarantees. A waiting call survives
  * the server's deletion of the empty container (CURATOR-308).
  */
+
 import { ConnectionLossError, type CuratorFramework, hasCode, joinPath, type Timer } from 'zookeeper-client-ts';
-import { checkSignalOption, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
+import { bookkeeping, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, type AcquireTimeoutError, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
 import { isOutage } from '../waiting/outage.ts';
-import { WakeUp } from '../waiting/wake-up.ts';
+import { unlessAborted } from '../waiting/pause.ts';
+import { AGAIN, done, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { BacklogGauge } from './backlog.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence, type ItemName } from './item/item-names.ts';
@@ -46,7 +49,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   readonly #producer: QueueProducer;
   readonly #once: ExactlyOnce;
   readonly #gauge: BacklogGauge;
-  readonly #wakeUp: WakeUp;
+  readonly #calls: LimitedCalls;
+  readonly #loop: RecipeLoop;
   readonly #user: ViewUser;
   /** Kept from the first read until `close`. */
   #view: QueueView | undefined;
@@ -67,8 +71,9 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     this.path = path;
     this.#client = client;
     const report = this.#report;
-    this.#wakeUp = new WakeUp(client.clock);
-    this.#user = { needsEveryChange: false, onChange: this.#wakeUp.call };
+    this.#calls = new LimitedCalls(client, path);
+    this.#loop = new RecipeLoop(client, path);
+    this.#user = { needsEveryChange: false, onChange: this.#loop.wake };
     const hasConsumers = () => this.#takers.size > 0;
     this.#gauge = new BacklogGauge(client, {
       recipe: 'SimpleDistributedQueue',
@@ -82,13 +87,18 @@ export class SimpleDistributedQueue implements AsyncDisposable {
 
   /** Stores an item: as `DistributedQueue.put`. */
   async offer(data: Uint8Array, options: PutOptions = {}): Promise<void> {
-    checkSignalOption('offer(data, options)', options);
     this.#gauge.onUse();
-    return this.#producer.put(ITEM_PREFIX, data, options);
+    await this.#calls.run('offer(data, options)', options, (signal) =>
+      this.#producer.put(ITEM_PREFIX, data, { signal }),
+    );
   }
 
   /** The first item, which stays where it is. Undefined if there is none. */
-  async peek(): Promise<Buffer | undefined> {
+  peek(options: CallLimit = {}): Promise<Buffer | undefined> {
+    return this.#calls.run('peek(options)', options, (signal) => unlessAborted(this.#peek(signal), signal));
+  }
+
+  async #peek(signal: AbortSignal): Promise<Buffer | undefined> {
     if (!this.#isClosed) this.#view ??= this.#enter(this.#user);
     // The call is a user of its own, because it may outlast the queue.
     const user = { needsEveryChange: true };
@@ -96,12 +106,12 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     try {
       for (;;) {
         // The events of all earlier changes arrive before this reply.
-        await this.#client.checkExists(this.path);
+        await this.#client.checkExists(this.path, { signal });
         await view.catchUp();
         const [item] = view.items.free();
         if (item === undefined) return undefined;
         try {
-          return (await this.#client.getData(joinPath(this.path, item.name))).data;
+          return (await this.#client.getData(joinPath(this.path, item.name), { signal })).data;
         } catch (error) {
           // Somebody has taken it.
           if (!hasCode(error, 'NO_NODE')) throw error;
@@ -148,7 +158,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#gauge.close();
-    this.#wakeUp.call();
+    this.#loop.wake();
     const release = async () => {
       await this.#running;
       await Promise.all([this.#view?.exit(this.#user, this.#report), this.#once.close()]);
@@ -190,11 +200,11 @@ export class SimpleDistributedQueue implements AsyncDisposable {
           // A short time limit still gets an item that is there.
           if (taker === first || isTimeUp(signal)) grace = this.#client.clock.after(GRACE_MS, giveUp);
           else giveUp();
-          this.#wakeUp.call();
+          this.#loop.wake();
         });
       this.#takers.add(taker);
       this.#hasNewPoll ||= !call.waits;
-      this.#wakeUp.call();
+      this.#loop.wake();
       this.#running ??= this.#run();
     });
   }
@@ -202,34 +212,49 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   /** Never rejects. */
   async #run(): Promise<void> {
     this.#view ??= this.#enter(this.#user);
-    while (this.#takers.size > 0) await this.#step(this.#view).catch((error: unknown) => this.#rejectAll(error));
+    const view = this.#view;
+    // A failed request rejects the takers, also in an outage: the client's retry policy limits their wait.
+    const step = () => this.#step(view).catch((error: unknown) => done(this.#rejectAll(error)));
+    while (this.#takers.size > 0) {
+      await this.#loop.run(step, { needs: 'nothing' }).catch(async (error: unknown) => {
+        await this.#client.whenClosed();
+        this.#rejectAll(error);
+      });
+    }
     this.#running = undefined;
   }
 
   /** Lists the queue, takes an item, or sleeps. */
-  async #step(view: QueueView): Promise<void> {
+  async #step(view: QueueView): Promise<Next<void>> {
     if (this.#isClosed) throw this.#closedError();
-    this.#wakeUp.clear();
     const [first] = this.#takers;
-    if (first?.signal?.aborted && !isTimeUp(first.signal)) return first.reject(first.signal.reason);
+    if (first === undefined) return done(undefined);
     const [item] = view.items.free();
-    if (view.needsRefresh || (item === undefined && view.isOutdated)) return view.refresh();
-    const waitMs = view.waitMsFor(item);
-    if (item !== undefined) {
-      return waitMs === 0 || first?.signal?.aborted
-        ? this.#take(view, item)
-        : this.#wakeUp.sleep({ timeoutMs: waitMs });
+    if (first.signal?.aborted && !isTimeUp(first.signal)) {
+      first.reject(first.signal.reason);
+    } else if (view.needsRefresh || (item === undefined && view.isOutdated)) {
+      await view.refresh();
+    } else {
+      const waitMs = view.waitMsFor(item);
+      if (item === undefined) return this.#onEmpty(view);
+      if (waitMs > 0 && !first.signal?.aborted) return sleepFor(waitMs);
+      await this.#take(view, item);
     }
+    return AGAIN;
+  }
+
+  #onEmpty(view: QueueView): Next<void> {
     if (this.#hasNewPoll) {
       this.#hasNewPoll = false;
       // An event may be on its way: only the server can say that the queue is empty.
-      return view.outdate();
+      view.outdate();
+      return AGAIN;
     }
     for (const { waits, signal, resolve, reject } of this.#takers) {
       if (signal?.aborted) reject(signal.reason);
       else if (!waits) resolve(undefined);
     }
-    if (this.#takers.size > 0) await this.#wakeUp.sleep();
+    return this.#takers.size > 0 ? SLEEP : AGAIN;
   }
 
   /** Deletes the item for the first taker. Never rejects. */
@@ -243,7 +268,8 @@ export class SimpleDistributedQueue implements AsyncDisposable {
       const { data, stat } = await client.getData(path);
       if (this.#takers.size === 0) return;
       this.#deleting = path;
-      await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
+      const outcome = await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
+      if (outcome.kind === 'refused') throw outcome.error;
       isGone = true;
       view.onSuccess(startedAt);
       this.#handedOutAt = client.clock.now();
@@ -266,7 +292,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
 
   async #putBack(data: Buffer): Promise<void> {
     // The queue's own producer may be closed.
-    const producer = new QueueProducer(this.#client, this.path, {
+    const producer = new QueueProducer(bookkeeping(this.#client), this.path, {
       maxItems: Number.POSITIVE_INFINITY,
       report: this.#report,
     });

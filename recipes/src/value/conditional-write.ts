@@ -31,7 +31,7 @@ import {
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { FATE, newFate, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 
 export interface ConditionalWrite {
@@ -110,11 +110,13 @@ async function writeOnce(
   const mark = newMark(client, path);
   const marking = client.op.create(mark, MARK);
   const { sessionId } = client;
+  const fate = newFate();
+  const call = { signal, [FATE]: fate };
   let mayBeThere = true;
   try {
     if (await isApplied()) return true;
     // The mark expires with its session, so its absence proves nothing in a new session.
-    if (client.sessionId !== sessionId) throw unknownOutcome(path);
+    if (fate.wasResent && client.sessionId !== sessionId) throw unknownOutcome(path);
     mayBeThere = false;
     return false;
   } catch (error) {
@@ -130,7 +132,7 @@ async function writeOnce(
     for (let attempt = 1; ; attempt++) {
       try {
         await client.createContainers(parentOf(path), { signal });
-        await client.transaction([client.op.create(path, { data }), marking], { signal });
+        await client.transaction([client.op.create(path, { data }), marking], call);
         return;
       } catch (error) {
         if (!hasCode(error, 'NO_NODE') || attempt === CREATE_ATTEMPTS) throw error;
@@ -141,12 +143,12 @@ async function writeOnce(
   async function isApplied(): Promise<boolean> {
     try {
       if (version === undefined) await create();
-      else await client.transaction([marking, client.op.setData(path, data, { version }), ...unpinning], { signal });
+      else await client.transaction([marking, client.op.setData(path, data, { version }), ...unpinning], call);
       return true;
     } catch (error) {
       if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;
-      // The server checks the mark before the version. After an earlier success it would have refused the mark.
-      if (hasCode(error, 'BAD_VERSION')) return false;
+      // Only an earlier attempt can have been applied, and then the server would have refused the mark, not the version.
+      if (!fate.wasResent || hasCode(error, 'BAD_VERSION')) return false;
       // The server orders a refused transaction like any other, so this read sees all earlier writes.
       return (await client.checkExists(mark, { signal })) !== undefined;
     }

@@ -30,10 +30,13 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import {
+  bookkeeping,
   checkOptions,
   type EventName,
   type EventSource,
+  FATE,
   type ListenerOf,
+  newFate,
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
@@ -295,21 +298,24 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     const { data, revision } = this.#wanted;
     const { sessionId } = this.#client;
     const isFirst = this.#actualPath === undefined;
-    const create = this.#client.create().withMode(isFirst ? this.#mode : withoutNumber(this.#mode));
-    if (parents) create.creatingParentContainersIfNeeded();
-    if (protect && isFirst) create.withProtection();
-    if (ttlMs !== undefined) create.withTtl(ttlMs);
+    const mode = isFirst ? this.#mode : withoutNumber(this.#mode);
+    const fate = newFate();
+    const options = {
+      mode,
+      data,
+      ttlMs,
+      containers: parents,
+      protect: protect && isFirst,
+      storingStat: true,
+      [FATE]: fate,
+    } as const;
     // A persistent znode has no owner. After a lost reply, it can only be ours if its place was free.
     const wasFree = !isEphemeral(this.#mode) && (await this.#isFree());
-    let isInterrupted = false;
-    const stopListening = this.#client.on('state', () => {
-      isInterrupted = true;
-    });
     this.#sessions.add(sessionId);
     if (data !== undefined) this.#sent.add(data);
     this.#znode = undefined;
     try {
-      const { path, stat } = await create.storingStat().forPath(this.#path, data);
+      const { path, stat } = await this.#client.create(this.#path, options);
       this.#actualPath = path;
       this.#created = stat.czxid;
       this.#unconfirmed = undefined;
@@ -319,12 +325,10 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
       this.#sessions.add(this.#znode.sessionId);
       this.#written = revision;
     } catch (error) {
-      if (wasFree && (isInterrupted || isRetryable(error))) this.#unconfirmed = data ?? this.#client.defaultData;
+      if (wasFree && (fate.wasResent || isRetryable(error))) this.#unconfirmed = data ?? this.#client.defaultData;
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
       this.#actualPath ??= this.path;
       this.#znode = { czxid: undefined, sessionId };
-    } finally {
-      stopListening();
     }
     this.#watches.doubt(this.#path);
     this.#isNews = true;
@@ -407,10 +411,11 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     const path = this.#knownPath;
     // The name is unknown. A leftover znode expires with its session, or the client finds it by its protection prefix.
     if (path === undefined) return done(undefined);
-    const stat = await this.#client.checkExists(path);
+    const client = bookkeeping(this.#client);
+    const stat = await client.checkExists(path);
     if (stat === undefined || !this.#isOurs(stat)) return done(undefined);
     try {
-      await this.#client.delete(path, { version: stat.version, quietly: true });
+      await client.delete(path, { version: stat.version, quietly: true });
       return done(undefined);
     } catch (error) {
       // Somebody has written to it meanwhile, or put another in its place.

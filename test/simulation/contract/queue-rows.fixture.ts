@@ -101,7 +101,6 @@ const producers = [
     {
       'DistributedIdQueue.remove': {
         kind: editing,
-        // @ts-expect-error TODO: until the method takes options.
         call: (queue, options) => queue.remove('id', options),
         gives: 1,
         applied: isEmpty,
@@ -134,13 +133,11 @@ const producers = [
     {
       'DistributedDelayQueue.cancel': {
         kind: editing,
-        // @ts-expect-error TODO: until the method takes options.
         call: ({ queue, path }, options) => queue.cancel(path, options),
         applied: isEmpty,
       },
       'DistributedDelayQueue.reschedule': {
         kind: editing,
-        // @ts-expect-error TODO: until the method takes options.
         call: ({ queue, path }, options) => queue.reschedule(path, DUE_AT + 1, options),
         gives: (path: string) => path.startsWith(PATH),
         applied: (stage, { path }) => items(stage) - Number(stage.has(path)),
@@ -177,7 +174,6 @@ const consumers = [
   ...rowsOf(
     closable((stage) => putByOther(stage).then(() => queueOf(stage.client))),
     {
-      // @ts-expect-error TODO: until the method takes options.
       'ItemQueue.backlog': { kind: query, call: (queue, options) => queue.backlog(options), gives: { waiting: 1 } },
     },
   ),
@@ -260,7 +256,6 @@ const simple = [
     {
       'SimpleDistributedQueue.peek': {
         kind: { ...request, recipeClosed: ['result', 'RECIPE_STATE'] },
-        // @ts-expect-error TODO: until the method takes options.
         call: (queue, options) => queue.peek(options),
         gives: isText('job'),
       },

@@ -39,10 +39,10 @@ describe('a message that is delivered at least once', () => {
     for (let message = first; message <= last; message++) await takeOver(retry, [{ message }]);
   });
 
-  it('deletes a lock that it does not know of before it takes the item again, over another outage as well', async () => {
+  it('finds its lock after a lost reply, over another outage as well', async () => {
     const retry = new RetryNTimes(0, 0);
     const { last } = await takeOver(retry);
-    for (let message = 1; message <= 6; message++)
+    for (let message = 1; message <= 4; message++)
       await takeOver(retry, [{ message: last - 2 }, { message, connection: 2 }]);
   });
 

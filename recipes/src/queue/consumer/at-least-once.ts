@@ -14,22 +14,22 @@
  *   only if it has our czxid.
  * - An unneeded lock is deleted in its session or expires with it. In a later session the name may belong to another
  *   consumer.
+ * - Every request is bookkeeping: it ends with a reply or with the session. So no lock of ours is ever unknown to us.
  * - Unreadable items are not lost: they go to `errorPath`, or stay. (Curator's consumer deletes them.)
  */
 import {
+  type CuratorFramework,
   EventType,
   hasCode,
-  isRetryable,
   joinPath,
   type TransactionOp,
   type WatchedEvent,
   type ZnodeData,
 } from 'zookeeper-client-ts';
-import { randomUuid } from 'zookeeper-client-ts/internal';
+import { bookkeeping, randomUuid, tryTransaction } from 'zookeeper-client-ts/internal';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
-import { refusedAt } from '../item/exactly-once.ts';
 import { decodeAttempts, encodeItems } from '../item/item-format.ts';
 import type { ItemName } from '../item/item-names.ts';
 import type { Settlement } from '../item/message.ts';
@@ -45,6 +45,7 @@ const seenLocked: Taken<never> = { kind: 'locked', onFreed: (run) => run() };
 
 export class AtLeastOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
+  readonly #client: CuratorFramework;
   /** The data of our locks. After a lost reply it distinguishes our lock from another consumer's. */
   readonly #id: string;
   /** An acknowledgement and the next lock share a transaction. */
@@ -55,7 +56,8 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
   constructor(scope: DeliveryScope<T>) {
     this.#scope = scope;
     this.#id = randomUuid(scope.client.random);
-    this.#batches = new TransactionBatches(scope.client);
+    this.#client = bookkeeping(scope.client);
+    this.#batches = new TransactionBatches(this.#client);
   }
 
   async take(item: ItemName): Promise<Taken<T>> {
@@ -66,7 +68,6 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
         if (taken !== undefined) return taken;
       } catch (error) {
         this.#folder = undefined;
-        if (isRetryable(error)) await this.#clear(lock);
         throw error;
       }
     }
@@ -78,7 +79,8 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
 
   /** Returns undefined if the caller must try again. */
   async #take(lock: ItemLock<T>): Promise<Taken<T> | undefined> {
-    const { client, lockPath, view } = this.#scope;
+    const { lockPath, view } = this.#scope;
+    const client = this.#client;
     const { itemPath } = lock;
     this.#folder ??= client.createContainers(lockPath);
     await this.#folder;
@@ -88,40 +90,39 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
         client.getData(itemPath),
       ]);
     let reads: ReturnType<typeof read> | undefined;
-    const ops: TransactionOp[] = [
-      { kind: 'check', path: itemPath },
-      { kind: 'create', path: lock.path, mode: 'EPHEMERAL', data: this.#id, compressed: false },
-    ];
+    const checkItem: TransactionOp = { kind: 'check', path: itemPath };
+    const createLock: TransactionOp = {
+      kind: 'create',
+      path: lock.path,
+      mode: 'EPHEMERAL',
+      data: this.#id,
+      compressed: false,
+    };
     // The reads follow without waiting for the reply, unless a competitor may make them useless.
     const onSent = () => {
       if (!view?.isContended) reads = read();
     };
-    let isSentOnce = true;
-    const stopListening = client.zookeeper.on('session', () => {
-      isSentOnce = false;
-    });
-    // After a lost reply the lock may be ours.
-    const isFutile = () => isSentOnce && view?.isTaken(lock.item.name) === true;
+    const isFutile = () => view?.isTaken(lock.item.name) === true;
     if (view?.isLive) this.#batches.widen();
-    const [locking] = await Promise.allSettled([this.#batches.transaction(ops, { onSent, isFutile })]);
-    stopListening();
-    if (locking.status === 'fulfilled' && locking.value === 'dropped') return seenLocked;
-    if (locking.status === 'rejected' && reads === undefined) {
-      const { reason } = locking;
-      if (hasCode(reason, 'NO_NODE') && refusedAt(reason) === 0) return { kind: 'gone' };
-      if (hasCode(reason, 'NODE_EXISTS') && isFutile()) return seenLocked;
+    const locking = await this.#batches.transaction([checkItem, createLock], { onSent, isFutile });
+    if (locking.kind === 'dropped') return seenLocked;
+    const refusal = locking.kind === 'refused' ? locking : undefined;
+    if (refusal !== undefined && reads === undefined) {
+      if (refusal.code === 'NO_NODE' && refusal.op === checkItem) return { kind: 'gone' };
+      // After a lost reply the lock may be ours.
+      if (refusal.code === 'NODE_EXISTS' && !refusal.wasResent && isFutile()) return seenLocked;
     }
     let [looking, reading] = await (reads ?? read());
     // The transaction was resent after the reads. They saw no lock, or an earlier consumer's lock whose deletion used
     // up the watch.
-    if (locking.status === 'fulfilled' && !(looking.status === 'fulfilled' && this.#isOurs(looking.value))) {
+    const mayBeOurs = refusal === undefined || (refusal.code === 'NODE_EXISTS' && refusal.wasResent);
+    if (mayBeOurs && !(looking.status === 'fulfilled' && this.#isOurs(looking.value))) {
       lock.forgetEvents();
       [looking, reading] = await read();
     }
-    if (locking.status === 'rejected' && !hasCode(locking.reason, 'NODE_EXISTS')) {
-      const { reason } = locking;
-      if (!hasCode(reason, 'NO_NODE')) throw reason;
-      if (refusedAt(reason) === 0) return { kind: 'gone' };
+    if (refusal !== undefined && refusal.code !== 'NODE_EXISTS') {
+      if (refusal.code !== 'NO_NODE') throw refusal.error;
+      if (refusal.op === checkItem) return { kind: 'gone' };
       // The server deletes containers that are empty.
       this.#folder = undefined;
       return undefined;
@@ -139,14 +140,6 @@ export class AtLeastOnce<T> implements ItemTaker<T> {
       throw reading.reason;
     }
     return this.#deliver(lock, held, reading.value);
-  }
-
-  /** Deletes the lock that a request with an unknown outcome may have created. */
-  async #clear({ path }: ItemLock<T>): Promise<void> {
-    const { client } = this.#scope;
-    const isOurs = async () => this.#isOurs(await client.getData(path, { decompressed: false }));
-    // There is no such lock, or it ends with its session. The caller reports the original error.
-    await deleteLock(client, path, isOurs).catch(() => undefined);
   }
 
   #isOurs({ data, stat }: ZnodeData): boolean {
@@ -304,36 +297,29 @@ class ItemLock<T> {
   }
 
   async #end(storing: readonly TransactionOp[], retry: Retry | undefined): Promise<void> {
-    const { client, errorPath } = this.#scope;
+    const { errorPath } = this.#scope;
+    const client = bookkeeping(this.#scope.client);
     const { op } = client;
+    const unlock = op.delete(this.path);
     const change = retry ? op.setData(this.itemPath, retry.data, { version: retry.version }) : op.delete(this.itemPath);
+    const ops = [unlock, change, ...storing];
+    // A transaction with data is not batched: it may be as large as the request limit.
+    const hasData = storing.length > 0 || retry !== undefined;
     for (;;) {
-      try {
-        const ops = [op.delete(this.path), change, ...storing];
-        // A transaction with data is not batched: it may be as large as the request limit.
-        if (storing.length > 0 || retry !== undefined) await client.transaction(ops);
-        else await this.#batches.transaction(ops);
-        return;
-      } catch (error) {
-        if (hasCode(error, 'NOT_READ_ONLY')) {
-          // The lock may outlast the outage, and would block the item. The end of the session ends this wait.
-          await client.waitForState('CONNECTED');
-          continue;
-        }
-        // Either our write succeeded and its reply was lost, or another client wrote new data, which is still untried.
-        if (hasCode(error, 'BAD_VERSION')) return await this.#deleteOurs();
-        if (!hasCode(error, 'NO_NODE')) throw error;
-        const refused = refusedAt(error);
-        if (refused === 0) {
-          // Either our transaction succeeded and its reply was lost, or another client deleted our lock.
-          const stat = await client.checkExists(this.itemPath);
-          if (stat === undefined || (retry !== undefined && stat.version !== retry.version)) return;
-          throw new OwnershipLostError(this.path, 'NODE_DELETED');
-        }
-        // A client that ignores locks has deleted the item. Only the lock is left to delete.
-        if (refused === 1) return await client.delete(this.path, { quietly: true });
-        await client.createContainers(errorPath ?? this.#scope.path);
+      const outcome = await (hasData ? tryTransaction(client, ops) : this.#batches.transaction(ops));
+      if (outcome.kind !== 'refused') return;
+      // Either our write succeeded and its reply was lost, or another client wrote new data, which is still untried.
+      if (outcome.code === 'BAD_VERSION') return await this.#deleteOurs();
+      if (outcome.code !== 'NO_NODE') throw outcome.error;
+      if (outcome.op === unlock) {
+        // Either our transaction succeeded and its reply was lost, or another client deleted our lock.
+        const stat = await client.checkExists(this.itemPath);
+        if (stat === undefined || (retry !== undefined && stat.version !== retry.version)) return;
+        throw new OwnershipLostError(this.path, 'NODE_DELETED');
       }
+      // A client that ignores locks has deleted the item. Only the lock is left to delete.
+      if (outcome.op === change) return await client.delete(this.path, { quietly: true });
+      await client.createContainers(errorPath ?? this.#scope.path);
     }
   }
 
@@ -355,7 +341,7 @@ class ItemLock<T> {
   }
 
   #deleteOurs(): Promise<void> {
-    const { client } = this.#scope;
+    const client = bookkeeping(this.#scope.client);
     return deleteLock(client, this.path, async () => {
       const mayBeOthers = this.#mayBeOthers;
       this.#mayBeOthers = true;

@@ -8,10 +8,11 @@
  * - Reading ahead changes nothing on the server. A watch discards the data when its znode changes.
  * - An unreadable item is not deleted: it goes to `errorPath`, or stays. (Curator's consumer deletes it.)
  */
+
 import { ConnectionLossError, hasCode, joinPath, type WatchedEvent, type ZnodeData } from 'zookeeper-client-ts';
+import { bookkeeping, tryTransaction } from 'zookeeper-client-ts/internal';
 import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
 import { removeWatcher } from '../item/child-watch.ts';
-import { refusedAt } from '../item/exactly-once.ts';
 import { decodeAttempts, encodeItems } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import type { ReadItem, Settlement } from '../item/message.ts';
@@ -22,8 +23,6 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   readonly #scope: DeliveryScope<T>;
   readonly #deleting: TransactionBatches;
   readonly #stopListening: () => void;
-  /** Counts connection state changes. A change during a request means that its reply may be lost. */
-  #changes = 0;
   /**
    * Items read ahead, by path. A read that has failed resolves to undefined: `take` repeats it, and handles the error.
    */
@@ -32,11 +31,8 @@ export class AtMostOnce<T> implements ItemTaker<T> {
 
   constructor(scope: DeliveryScope<T>) {
     this.#scope = scope;
-    this.#deleting = new TransactionBatches(scope.client);
-    this.#stopListening = scope.client.on('state', () => {
-      this.#changes++;
-      this.#discardAhead();
-    });
+    this.#deleting = new TransactionBatches(bookkeeping(scope.client));
+    this.#stopListening = scope.client.on('state', () => this.#discardAhead());
   }
 
   async take(item: ItemName): Promise<Taken<T>> {
@@ -108,36 +104,31 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   async #delete({ name }: ItemName, version: number): Promise<boolean> {
     const { client, view } = this.#scope;
     const path = joinPath(this.#scope.path, name);
-    const changes = this.#changes;
-    const isFutile = () => changes === this.#changes && view?.isTaken(name) === true;
-    try {
-      return (await this.#deleting.transaction([client.op.delete(path, { version })], { isFutile })) !== 'dropped';
-    } catch (error) {
-      if (!hasCode(error, 'NO_NODE')) throw error;
-      if (changes !== this.#changes) {
-        const details = { path, cause: error };
-        this.#scope.report(
-          new ConnectionLossError(`not delivered, for somebody else may have it: ${path}`, details),
-          path,
-        );
-      }
-      return false;
+    const isFutile = () => view?.isTaken(name) === true;
+    const outcome = await this.#deleting.transaction([client.op.delete(path, { version })], { isFutile });
+    if (outcome.kind !== 'refused') return outcome.kind === 'applied';
+    if (outcome.code !== 'NO_NODE') throw outcome.error;
+    if (outcome.wasResent) {
+      const details = { path, cause: outcome.error };
+      this.#scope.report(
+        new ConnectionLossError(`not delivered, for somebody else may have it: ${path}`, details),
+        path,
+      );
     }
+    return false;
   }
 
   async #moveAway(
     path: string,
     { errorPath, version, ...item }: { errorPath: string; label: string; data: Uint8Array; version: number },
   ): Promise<void> {
-    const { client } = this.#scope;
+    const client = bookkeeping(this.#scope.client);
+    const storing = storeItem(client, errorPath, item);
     for (;;) {
-      try {
-        await client.transaction([client.op.delete(path, { version }), storeItem(client, errorPath, item)]);
-        return;
-      } catch (error) {
-        if (!hasCode(error, 'NO_NODE') || refusedAt(error) === 0) throw error;
-        await client.createContainers(errorPath);
-      }
+      const outcome = await tryTransaction(client, [client.op.delete(path, { version }), storing]);
+      if (outcome.kind === 'applied') return;
+      if (outcome.code !== 'NO_NODE' || outcome.op !== storing) throw outcome.error;
+      await client.createContainers(errorPath);
     }
   }
 
@@ -149,7 +140,11 @@ export class AtMostOnce<T> implements ItemTaker<T> {
     if (requeued.length > 0) await requeue(label, encodeItems(requeued, attempts));
     if (rejected.length > 0 && errorPath !== undefined) {
       const path = joinPath(errorPath, `${ITEM_PREFIX}${label}`);
-      await client.create(path, { mode: 'PERSISTENT_SEQUENTIAL', data: encodeItems(rejected), containers: true });
+      await bookkeeping(client).create(path, {
+        mode: 'PERSISTENT_SEQUENTIAL',
+        data: encodeItems(rejected),
+        containers: true,
+      });
     }
   }
 }

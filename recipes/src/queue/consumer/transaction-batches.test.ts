@@ -6,7 +6,7 @@ import {
   NoNodeError,
   type TransactionOp,
 } from 'zookeeper-client-ts';
-import { TransactionBatches } from './transaction-batches.ts';
+import { type BatchOutcome, TransactionBatches } from './transaction-batches.ts';
 
 /** Deletes what there is, and keeps count of the requests. */
 class Deleter {
@@ -40,13 +40,14 @@ class Deleter {
 
 const deleteAll = (joint: TransactionBatches, ...paths: readonly string[]) =>
   Promise.allSettled(paths.map((path) => joint.transaction([{ kind: 'delete', path }])));
-const statuses = (settled: readonly PromiseSettledResult<unknown>[]) => settled.map(({ status }) => status);
+const kinds = (settled: readonly PromiseSettledResult<BatchOutcome>[]) =>
+  settled.map((each) => (each.status === 'fulfilled' ? each.value.kind : each.status));
 
 describe('transactions of one turn', () => {
   it('are sent as one', async () => {
     const client = new Deleter('/a', '/b', '/c');
     const joint = new TransactionBatches(client.framework);
-    expect(statuses(await deleteAll(joint, '/a', '/b'))).toEqual(['fulfilled', 'fulfilled']);
+    expect(kinds(await deleteAll(joint, '/a', '/b'))).toEqual(['applied', 'applied']);
     await deleteAll(joint, '/c');
     expect(client.requests).toEqual([['/a', '/b'], ['/c']]);
   });
@@ -55,8 +56,8 @@ describe('transactions of one turn', () => {
     const client = new Deleter('/a', '/c', '/d', '/e', '/f', '/g', '/h');
     const joint = new TransactionBatches(client.framework);
     const settled = await deleteAll(joint, '/a', '/b', '/c', '/d');
-    expect(statuses(settled)).toEqual(['fulfilled', 'rejected', 'fulfilled', 'fulfilled']);
-    expect(settled[1]).toMatchObject({ reason: { path: '/b', operationCodes: ['NO_NODE'] } });
+    expect(kinds(settled)).toEqual(['applied', 'refused', 'applied', 'applied']);
+    expect(settled[1]).toMatchObject({ value: { op: { path: '/b' }, code: 'NO_NODE', wasResent: false } });
     expect(client.requests.splice(0)).toEqual([['/a', '/b', '/c', '/d'], ['/a'], ['/b'], ['/c'], ['/d']]);
     await deleteAll(joint, '/e');
     await deleteAll(joint, '/f', '/g', '/h');
@@ -69,7 +70,7 @@ describe('transactions of one turn', () => {
     const remove = (path: string, isFutile?: () => boolean) =>
       joint.transaction([{ kind: 'delete', path }], { isFutile });
     const all = [remove('/a'), remove('/b', () => true), remove('/c', () => client.requests.length > 0), remove('/d')];
-    expect(await Promise.all(all)).toEqual([undefined, 'dropped', 'dropped', undefined]);
+    expect(kinds(await Promise.allSettled(all))).toEqual(['applied', 'dropped', 'dropped', 'applied']);
     expect(client.requests.map(String)).toEqual(['/a,/c,/d', '/a,/d']);
   });
 

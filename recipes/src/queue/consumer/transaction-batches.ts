@@ -4,10 +4,12 @@
  * none, each transaction is sent alone and gets its own result.
  *
  * What must always hold: no caller gets the result of another caller's operations. After a lost reply, a resent batch
- * may conflict with its own first attempt. Each of its transactions is then refused too. Callers must detect that, as
- * for any resent transaction.
+ * may conflict with its own first attempt. Each of its transactions is then refused too. Its outcome has `wasResent`, as
+ * that of any resent transaction.
  */
-import { type CuratorFramework, isRetryable, isZooKeeperError, type TransactionOp } from 'zookeeper-client-ts';
+
+import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
+import { type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
 
 /** The most transactions in one batch. */
 const JOINED_MAX = 64;
@@ -15,13 +17,17 @@ const JOINED_MAX = 64;
 export interface BatchOptions {
   /** Called when the operations have been sent. Later requests run after them, unless they have to be resent. */
   readonly onSent?: (() => void) | undefined;
-  /** Whether the server would refuse the operations. It must be false if they may have been applied already. */
+  /** Whether the server would refuse the operations. Not asked once they may have been applied. */
   readonly isFutile?: (() => boolean) | undefined;
 }
 
+export type BatchOutcome = TransactionOutcome | { readonly kind: 'dropped' };
+
 interface Member extends BatchOptions {
   readonly ops: readonly TransactionOp[];
-  readonly resolve: (outcome?: 'dropped') => void;
+  /** Whether one of its batches was resent. */
+  wasResent: boolean;
+  readonly resolve: (outcome: BatchOutcome) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -41,10 +47,10 @@ export class TransactionBatches {
     this.#joined = JOINED_MAX;
   }
 
-  /** Applies the operations, or none. Resolves to `dropped` if they were futile. */
-  transaction(ops: readonly TransactionOp[], { onSent, isFutile }: BatchOptions = {}): Promise<'dropped' | undefined> {
+  /** Applies the operations, or none. They are `dropped` if they are futile. Rejects as `tryTransaction` does. */
+  transaction(ops: readonly TransactionOp[], { onSent, isFutile }: BatchOptions = {}): Promise<BatchOutcome> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ ops, onSent, isFutile, resolve, reject });
+      this.#waiting.push({ ops, onSent, isFutile, wasResent: false, resolve, reject });
       if (this.#waiting.length === 1) this.#client.clock.soon(() => this.#send());
     });
   }
@@ -62,33 +68,34 @@ export class TransactionBatches {
   /** Never rejects. */
   async #sendJoined(members: readonly Member[]): Promise<void> {
     if (members.length === 0) return;
+    const outcome = await this.#try(members);
+    if (outcome?.kind === 'applied' && members.length === this.#joined)
+      this.#joined = Math.min(this.#joined * 2, JOINED_MAX);
+    if (outcome?.kind !== 'refused' || members.length === 1) return;
+    const rest = dropFutile(members);
+    if (rest.length < members.length) return this.#sendJoined(rest);
+    this.#joined = Math.max(members.length >> 2, 1);
+    for (const member of members) void this.#try([member]);
+  }
+
+  /** Settles the members, unless the server refuses several together. Resolves to undefined if it has rejected them. */
+  async #try(members: readonly Member[]): Promise<TransactionOutcome | undefined> {
     const joined: TransactionOp[] = [];
     for (const { ops } of members) for (const op of ops) joined.push(op);
     try {
-      await this.#client.transaction(joined);
-      if (members.length === this.#joined) this.#joined = Math.min(this.#joined * 2, JOINED_MAX);
-    } catch (error) {
-      if (members.length > 1 && isZooKeeperError(error) && !isRetryable(error) && error.operationCodes) {
-        const rest = dropFutile(members);
-        if (rest.length < members.length) return this.#sendJoined(rest);
-        this.#joined = Math.max(members.length >> 2, 1);
-        for (const member of members) void this.#sendAlone(member);
-      } else {
-        for (const { reject } of members) reject(error);
+      const outcome = await tryTransaction(this.#client, joined);
+      for (const member of members) {
+        if (outcome.kind === 'applied') member.resolve(outcome);
+        else {
+          member.wasResent ||= outcome.wasResent;
+          if (members.length === 1) member.resolve({ ...outcome, wasResent: member.wasResent });
+        }
       }
-      return;
-    }
-    for (const { resolve } of members) resolve();
-  }
-
-  /** Never rejects. */
-  async #sendAlone({ ops, resolve, reject }: Member): Promise<void> {
-    try {
-      await this.#client.transaction(ops);
+      return outcome;
     } catch (error) {
-      return reject(error);
+      for (const { reject } of members) reject(error);
+      return undefined;
     }
-    resolve();
   }
 }
 
@@ -96,7 +103,7 @@ export class TransactionBatches {
 function dropFutile(members: readonly Member[]): Member[] {
   const rest: Member[] = [];
   for (const member of members) {
-    if (member.isFutile?.()) member.resolve('dropped');
+    if (!member.wasResent && member.isFutile?.()) member.resolve({ kind: 'dropped' });
     else rest.push(member);
   }
   return rest;

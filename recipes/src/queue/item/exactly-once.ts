@@ -17,12 +17,11 @@ import {
   hasCode,
   isRetryable,
   joinPath,
-  type MultiResult,
   type SessionId,
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { randomUuid } from 'zookeeper-client-ts/internal';
+import { randomUuid, type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
 
 /** The prefix of a mark that is stored among the items. It is not an item. */
@@ -36,6 +35,9 @@ interface Mark {
   readonly sessionId: SessionId;
   version: number;
 }
+
+/** The outcome of a transaction that was applied, and whose reply was lost. It has no results. */
+export const APPLIED_UNSEEN: TransactionOutcome = { kind: 'applied', results: [], resultOf: () => undefined };
 
 export class ExactlyOnce {
   readonly #client: CuratorFramework;
@@ -53,30 +55,31 @@ export class ExactlyOnce {
   }
 
   /**
-   * Applies all operations or none. Resolves to their results, or to an empty list if they were applied but the reply
-   * was lost. The client's retry policy limits the wait for a connection. Calls must not overlap.
-   * @throws server errors, whose first entry in `operationCodes` belongs to the mark; ConnectionLossError if the
-   *   outcome is unknown
+   * Applies all operations or none. An earlier attempt is never the cause of a refusal. The client's retry policy
+   * limits the wait for a connection. Calls must not overlap.
+   * @param signal ends the call until the transaction is sent
+   * @throws server errors about the mark; ConnectionLossError if the outcome is unknown
    */
-  async transaction(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
+  async transaction(ops: readonly TransactionOp[], signal?: AbortSignal): Promise<TransactionOutcome> {
     for (;;) {
       let isSent = false;
-      let results: readonly MultiResult[] | undefined;
+      let outcome: TransactionOutcome | undefined;
       try {
         await this.#client.withSession(
           async ({ client, sessionId }) => {
             const mark = await this.#markIn(client, sessionId);
+            signal?.throwIfAborted();
             isSent = true;
-            results = await this.#apply(client, mark, ops);
+            outcome = await this.#apply(client, mark, ops);
           },
-          { mode: 'FAIL' },
+          { mode: 'FAIL', signal },
         );
       } catch (error) {
         // The session may have ended after the answer.
-        if (results === undefined && !hasCode(error, 'SESSION_FAILED')) throw error;
-        if (results === undefined && isSent) throw this.#unknown(error);
+        if (outcome === undefined && !hasCode(error, 'SESSION_FAILED')) throw error;
+        if (outcome === undefined && isSent) throw this.#unknown(error);
       }
-      if (results !== undefined) return results;
+      if (outcome !== undefined) return outcome;
     }
   }
 
@@ -112,6 +115,8 @@ export class ExactlyOnce {
         this.#hasNoFolder = true;
         return this.#markIn(client, sessionId);
       }
+      // The mark may exist although the call has failed.
+      if (isRetryable(error)) deleteNowOrLater(this.#client, path).catch(this.#report);
       // The name is ours alone: the answer to our first attempt was lost.
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
     }
@@ -119,34 +124,27 @@ export class ExactlyOnce {
     return this.#mark;
   }
 
-  async #apply(client: CuratorFramework, mark: Mark, ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
+  async #apply(client: CuratorFramework, mark: Mark, ops: readonly TransactionOp[]): Promise<TransactionOutcome> {
     const { version } = mark;
     const count = client.op.setData(mark.path, '', { version, compressed: false });
-    let isSentOnce = true;
-    const stopListening = client.zookeeper.on('session', () => {
-      isSentOnce = false;
-    });
+    let outcome: TransactionOutcome;
     try {
-      const [, ...results] = await client.transaction([count, ...ops]);
-      mark.version = version + 1;
-      return results;
+      outcome = await tryTransaction(client, [count, ...ops]);
     } catch (error) {
-      if (hasCode(error, 'BAD_VERSION') && refusedAt(error) === 0) {
-        mark.version = version + 1;
-        return [];
-      }
-      if (hasCode(error, 'NO_NODE') && refusedAt(error) === 0) {
-        this.#mark = undefined;
-        // Another client deleted the mark, which was the only evidence of an attempt whose reply was lost.
-        if (!isSentOnce) throw this.#unknown(error);
-        return this.#apply(client, await this.#markIn(client, mark.sessionId), ops);
-      }
       // Delete the mark, so that this transaction cannot be applied after the next one.
       if (isRetryable(error)) await this.close();
       throw error;
-    } finally {
-      stopListening();
     }
+    if (outcome.kind === 'refused' && outcome.op !== count) return outcome;
+    if (outcome.kind === 'applied' || outcome.code === 'BAD_VERSION') {
+      mark.version = version + 1;
+      return outcome.kind === 'applied' ? outcome : APPLIED_UNSEEN;
+    }
+    if (outcome.code !== 'NO_NODE') throw outcome.error;
+    this.#mark = undefined;
+    // Another client deleted the mark, which was the only evidence of an attempt whose reply was lost.
+    if (outcome.wasResent) throw this.#unknown(outcome.error);
+    return this.#apply(client, await this.#markIn(client, mark.sessionId), ops);
   }
 
   #unknown(cause: unknown): ConnectionLossError {
@@ -159,12 +157,3 @@ export class ExactlyOnce {
     );
   }
 }
-
-/** Returns the index of the refused operation of a transaction, or −1 if the error does not name one. */
-export const refusedAt = ({
-  code,
-  operationCodes = [],
-}: {
-  code: string;
-  operationCodes?: readonly string[] | undefined;
-}): number => operationCodes.indexOf(code);

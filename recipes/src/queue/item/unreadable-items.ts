@@ -4,7 +4,9 @@
  *
  *     <path>-unreadable/<name of the item>     persistent, empty; deleted by a producer that finds the item gone
  */
+
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
+import { bookkeeping } from 'zookeeper-client-ts/internal';
 import { ANY_LENGTH, namesIn } from './listing.ts';
 
 export class UnreadableItems {
@@ -18,7 +20,11 @@ export class UnreadableItems {
 
   async note(name: string): Promise<void> {
     try {
-      await this.#client.create(joinPath(this.#folder, name), { data: '', compressed: false, containers: true });
+      await bookkeeping(this.#client).create(joinPath(this.#folder, name), {
+        data: '',
+        compressed: false,
+        containers: true,
+      });
     } catch (error) {
       // Another consumer has marked the item, or we may not create the folder. An unmarked item counts against the
       // limit.

@@ -9,9 +9,9 @@
  * So each further producer exceeds `maxItems` by one small batch at most.
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
-import { WakeUp } from '../../waiting/wake-up.ts';
+import { done, type Next, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
 import { removeChildWatch } from '../item/child-watch.ts';
-import { marksFolderOf, refusedAt } from '../item/exactly-once.ts';
+import { marksFolderOf } from '../item/exactly-once.ts';
 import { bySequence } from '../item/item-names.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
@@ -30,6 +30,8 @@ interface QueueRoomOptions {
   readonly maxItems: number;
   /** How many items the producer wants to store now. */
   readonly wanted: () => number;
+  /** Called whenever the producer goes to sleep until there is room. */
+  readonly onFull: () => void;
   readonly report: (error: unknown) => void;
 }
 
@@ -38,7 +40,7 @@ export class QueueRoom {
   readonly #path: string;
   readonly #options: QueueRoomOptions;
   readonly #unreadable: UnreadableItems;
-  readonly #wakeUp: WakeUp;
+  readonly #loop: RecipeLoop;
   readonly #user: ViewUser;
   /** Present from when the queue is full until it is half empty. */
   #view: QueueView | undefined;
@@ -53,8 +55,8 @@ export class QueueRoom {
     this.#path = path;
     this.#options = options;
     this.#unreadable = new UnreadableItems(client, path);
-    this.#wakeUp = new WakeUp(client.clock);
-    this.#user = { needsEveryChange: true, onChange: this.#wakeUp.call };
+    this.#loop = new RecipeLoop(client, path);
+    this.#user = { needsEveryChange: true, onChange: this.#loop.wake };
   }
 
   /** Waits until there is room, or until no put is waiting. */
@@ -73,20 +75,15 @@ export class QueueRoom {
     return { items: Math.min(free, SMALL_BATCH_ITEMS), guard: raises ? raise() : undefined };
   }
 
-  /** Takes note of a transaction's error. Returns whether the guard caused it: then the batch needs new room. */
-  onRefused(error: unknown): boolean {
-    const isOfGuard = hasCode(error, 'SCHEMA_VIOLATION')
-      ? error.path === marksFolderOf(this.#path)
-      : hasCode(error, 'BAD_VERSION', 'NO_NODE', 'NO_AUTH') && refusedAt(error) + 1 === error.operationCodes?.length;
-    if (!isOfGuard) return false;
+  /** The guard was refused with this code, so the batch needs new room. */
+  onGuardRefused(code: string): void {
     this.#wasRefused = true;
-    this.#canGuard = hasCode(error, 'BAD_VERSION');
-    return true;
+    this.#canGuard = code === 'BAD_VERSION';
   }
 
-  /** Called when waiting puts were withdrawn. */
-  onWithdrawn(): void {
-    this.#wakeUp.call();
+  /** Makes a producer that waits for room look again, for example because puts were withdrawn. */
+  wake(): void {
+    this.#loop.wake();
   }
 
   /** Removes the watches. Never rejects. */
@@ -110,15 +107,19 @@ export class QueueRoom {
     }
   }
 
+  /** A failed request ends the wait, also in an outage: the client's retry policy limits how long puts wait for a server. */
   async #wait(): Promise<number> {
-    const { maxItems, wanted } = this.#options;
-    while (wanted() > 0) {
-      this.#wakeUp.clear();
-      const free = maxItems - (await this.#countReadable());
-      if (free > 0) return free;
-      await this.#wakeUp.sleep();
-    }
-    return 0;
+    const { maxItems, wanted, onFull } = this.#options;
+    const step = async (): Promise<Next<PromiseSettledResult<number>>> => {
+      if (wanted() === 0) return done({ status: 'fulfilled', value: maxItems });
+      const [count] = await Promise.allSettled([this.#countReadable()]);
+      if (count.status === 'rejected' || count.value < maxItems) return done(count);
+      onFull();
+      return SLEEP;
+    };
+    const count = await this.#loop.run(step, { needs: 'nothing' });
+    if (count.status === 'rejected') throw count.reason;
+    return maxItems - count.value;
   }
 
   async #countReadable(): Promise<number> {
@@ -139,6 +140,6 @@ export class QueueRoom {
 
   readonly #onMarked = (): void => {
     this.#marked = undefined;
-    this.#wakeUp.call();
+    this.#loop.wake();
   };
 }

@@ -10,18 +10,14 @@
  * - With a limit, puts wait while the queue has that many items (`capacity.ts`).
  * - Every put settles: also when its signal fires, when the queue is closed, and when the client is.
  */
-import {
-  type CuratorFramework,
-  hasCode,
-  isRetryable,
-  joinPath,
-  type MultiResult,
-  type TransactionOp,
-} from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+
+import { type CuratorFramework, hasCode, isRetryable, joinPath, type TransactionOp } from 'zookeeper-client-ts';
+import { onAbort, type RefusedTransaction, type TransactionOutcome } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../recipe-state.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
-import { ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
+import { unlessAborted } from '../../waiting/pause.ts';
+import { Waiters } from '../../waiting/waiters.ts';
+import { APPLIED_UNSEEN, ExactlyOnce } from '../item/exactly-once.ts';
 import { BATCH_ITEMS_MAX, QueueRoom } from './capacity.ts';
 import { createdPath, findStored } from './stored-items.ts';
 import { DuplicateIdError, type KnownIds, UniqueIds } from './unique-ids.ts';
@@ -45,7 +41,11 @@ export interface PutOptions {
    * may still be stored.
    */
   readonly signal?: AbortSignal | undefined;
+  /** After this time the call rejects with `OperationTimeoutError`. The item may be stored, as after an abort. */
+  readonly timeoutMs?: number | undefined;
 }
+
+type StoreOptions = Pick<PutOptions, 'signal'>;
 
 /** A put that has not settled. */
 interface Put {
@@ -56,6 +56,8 @@ interface Put {
   readonly signal: AbortSignal | undefined;
   /** Its batch was refused, perhaps because of another item: it gets a transaction of its own. */
   isAlone: boolean;
+  /** Earlier work on its name that is not done yet. Never rejects. */
+  after: Promise<unknown> | undefined;
   readonly resolve: (path: string | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -77,8 +79,11 @@ export class QueueProducer {
   readonly #room: QueueRoom | undefined;
   /** Not sent yet, oldest first. */
   #waiting: Put[] = [];
-  /** Puts that have not settled. */
-  readonly #open = new Set<Promise<unknown>>();
+  /** Puts that have not settled → their names. */
+  readonly #open = new Map<Promise<unknown>, string>();
+  /** Name → the end of all work that {@link inTurn} has been given for it. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #full = new Waiters<undefined>();
   #running: Promise<void> | undefined;
   #isClosed = false;
 
@@ -89,7 +94,10 @@ export class QueueProducer {
     this.#once = new ExactlyOnce(client, path, report);
     this.#ids = hasUniqueIds ? new UniqueIds(client, path) : undefined;
     const wanted = () => this.#waiting.length;
-    this.#room = Number.isFinite(maxItems) ? new QueueRoom(client, path, { maxItems, wanted, report }) : undefined;
+    const onFull = () => this.#full.resolve();
+    this.#room = Number.isFinite(maxItems)
+      ? new QueueRoom(client, path, { maxItems, wanted, onFull, report })
+      : undefined;
   }
 
   /**
@@ -98,40 +106,62 @@ export class QueueProducer {
    * @throws RecipeStateError if the queue is closed first; ClientClosedError; ConnectionLossError if the outcome is
    *   unknown, or nothing was sent within the client's retry policy; and server errors
    */
-  put(name: string, data: Uint8Array, options: PutOptions = {}): Promise<void> {
+  put(name: string, data: Uint8Array, options: StoreOptions = {}): Promise<void> {
     // Hide the path from callers: it is missing after a lost reply.
     return this.#putOpen(name, data, { ...options, findsPath: false }) as Promise<unknown> as Promise<void>;
   }
 
   /** {@link put}, and resolves to the path of the item: undefined if it was gone before its path was known. */
-  putAndFind(name: string, data: Uint8Array, options: PutOptions = {}): Promise<string | undefined> {
+  putAndFind(name: string, data: Uint8Array, options: StoreOptions = {}): Promise<string | undefined> {
     return this.#putOpen(name, data, { ...options, findsPath: true });
   }
 
-  #putOpen(name: string, data: Uint8Array, options: PutOptions & Pick<Put, 'findsPath'>): Promise<string | undefined> {
+  #putOpen(
+    name: string,
+    data: Uint8Array,
+    options: StoreOptions & Pick<Put, 'findsPath'>,
+  ): Promise<string | undefined> {
     const stored = this.#put(name, data, options);
-    this.#open.add(stored);
+    this.#open.set(stored, name);
     const onSettled = () => void this.#open.delete(stored);
     stored.then(onSettled, onSettled);
     return stored;
   }
 
   /** Resolves when all earlier puts are stored. Rejects with the first failure among them, or with `signal.reason`. */
-  async flush({ signal }: PutOptions = {}): Promise<void> {
+  async flush({ signal }: StoreOptions = {}): Promise<void> {
     signal?.throwIfAborted();
-    const all = Promise.all(this.#open);
-    if (signal === undefined) return void (await all);
-    await new Promise<void>((resolve, reject) => {
-      const stop = onAbort(signal, () => reject(signal.reason));
-      all.finally(stop).then(() => resolve(), reject);
+    const all = Promise.all(this.#open.keys());
+    await (signal === undefined ? all : unlessAborted(all, signal));
+  }
+
+  /**
+   * Runs `work` after the earlier puts of this name, and before the later ones. So the last of two opposite calls wins.
+   * It does not wait for puts that wait for room, because `work` may be what makes room.
+   */
+  inTurn<T>(name: string, work: () => Promise<T>): Promise<T> {
+    const earlier = [...this.#open].filter(([, each]) => each === name).map(([stored]) => stored);
+    const working = earlier.length === 0 ? work() : this.#untilSettledOrFull(earlier).then(work);
+    const turn = Promise.allSettled([this.#turns.get(name), working]).then(() => {
+      if (this.#turns.get(name) === turn) this.#turns.delete(name);
     });
+    this.#turns.set(name, turn);
+    return working;
+  }
+
+  async #untilSettledOrFull(puts: readonly Promise<unknown>[]): Promise<void> {
+    const settled = new AbortController();
+    const full = this.#full.wait(undefined, settled.signal);
+    this.#room?.wake();
+    await Promise.race([Promise.allSettled(puts), full]);
+    settled.abort();
   }
 
   /** Rejects unsent puts. While connected, waits until the sent ones have settled. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#refuseWaiting(this.#closedError());
-    this.#room?.onWithdrawn();
+    this.#room?.wake();
     await doneUnlessOffline(this.#client, this.release());
   }
 
@@ -144,14 +174,14 @@ export class QueueProducer {
   async #put(
     name: string,
     data: Uint8Array,
-    { signal, findsPath }: PutOptions & Pick<Put, 'findsPath'>,
+    { signal, findsPath }: StoreOptions & Pick<Put, 'findsPath'>,
   ): Promise<string | undefined> {
     if (this.#isClosed) throw this.#closedError();
     signal?.throwIfAborted();
     let stop: (() => void) | undefined;
     try {
       return await new Promise((resolve, reject) => {
-        const put = { name, data, findsPath, signal, isAlone: false, resolve, reject };
+        const put = { name, data, findsPath, signal, isAlone: false, after: this.#turns.get(name), resolve, reject };
         stop = signal && onAbort(signal, () => this.#withdraw(put, signal.reason));
         this.#waiting.push(put);
         this.#start();
@@ -163,7 +193,7 @@ export class QueueProducer {
 
   #withdraw(put: Put, reason: unknown): void {
     this.#waiting = this.#waiting.filter((each) => each !== put);
-    this.#room?.onWithdrawn();
+    this.#room?.wake();
     put.reject(reason);
   }
 
@@ -184,7 +214,12 @@ export class QueueProducer {
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    while (this.#waiting.length > 0) {
+    for (let [first] = this.#waiting; first !== undefined; [first] = this.#waiting) {
+      if (first.after !== undefined) {
+        await first.after;
+        first.after = undefined;
+        continue;
+      }
       try {
         const { items, guard } = (await this.#room?.find()) ?? { items: BATCH_ITEMS_MAX };
         const known = items > 0 ? await this.#ids?.look() : undefined;
@@ -203,9 +238,9 @@ export class QueueProducer {
   #nextBatch(room: number): Put[] {
     let count = 0;
     let size = 0;
-    for (const { name, data, isAlone } of this.#waiting.slice(0, Math.min(room, BATCH_ITEMS_MAX))) {
+    for (const { name, data, isAlone, after } of this.#waiting.slice(0, Math.min(room, BATCH_ITEMS_MAX))) {
       size += data.length + name.length + this.#path.length + OPERATION_BYTES;
-      if (count > 0 && size > BATCH_BYTES_MAX) break;
+      if (after !== undefined || (count > 0 && size > BATCH_BYTES_MAX)) break;
       count++;
       if (isAlone) break;
     }
@@ -224,31 +259,53 @@ export class QueueProducer {
     return [...added.values()];
   }
 
-  /** The puts of a failed transaction wait again, or are rejected. */
-  #onFailed(batch: readonly Put[], { last }: Conditions, error: unknown): void {
-    if (this.#ids?.isOutdated(error)) this.#ids.onOutdated();
-    else if (last === undefined || !this.#room?.onRefused(error)) {
-      if (batch.length === 1 || isRetryable(error) || hasCode(error, 'CLIENT_CLOSED')) {
-        for (const { reject } of batch) reject(error);
-        return;
-      }
-      for (const put of batch) put.isAlone = true;
-    }
-    this.#waiting = batch.filter(({ signal }) => !signal?.aborted).concat(this.#waiting);
-    if (this.#isClosed) this.#refuseWaiting(this.#closedError());
-  }
-
   /** Never rejects. */
   async #store(batch: readonly Put[], conditions: Conditions): Promise<void> {
-    let results: readonly MultiResult[];
+    const { op } = this.#client;
+    const creates = new Map(
+      batch.map((put) => [
+        op.create(joinPath(this.#path, put.name), { mode: 'PERSISTENT_SEQUENTIAL', data: put.data }),
+        put,
+      ]),
+    );
+    let outcome: TransactionOutcome;
     try {
-      results = await this.#create(batch, conditions);
+      outcome = await this.#create(creates, conditions);
     } catch (error) {
-      return this.#onFailed(batch, conditions, error);
+      // The client's schema may forbid the guard.
+      const isOfGuard = hasCode(error, 'SCHEMA_VIOLATION') && error.path === conditions.last?.path;
+      if (!isOfGuard) return this.#onFailed(batch, error);
+      this.#room?.onGuardRefused(error.code);
+      return this.#waitAgain(batch);
     }
+    if (outcome.kind === 'refused') return this.#onRefused(batch, conditions, outcome);
     this.#ids?.onStored();
-    if (results.length === 0 && batch.some(({ findsPath }) => findsPath)) await this.#resolveWithPaths(batch);
-    else for (const [index, { resolve }] of batch.entries()) resolve(createdPath(results[index]));
+    if (outcome === APPLIED_UNSEEN && batch.some(({ findsPath }) => findsPath)) return this.#resolveWithPaths(batch);
+    for (const [create, { resolve, findsPath }] of creates)
+      resolve(findsPath ? createdPath(outcome.resultOf(create)) : undefined);
+  }
+
+  #onRefused(batch: readonly Put[], { first, last }: Conditions, { op, code, error }: RefusedTransaction): void {
+    const isConflict = code === 'BAD_VERSION' || code === 'NO_NODE';
+    if (op === first && isConflict) this.#ids?.onOutdated();
+    else if (op === last && (isConflict || code === 'NO_AUTH')) this.#room?.onGuardRefused(code);
+    else return this.#onFailed(batch, error);
+    this.#waitAgain(batch);
+  }
+
+  /** If the error may concern only one item, each put gets a transaction of its own. */
+  #onFailed(batch: readonly Put[], error: unknown): void {
+    if (batch.length === 1 || isRetryable(error) || hasCode(error, 'CLIENT_CLOSED')) {
+      for (const { reject } of batch) reject(error);
+      return;
+    }
+    for (const put of batch) put.isAlone = true;
+    this.#waitAgain(batch);
+  }
+
+  #waitAgain(batch: readonly Put[]): void {
+    this.#waiting = batch.filter(({ signal }) => !signal?.aborted).concat(this.#waiting);
+    if (this.#isClosed) this.#refuseWaiting(this.#closedError());
   }
 
   /** Finds the paths of a stored batch and settles its puts. The batch is not resent, even if the search fails. */
@@ -262,22 +319,13 @@ export class QueueProducer {
     }
   }
 
-  async #create(batch: readonly Put[], { first, last }: Conditions): Promise<readonly MultiResult[]> {
-    const { op } = this.#client;
-    const ops: TransactionOp[] = batch.map(({ name, data }) =>
-      op.create(joinPath(this.#path, name), { mode: 'PERSISTENT_SEQUENTIAL', data }),
-    );
-    const all = [first, ...ops, last].filter((each) => each !== undefined);
-    const start = first === undefined ? 0 : 1;
+  async #create(creates: ReadonlyMap<TransactionOp, Put>, { first, last }: Conditions): Promise<TransactionOutcome> {
+    const ops = [first, ...creates.keys(), last].filter((each) => each !== undefined);
     for (;;) {
-      try {
-        return (await this.#once.transaction(all)).slice(start);
-      } catch (error) {
-        // `ExactlyOnce` puts one operation before ours.
-        if (!hasCode(error, 'NO_NODE') || refusedAt(error) !== start + 1) throw error;
-        // The queue's own znode, which the server may have deleted when it was empty.
-        await this.#client.createContainers(this.#path);
-      }
+      const outcome = await this.#once.transaction(ops);
+      if (outcome.kind === 'applied' || outcome.code !== 'NO_NODE' || !creates.has(outcome.op)) return outcome;
+      // The queue's own znode, which the server may have deleted when it was empty.
+      await this.#client.createContainers(this.#path);
     }
   }
 }

@@ -10,7 +10,6 @@ import { type CuratorFramework, hasCode, type TransactionOp, ZooKeeperError } fr
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
-import { refusedAt } from '../item/exactly-once.ts';
 import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
 import { QueueView, type ViewUser } from '../item/view.ts';
 
@@ -26,7 +25,7 @@ shareClasses({ DuplicateIdError });
 export interface KnownIds {
   /** Whether an item has this name, without its number. */
   readonly has: (name: string) => boolean;
-  /** Must be the first operation of the transaction that stores new items. */
+  /** Fails the transaction that stores new items if another producer has stored some since. */
   readonly unchanged: TransactionOp;
 }
 
@@ -64,11 +63,6 @@ export class UniqueIds {
       has: (name) => view.items.withLabel(name.slice(ITEM_PREFIX.length)).length > 0,
       unchanged: client.op.setData(this.#versionPath, '', { version, compressed: false }),
     };
-  }
-
-  /** Whether a transaction of `ExactlyOnce` was refused because somebody else has stored something. */
-  isOutdated(error: unknown): boolean {
-    return hasCode(error, 'BAD_VERSION', 'NO_NODE') && refusedAt(error) === 1;
   }
 
   /** The transaction after the last look was applied. */

@@ -2,16 +2,9 @@
  * Removes an item that no consumer holds. The transaction that deletes the item also creates its consumer lock. So a
  * removed item is never delivered, and a held item is never removed.
  */
-import {
-  type CuratorFramework,
-  hasCode,
-  type MultiResult,
-  parentOf,
-  type TransactionOp,
-  ZooKeeperError,
-} from 'zookeeper-client-ts';
-import { shareClasses } from 'zookeeper-client-ts/internal';
-import { type ExactlyOnce, refusedAt } from '../item/exactly-once.ts';
+import { type CuratorFramework, parentOf, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
+import { type AppliedTransaction, shareClasses } from 'zookeeper-client-ts/internal';
+import type { ExactlyOnce } from '../item/exactly-once.ts';
 
 /**
  * Why an item is not waiting. In both cases nothing was changed:
@@ -45,32 +38,24 @@ export interface WaitingItem {
 }
 
 /**
- * Deletes the item and applies `instead` in one transaction. Resolves to the results of `instead`, or to an empty list
- * if they were applied but the reply was lost.
+ * Deletes the item and applies `instead` in one transaction.
  * @throws ItemNotWaitingError; BadVersionError if it has another version
  */
 export async function takeOut(
   client: CuratorFramework,
   once: ExactlyOnce,
   { path, lock, version }: WaitingItem,
-  instead: readonly TransactionOp[] = [],
-): Promise<readonly MultiResult[]> {
+  { signal, instead = [] }: { readonly signal: AbortSignal; readonly instead?: readonly TransactionOp[] },
+): Promise<AppliedTransaction> {
   const { op } = client;
+  const createLock = op.create(lock, { mode: 'EPHEMERAL', data: '', compressed: false });
+  const deleteItem = op.delete(path, { version });
   for (;;) {
-    try {
-      const results = await once.transaction([
-        op.create(lock, { mode: 'EPHEMERAL', data: '', compressed: false }),
-        op.delete(path, { version }),
-        op.delete(lock),
-        ...instead,
-      ]);
-      return results.slice(3);
-    } catch (error) {
-      if (hasCode(error, 'NODE_EXISTS')) throw new ItemNotWaitingError(path, 'IN_HAND');
-      if (!hasCode(error, 'NO_NODE')) throw error;
-      // Operations 0 and 1 are the mark of `once` and the lock.
-      if (refusedAt(error) === 2) throw new ItemNotWaitingError(path, 'GONE');
-      await client.createContainers(parentOf(lock));
-    }
+    const outcome = await once.transaction([createLock, deleteItem, op.delete(lock), ...instead], signal);
+    if (outcome.kind === 'applied') return outcome;
+    if (outcome.code === 'NODE_EXISTS') throw new ItemNotWaitingError(path, 'IN_HAND');
+    if (outcome.code !== 'NO_NODE') throw outcome.error;
+    if (outcome.op === deleteItem) throw new ItemNotWaitingError(path, 'GONE');
+    await client.createContainers(parentOf(lock), { signal });
   }
 }
