@@ -192,7 +192,7 @@ async function runCachedNumber(seed: number): Promise<Marks> {
 describe('in every seed', seeded(), () => {
   it('a shared value never goes back, is the same for all, and is replaced once by one of those who compare it', async () => {
     const covers = [...FAULTS, 'written', 'refused', 'outcome unknown', 'right behind what it was written over'];
-    await runSeeds({ name: 'a shared value', file, covers, run: runSharedValue });
+    await runSeeds({ name: 'a shared value', file, covers, seeds: 60, run: runSharedValue });
   });
 
   it('a shared count has counted what has succeeded, and at most what nobody knows of besides', async () => {
