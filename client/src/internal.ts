@@ -2,6 +2,7 @@
 
 export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
 export { AsyncScopes, lockScopes, outsideLocks } from './async-scopes.ts';
+export { ChurnMap } from './churn-map.ts';
 export {
   type EventArguments,
   type EventArgumentsOf,

@@ -107,11 +107,16 @@ const createDebug = setUpDebug({
  */
 export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'): Logger {
   const write = createDebug(namespace);
+  let missedCount = 0;
   const isSelected = (): boolean => {
+    // Reading the environment is slow. So after many lines that were not selected, a change may take a few to show.
+    if (++missedCount > MISSED_MIN && missedCount % MISSED_STEP !== 0) return false;
     const { DEBUG = '' } = process.env;
     if (DEBUG !== (createDebug.namespaces ?? '')) createDebug.enable(DEBUG);
     // Undefined until `DEBUG` has been set.
-    return write.enabled === true;
+    if (write.enabled !== true) return false;
+    missedCount = 0;
+    return true;
   };
   return toLogger(
     (level, line) => {
@@ -123,6 +128,9 @@ export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'):
     (level) => level === alwaysShown || isSelected(),
   );
 }
+
+const MISSED_MIN = 1_000;
+const MISSED_STEP = 32;
 
 /** A line that repeats is written once. */
 let latestShown: string | undefined;

@@ -18,6 +18,7 @@ import {
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import { checkOptions, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
+import { keepSpare, silentSignalOf, takeSpare } from './waiting/spare-signals.ts';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
 export interface AcquireOptions {
@@ -103,6 +104,8 @@ interface Limit<T> extends AcquireOptions {
   readonly undo?: ((result: T) => void) | undefined;
   /** Default: {@link GRACE_MS}. */
   readonly attemptMs?: number | undefined;
+  /** The wait promises to drop its signal when it succeeds. A later wait may then get the same one. */
+  readonly dropsSignal?: boolean | undefined;
   /** Reads whom the wait was for, for the error of a time-out. Needs `undo`. */
   readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
 }
@@ -146,7 +149,7 @@ interface LimitedCall<T> {
 /** A wait is given up by its signal or its limit. If it then does not end in time, it is abandoned. */
 class LimitedWait<T> {
   readonly #call: LimitedCall<T>;
-  readonly #controller = new AbortController();
+  readonly #controller: AbortController;
   #phase: 'waiting' | 'givenUp' | 'settled' = 'waiting';
   /** The limit, and later the grace. */
   #timer: Timer | undefined;
@@ -156,6 +159,7 @@ class LimitedWait<T> {
 
   constructor(call: LimitedCall<T>) {
     this.#call = call;
+    this.#controller = call.limit.dropsSignal ? takeSpare(call.clock) : new AbortController();
   }
 
   run(wait: (signal: AbortSignal) => Promise<T>): void {
@@ -166,7 +170,7 @@ class LimitedWait<T> {
     else if (Number.isFinite(limitMs)) this.#timer = startLimit(clock, limitMs, () => this.#onLimit());
     try {
       wait(this.#controller.signal).then(
-        (result) => (this.#settle() ? this.#call.resolve(result) : undo?.(result)),
+        (result) => this.#onSuccess(result),
         (error: unknown) => this.#onFailure(error),
       );
     } catch (error) {
@@ -198,6 +202,13 @@ class LimitedWait<T> {
     this.#controller.abort(reason);
   }
 
+  #onSuccess(result: T): void {
+    const { clock, limit, resolve } = this.#call;
+    if (limit.dropsSignal && this.#phase === 'waiting') keepSpare(clock, this.#controller);
+    if (this.#settle()) resolve(result);
+    else limit.undo?.(result);
+  }
+
   #onFailure(error: unknown): void {
     if (this.#finding === undefined || !isTimeout(error)) return this.#reject(error);
     const { path = '', timeoutMs } = error;
@@ -226,19 +237,6 @@ class LimitedWait<T> {
 
 const isTimeout = (error: unknown): error is AcquireTimeoutError =>
   hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT');
-
-const silentSignals = new WeakMap<Clock, AbortSignal>();
-
-/** A signal that never fires. Waits without a limit share it, because signals are expensive to create. */
-function silentSignalOf(clock: Clock): AbortSignal {
-  const known = silentSignals.get(clock);
-  if (known !== undefined) return known;
-  const { signal } = new AbortController();
-  silentSignals.set(clock, signal);
-  // Otherwise each wait would add and remove the signal's event listener.
-  onAbort(signal, () => undefined);
-  return signal;
-}
 
 /** Returns why the client is not connected, so that a timeout does not blame another holder. */
 function whyOffline(client: Client): Error | undefined {

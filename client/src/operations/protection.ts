@@ -19,8 +19,9 @@ export const toProtectedPath = (path: string, id: string): string =>
 /** A random UUID (version 4). The randomness is injected, so that simulations are reproducible. */
 export function randomUuid(random: () => number): string {
   let end = 0;
-  for (let at = 0; at < 32; at++) {
-    const digit = (random() * 16) | 0;
+  for (let at = 0, bits = 0; at < 32; at++) {
+    bits = at % DIGITS_FOR_A_DRAW === 0 ? (random() * 16 ** DIGITS_FOR_A_DRAW) | 0 : bits >> 4;
+    const digit = bits & 15;
     if (at === 8 || at === 12 || at === 16 || at === 20) end++;
     // The digits of the version and the variant.
     uuidBytes[end++] = HEX_DIGITS.charCodeAt(at === 12 ? 4 : at === 16 ? 8 + (digit & 3) : digit);
@@ -28,6 +29,7 @@ export function randomUuid(random: () => number): string {
   return uuidBytes.toString('latin1');
 }
 
+const DIGITS_FOR_A_DRAW = 6;
 const HEX_DIGITS = '0123456789abcdef';
 /** Each UUID overwrites the digits, and leaves the dashes. */
 const uuidBytes = Buffer.alloc(36, '-');

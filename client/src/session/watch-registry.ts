@@ -18,6 +18,7 @@ import {
   WatcherType,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { ChurnMap } from '../churn-map.ts';
 
 /** The event that a watcher receives. */
 export interface WatchedEvent {
@@ -49,7 +50,7 @@ type PersistentKind = 'persistent' | 'persistentRecursive';
 type OneShotKind = Exclude<WatchKind, PersistentKind>;
 const ONE_SHOT_KINDS: readonly OneShotKind[] = ['data', 'exist', 'child'];
 
-type Watches = Map<string, Set<Watcher>>;
+type Watches = ChurnMap<string, Set<Watcher>>;
 
 /** The result of removing watches. */
 export interface RemovedWatches {
@@ -76,15 +77,19 @@ const REMOVED_EVENTS: Readonly<Record<WatchKind, EventType>> = {
 
 export class WatchRegistry {
   readonly #watches: Readonly<Record<WatchKind, Watches>> = {
-    data: new Map(),
-    exist: new Map(),
-    child: new Map(),
-    persistent: new Map(),
-    persistentRecursive: new Map(),
+    data: new ChurnMap(),
+    exist: new ChurnMap(),
+    child: new ChurnMap(),
+    persistent: new ChurnMap(),
+    persistentRecursive: new ChurnMap(),
   };
 
   /** Watches of the previous session. Their znodes may have changed without an event. */
-  readonly #lost: Readonly<Record<OneShotKind, Watches>> = { data: new Map(), exist: new Map(), child: new Map() };
+  readonly #lost: Readonly<Record<OneShotKind, Watches>> = {
+    data: new ChurnMap(),
+    exist: new ChurnMap(),
+    child: new ChurnMap(),
+  };
 
   /** Persistent watches with a request in flight. The server may have set them already. */
   readonly #asked: Readonly<Record<PersistentKind, Map<string, number>>> = {
@@ -120,7 +125,7 @@ export class WatchRegistry {
    * Takes the watchers of the lost session, to be called now that this one is connected. Each appears once per path.
    */
   takeLost(): { readonly path: string; readonly watcher: Watcher }[] {
-    const byPath: Watches = new Map();
+    const byPath: Watches = new ChurnMap();
     for (const kind of ONE_SHOT_KINDS) {
       for (const [path, watchers] of this.#lost[kind]) addTo(byPath, path, watchers);
       this.#lost[kind].clear();

@@ -6,6 +6,7 @@
  * fires or one of its reads settles, the server is asked to drop what it can, until nothing is left.
  */
 import { WatcherType } from 'zookeeper-protocol-ts';
+import { ChurnMap } from '../churn-map.ts';
 import { hasCode } from '../errors.ts';
 import type { WatchRegistry } from '../session/watch-registry.ts';
 import type { CallOptions } from './call.ts';
@@ -20,7 +21,7 @@ export class ServerWatches {
   readonly #watches: WatchRegistry;
   readonly #server: WatchServer;
   /** Path → the number of pending calls that set a watch there. The server may have set it already. */
-  readonly #setting = new Map<string, number>();
+  readonly #setting = new ChurnMap<string, number>();
   /** Paths where the server may watch more than the client needs → the type that it was last asked to drop. */
   readonly #surplus = new Map<string, WatcherType | undefined>();
 

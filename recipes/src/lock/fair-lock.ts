@@ -231,7 +231,16 @@ export class FairLock implements InterProcessLock<Ownership> {
     const askedAt = client.clock.now();
     const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
     return waitForLock(
-      { client, path: this.path, recipe: this.#recipe, signal, timeoutMs, undo, findFirst: () => this.#findFirst() },
+      {
+        client,
+        path: this.path,
+        recipe: this.#recipe,
+        signal,
+        timeoutMs,
+        undo,
+        dropsSignal: true,
+        findFirst: () => this.#findFirst(),
+      },
       (signal) => this.#enter({ owner, signal }, askedAt) ?? this.#stand(method, signal, askedAt),
     );
   }
@@ -311,7 +320,7 @@ export class FairLock implements InterProcessLock<Ownership> {
 
   #note(held: Ownership, grant: LockGrant): Ownership {
     held.origin = grant;
-    if (held.isHeld()) this.#held.add(held);
+    this.#held.add(held);
     held.onEnd(() => this.#held.delete(held));
     return held;
   }

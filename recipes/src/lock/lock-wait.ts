@@ -18,6 +18,8 @@ export interface LockWait<Grant> extends AcquireOptions {
   readonly recipe?: GrantingRecipe | undefined;
   /** Releases a grant that arrives after the call has rejected. */
   readonly undo: (granted: Grant) => void;
+  /** See `withinTime`. */
+  readonly dropsSignal?: boolean | undefined;
   readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
 }
 
@@ -26,10 +28,10 @@ const ATTEMPT_MS = 5_000;
 
 /** {@link withinTime} for a lock. With `timeoutMs` 0, `wait` must not wait for a holder. */
 export function waitForLock<Grant>(
-  { client, path, recipe, signal, timeoutMs, undo, findFirst }: LockWait<Grant>,
+  { client, path, recipe, signal, timeoutMs, undo, findFirst, dropsSignal }: LockWait<Grant>,
   wait: (signal: AbortSignal) => Promise<Grant>,
 ): Promise<Grant> {
-  const limit = { client, path, signal, timeoutMs, undo, findFirst, attemptMs: ATTEMPT_MS };
+  const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
   return recipe === undefined ? withinTime(limit, wait) : traceWait(recipe, signal, () => withinTime(limit, wait));
 }
 

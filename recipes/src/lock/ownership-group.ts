@@ -6,7 +6,7 @@
  */
 import { outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
 import type { CallLimit, LimitedCalls } from '../limited-call.ts';
-import { askFirst, OwnershipLostError } from '../ownership/ownership.ts';
+import { askFirst, type OwnershipLostError, toEndError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 
 export class OwnershipGroup<Part extends Held = Held> implements Held {
@@ -36,7 +36,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   /** Fires the signal, then releases all parts in reverse order. May be called again. A limit ends only the wait. */
   release(options?: CallLimit): Promise<void> {
-    this.#end(new OwnershipLostError(this.#path, 'RELEASED'));
+    this.#end(toEndError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);
     return this.#calls?.close(options, this.#released, 'release') ?? this.#released;
   }

@@ -11,9 +11,10 @@
  * A waiter looks ahead: when the second contender before it goes, it checks the rest while the first still holds. The
  * release of the first then grants without a request.
  */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { ChurnMap } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
-import { childrenOf, isBefore, kindOf, mayDowngrade } from './contender-names.ts';
+import { isBefore, kindOf, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
 import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
@@ -50,7 +51,7 @@ const CHECKED_NAMES_ALONE_MAX = 2;
 
 const FORMER_WAITERS_MAX = 10_000;
 
-const lines = new WeakMap<CuratorFramework, Map<string, Line>>();
+const lines = new WeakMap<CuratorFramework, ChurnMap<string, Line>>();
 
 export class Line {
   readonly #client: CuratorFramework;
@@ -79,7 +80,7 @@ export class Line {
   static enter(client: CuratorFramework, path: string, naming: Naming): Line {
     let ofClient = lines.get(client);
     if (ofClient === undefined) {
-      ofClient = new Map();
+      ofClient = new ChurnMap();
       lines.set(client, ofClient);
     }
     const line = ofClient.get(naming.key) ?? new Line(client, path, naming);
@@ -141,21 +142,25 @@ export class Line {
 
   /** Reads the list from the server. A caller that no longer needs it may ignore a rejection. */
   list(watch?: SiblingWatch): Promise<KnownList> {
-    const options = { watcher: watch?.watcher };
-    const listing: Promise<KnownList> = childrenOf(this.#client, this.#path, options).then((names) => {
+    const onNames = (names: readonly string[]): KnownList => {
       const list = new KnownList(this.#naming.lineUp(names));
       watch?.onList(list);
-      this.#dropFormerWaiters((name) => !list.has(name));
+      if (this.#ours.size > 0) this.#dropFormerWaiters((name) => !list.has(name));
       // Otherwise the list was discarded, or a newer request has started.
       if (this.#listing === listing) {
         this.#listing = undefined;
         this.#latest = { list, stateChanges: this.#client.stateChanges };
       }
       return list;
-    });
-    listing.catch(() => {
-      if (this.#listing === listing) this.#listing = undefined;
-    });
+    };
+    const listing: Promise<KnownList> = this.#client
+      .getChildren(this.#path, { watcher: watch?.watcher })
+      .then(onNames, (error: unknown) => {
+        if (hasCode(error, 'NO_NODE')) return onNames([]);
+        if (this.#listing === listing) this.#listing = undefined;
+        listing.catch(() => undefined);
+        throw error;
+      });
     this.#listing = listing;
     return listing;
   }

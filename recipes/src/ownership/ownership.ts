@@ -242,7 +242,7 @@ export class Ownership implements AsyncDisposable {
   #fireIfEnded(): void {
     const [controller, reason] = [this.#controller, this.#endReason];
     if (controller === undefined || reason === undefined) return;
-    outsideLocks(() => controller.abort(new OwnershipLostError(this.path, reason)));
+    outsideLocks(() => controller.abort(toEndError(this.path, reason)));
   }
 
   #endIfInDoubt(): void {
@@ -265,6 +265,16 @@ export class Ownership implements AsyncDisposable {
 
 shareClasses({ OwnershipLostError, Ownership });
 
+/** Each release makes such an error, and hardly anybody reads it. Its stack would cost a quarter of a lock's CPU time. */
+export function toEndError(path: string, reason: OwnershipLostReason): OwnershipLostError {
+  const { stackTraceLimit } = Error;
+  // The built-ins may be frozen.
+  const isLowered = reason === 'RELEASED' && Reflect.set(Error, 'stackTraceLimit', 0);
+  const error = new OwnershipLostError(path, reason);
+  if (isLowered) Error.stackTraceLimit = stackTraceLimit;
+  return error;
+}
+
 /** Resolves when the ownership has ended. */
 export const whenEnded = ({ signal }: Ownership): Promise<void> =>
   new Promise((resolve) => {
@@ -285,31 +295,53 @@ export const isInterruption = ({ aborted, reason }: AbortSignal, error: unknown)
  * `AbortSignal.any` in newer Node versions bypasses them, so derived signals fire when our timer runs.
  */
 export function askFirst(signal: AbortSignal, check: () => void): AbortSignal {
-  // Deno's `abort` reads `aborted` itself: the check that calls it must not begin again.
-  let isAsking = false;
-  const ask = (): void => {
-    if (isAsking) return;
-    isAsking = true;
-    try {
-      check();
-    } finally {
-      isAsking = false;
-    }
-  };
-  const inherited = (name: 'aborted' | 'reason'): PropertyDescriptor => ({
-    get: () => {
-      ask();
-      return Reflect.get(AbortSignal.prototype, name, signal);
-    },
-  });
-  return Object.defineProperties(signal, {
-    aborted: inherited('aborted'),
-    reason: inherited('reason'),
-    throwIfAborted: {
-      value: () => {
-        ask();
-        AbortSignal.prototype.throwIfAborted.call(signal);
-      },
-    },
-  });
+  new AskingSignal(signal, check);
+  return Object.setPrototypeOf(signal, ASKING_PROTOTYPE);
 }
+
+/** Returns its argument, so that a subclass puts its private fields there. */
+class Stamp {
+  constructor(target: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: that is its purpose
+    return target;
+  }
+}
+
+class AskingSignal extends Stamp {
+  #check: (() => void) | undefined;
+
+  constructor(signal: AbortSignal, check: () => void) {
+    super(signal);
+    this.#check = check;
+  }
+
+  static ask(signal: object): void {
+    if (!(#check in signal)) return;
+    const check = signal.#check;
+    // Deno's `abort` reads `aborted` itself: the check that calls it must not begin again.
+    signal.#check = undefined;
+    try {
+      check?.();
+    } finally {
+      signal.#check = check;
+    }
+  }
+}
+
+const ASKING_PROTOTYPE = Object.setPrototypeOf(
+  {
+    get aborted(): boolean {
+      AskingSignal.ask(this);
+      return Reflect.get(AbortSignal.prototype, 'aborted', this);
+    },
+    get reason(): unknown {
+      AskingSignal.ask(this);
+      return Reflect.get(AbortSignal.prototype, 'reason', this);
+    },
+    throwIfAborted(): void {
+      AskingSignal.ask(this);
+      AbortSignal.prototype.throwIfAborted.call(this);
+    },
+  },
+  AbortSignal.prototype,
+);

@@ -72,7 +72,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index tls',
   ],
   client: [
-    'async-scopes connection-state errors limits listener-list name-suggestions',
+    'async-scopes churn-map connection-state errors limits listener-list name-suggestions',
     'call-site logger on-abort retry usage-warnings',
     'event-source schema',
     'session',

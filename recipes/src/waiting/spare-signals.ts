@@ -1,0 +1,40 @@
+/** Signals that waits share or reuse. On Node 20, a new one costs a fifth of the CPU time of a whole lock. */
+import type { Clock } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
+
+interface Signals {
+  readonly silent: AbortSignal;
+  /** None of them has fired. */
+  readonly spares: AbortController[];
+}
+
+const SPARES_MAX = 256;
+
+const signalsByClock = new WeakMap<Clock, Signals>();
+
+/** A signal that never fires, for waits without a limit. */
+export const silentSignalOf = (clock: Clock): AbortSignal => signalsOf(clock).silent;
+
+export const takeSpare = (clock: Clock): AbortController => signalsOf(clock).spares.pop() ?? newController();
+
+/** @param controller has not fired, and nobody listens to it any more */
+export function keepSpare(clock: Clock, controller: AbortController): void {
+  const { spares } = signalsOf(clock);
+  if (spares.length < SPARES_MAX) spares.push(controller);
+}
+
+function signalsOf(clock: Clock): Signals {
+  let signals = signalsByClock.get(clock);
+  if (signals === undefined) {
+    signals = { silent: newController().signal, spares: [] };
+    signalsByClock.set(clock, signals);
+  }
+  return signals;
+}
+
+function newController(): AbortController {
+  const controller = new AbortController();
+  // Otherwise each wait would add and remove the signal's event listener.
+  onAbort(controller.signal, () => undefined);
+  return controller;
+}
