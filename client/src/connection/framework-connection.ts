@@ -540,16 +540,25 @@ export class FrameworkConnection {
   async awaitConnection({
     timeoutMs,
     signal,
+    isOwnLimit = false,
+    needsQuorum = false,
   }: {
     timeoutMs?: number | undefined;
     signal?: AbortSignal | undefined;
+    /** Whether the client set this time limit, and not the program. See `Clock.limit`. */
+    isOwnLimit?: boolean;
+    /** Whether to keep waiting while the server is read-only. */
+    needsQuorum?: boolean;
   }): Promise<boolean> {
     signal?.throwIfAborted();
-    if (this.connected) return true;
+    const isReady = () => this.connected && !(needsQuorum && this.#chart.state === 'READ_ONLY');
+    if (isReady()) return true;
+    const start = (ms: number, run: () => void): Timer =>
+      isOwnLimit ? this.clock.after(ms, run) : startLimit(this.clock, ms, run);
     return this.#interruptible(signal, (resolve) => {
-      const onConnected = () => resolve(true);
+      const onConnected = () => isReady() && resolve(true);
       this.#connectionWaiters.add(onConnected);
-      const timer = timeoutMs === undefined ? undefined : startLimit(this.clock, timeoutMs, () => resolve(false));
+      const timer = timeoutMs === undefined ? undefined : start(timeoutMs, () => resolve(false));
       return () => {
         this.#connectionWaiters.delete(onConnected);
         timer?.cancel();

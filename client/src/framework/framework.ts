@@ -175,13 +175,15 @@ export class CuratorFramework implements AsyncDisposable {
       get zookeeper() {
         return liveHandle(parts);
       },
-      retry: (attempt, options, dataBytes) =>
+      call: (attempt, options, dataBytes) =>
         this.#retry(
           parts.namespace.root === '' ? attempt : (zk, caller) => this.#inNamespace(zk, attempt, caller),
           options,
           dataBytes,
         ),
-      makeNamespace: (zk, caller) => this.#makeNamespace(zk, caller),
+      restoreNamespace: (zk, caller) => this.#makeNamespace(zk, caller),
+      retry: (attempt, signal, dataBytes) => this.#scope.call(attempt, { signal }, dataBytes),
+      makeNamespace: (zk, signal) => this.#retry((_, caller) => this.#makeNamespace(zk, caller), { signal }),
       guarantee: (attempt) => connection.guarantee(attempt),
     };
   }
@@ -540,7 +542,7 @@ export class CuratorFramework implements AsyncDisposable {
   async sync(path: string, options: OperationOptions = {}): Promise<void> {
     checkOptions('sync(path, options)', options, OPERATION_OPTIONS);
     const target = this.#scope.namespace.toServer(path);
-    await this.#scope.retry((zk, caller) => zk.sync(target, { [CALLER]: caller }), options);
+    await this.#scope.call((zk, caller) => zk.sync(target, { [CALLER]: caller }), options);
   }
 
   /**
@@ -556,7 +558,7 @@ export class CuratorFramework implements AsyncDisposable {
     const { namespace, containers, aclProvider } = this.#scope;
     const target = namespace.toServer(path === '' ? '/' : path);
     const aclOf = (znode: string) => aclFor(aclProvider, znode);
-    await this.#scope.retry((zk, caller) => createPath(zk, target, { containers, aclOf, caller }), options);
+    await this.#scope.call((zk, caller) => createPath(zk, target, { containers, aclOf, caller }), options);
   }
 
   // Persistent watches.

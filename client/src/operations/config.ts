@@ -43,7 +43,7 @@ const OPTIONS = optionNames<keyof ReconfigOptions>({
 export async function reconfigEnsemble(scope: OperationScope, options: ReconfigOptions): Promise<ZnodeData> {
   checkOptions('reconfig(options)', options, OPTIONS);
   const { joining, leaving, newMembers, fromConfig } = options;
-  return await scope.retry(
+  return await scope.call(
     (zk, caller) => zk.reconfig({ joining, leaving, newMembers, fromConfig, [CALLER]: caller }),
     options,
   );

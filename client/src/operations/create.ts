@@ -104,7 +104,7 @@ export async function createZnode<Result>(
   const request = { options, mode, data: stored instanceof Uint8Array ? stored : await stored };
   const protection = options.protect ? new ProtectedCreate(scope, target, request) : undefined;
   try {
-    const created = await scope.retry(
+    const created = await scope.call(
       (zk, caller) => protection?.attempt(zk, caller) ?? createOnce(scope, zk, target, request, caller),
       options,
       request.data.length,

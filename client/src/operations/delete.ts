@@ -48,7 +48,7 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
   checkVersion(options.version);
   scope.schemaSet?.checkDelete(path);
   try {
-    await scope.retry((zk, caller) => deleteOnce(scope, zk, target, options, caller), options);
+    await scope.call((zk, caller) => deleteOnce(scope, zk, target, options, caller), options);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
     const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP');

@@ -20,7 +20,7 @@ const OPTIONS = optionNames<keyof GetAclOptions>({ signal: true, timeoutMs: true
 export async function getZnodeAcl(scope: OperationScope, path: string, options: GetAclOptions): Promise<ZnodeAcl> {
   checkOptions('getACL(path, options)', options, OPTIONS);
   const target = scope.namespace.toServer(path);
-  return await scope.retry((zk, caller) => zk.getACL(target, { [CALLER]: caller }), options);
+  return await scope.call((zk, caller) => zk.getACL(target, { [CALLER]: caller }), options);
 }
 
 /** Fluent form of {@link GetAclOptions}; `forPath` runs it. */

@@ -42,9 +42,13 @@ export interface OperationScope {
    * Runs a retried call. It ensures that the namespace's znode has been created before each attempt.
    * @param dataBytes the size of the data that the call holds
    */
-  retry<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes?: number): Promise<T>;
+  call<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes?: number): Promise<T>;
   /** Creates the namespace's own znode if it is missing. */
-  makeNamespace(zk: ZooKeeper, caller: Caller): Promise<void>;
+  restoreNamespace(zk: ZooKeeper, caller: Caller): Promise<void>;
+  /** @deprecated For subclasses of builders that were written for earlier versions. Use {@link call}. */
+  retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined, dataBytes?: number): Promise<T>;
+  /** @deprecated As {@link retry}. Use {@link restoreNamespace}. */
+  makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void>;
   /**
    * Continues a failed call in the background until it succeeds, the server refuses (an `error` event) or the client
    * closes.

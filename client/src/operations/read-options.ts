@@ -44,7 +44,7 @@ export function readZnode<T>(
 ): Promise<T> {
   const given = checkWatcher(options.watcher) ?? (options.watched ? scope.defaultWatcher : undefined);
   const watcher = given && toServerWatcher(scope, given);
-  const reading = scope.retry((zk, caller) => read(zk, watcher, caller), options);
+  const reading = scope.call((zk, caller) => read(zk, watcher, caller), options);
   const { watcherRecord } = scope;
   if (watcher === undefined || watcherRecord === undefined) return reading;
   return reading.then((result) => {

@@ -29,7 +29,7 @@ export async function setZnodeAcl(
   checkVersion(version);
   checkAcl(acl);
   scope.schemaSet?.checkWrite({ path, data: undefined, acl });
-  return await scope.retry((zk, caller) => zk.setACL(target, acl, { version, [CALLER]: caller }), options);
+  return await scope.call((zk, caller) => zk.setACL(target, acl, { version, [CALLER]: caller }), options);
 }
 
 /** Fluent form of {@link SetAclOptions}; `forPath` runs it. */

@@ -53,7 +53,7 @@ export async function setZnodeData(
       return findWritten(zk, { path: target, bytes, version, caller }, error);
     });
   };
-  return await scope.retry(attempt, options, bytes.length);
+  return await scope.call(attempt, options, bytes.length);
 }
 
 /** @throws the refusal, if the znode does not look as if this setData had been applied */

@@ -107,7 +107,7 @@ export async function runTransaction(
     const operation = toMultiOperation(scope, op, `ops[${index}]`);
     multi.push(operation instanceof Promise ? await operation : operation);
   }
-  const results = await scope.retry(
+  const results = await scope.call(
     (zk, caller) => multiInNamespace(scope, zk, multi, caller),
     options,
     bytesOfOperations(multi),
@@ -129,7 +129,7 @@ async function multiInNamespace(
   } catch (error) {
     const failed = hasCode(error, 'NO_NODE') ? multi[error.operationCodes?.indexOf('NO_NODE') ?? -1] : undefined;
     if (failed?.kind !== 'create' || parentOf(failed.path) !== scope.namespace.root) throw error;
-    await scope.makeNamespace(zk, caller);
+    await scope.restoreNamespace(zk, caller);
     return await zk.multi(multi, { [CALLER]: caller });
   }
 }

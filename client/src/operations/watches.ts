@@ -48,7 +48,7 @@ export async function addWatch(
   const pending = { path: target, watcher: onServer, type, overrule: () => ending.abort(pending) };
   scope.pendingAdds.add(pending);
   try {
-    await scope.retry((zk, caller) => zk.addWatch(target, onServer, { recursive, [CALLER]: caller }), {
+    await scope.call((zk, caller) => zk.addWatch(target, onServer, { recursive, [CALLER]: caller }), {
       signal: ending.signal,
       timeoutMs,
     });
