@@ -129,7 +129,9 @@ export class Cell {
     if (hasResolved && stage.client.lifecycle === 'STARTED')
       await this.beside('clean-up', () => row.after?.(subject, stage));
     if (stage.client.lifecycle === 'STARTED') await this.beside('clean-up', () => row.tidy?.(subject, stage));
-    if (hasResolved || !row.kind.closesOnFailure) await this.beside('close', () => row.close?.(subject));
+    const hasNotBegun = this.effects === 0;
+    if (hasNotBegun && isReleasable(subject)) await this.beside('release', () => subject.release());
+    if (hasResolved || hasNotBegun || !row.kind.closesOnFailure) await this.beside('close', () => row.close?.(subject));
     await this.#checkLeftovers();
   }
 

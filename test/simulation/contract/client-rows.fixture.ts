@@ -13,6 +13,7 @@ import {
 import { states, watch } from 'zookeeper-client-ts/rx';
 import { absent, bookkeeping, built, type Kind, loop, request, sessionRequest, subscription } from './kinds.fixture.ts';
 import {
+  and,
   type Call,
   closable,
   closing,
@@ -46,10 +47,6 @@ async function isWatched(stage: Stage): Promise<boolean> {
 /** A call that rejects must leave no watch. The program removes that of a call that resolves. */
 const after = (_: unknown, { base }: Stage) =>
   Promise.all([PATH, CONFIG].map((path) => base.removeWatches(path, { quietly: true })));
-
-/** Adds the watcher, but passes on a mistake of the caller. */
-const and = <More>(options: Options, more: More) =>
-  (typeof options === 'object' ? { ...options, ...more } : options) as Options & More;
 
 const signalled = <Builder extends { withSignal(signal: AbortSignal): Builder }>(
   builder: Builder,
@@ -372,6 +369,7 @@ const recorded = rowsOf(
     'WatcherRemoveCuratorFramework.removeWatchers': {
       kind: { ...removal, clientClosed: ['result'] },
       call: (view, options) => view.removeWatchers(options),
+      tidy: (view) => view.removeWatchers(),
     },
   },
 );

@@ -26,10 +26,12 @@ export interface Clauses {
 export interface Kind extends Clauses {
   /** Without a connection the call settles within this time. Default: it may wait for one. */
   readonly offlineMsMax?: number;
+  /** With `timeoutMs: 0` the call waits for nobody else, and settles within this time. */
+  readonly zeroLimitMsMax?: number;
   /** A call that rejects has closed its recipe. */
   readonly closesOnFailure?: boolean;
-  /** How it refuses a number in place of its options. Default: `INVALID_ARGUMENT`. */
-  readonly refusal?: Outcome;
+  /** The outcome of a number in place of its options. Default: `INVALID_ARGUMENT`. */
+  readonly bareNumber?: Outcome;
 }
 
 export const absent = (reason: string): Clause => ({ absent: reason });
@@ -84,6 +86,12 @@ export const sessionRequest: Kind = {
 /** Waits for others, through outages and sessions. */
 export const wait: Kind = { ...request, limit: ['ACQUIRE_TIMEOUT'], clientLimit: RESULT };
 
+/** Passes a barrier. */
+export const passage: Kind = { ...wait, zeroLimitMsMax: 1_000 };
+
+/** Takes a lock. Even without waiting for a holder, it waits 5 s for a server. */
+export const acquisition: Kind = { ...wait, zeroLimitMsMax: 6_000 };
+
 /** A wait of a recipe that was started. */
 export const recipeWait: Kind = { ...recipeRequest, limit: ['ACQUIRE_TIMEOUT'], clientLimit: RESULT };
 
@@ -95,7 +103,6 @@ export const start: Kind = { ...upkeep, closesOnFailure: true };
 /** Takes a lock if it is free. It waits for no holder, and 5 s for a server. */
 export const attempt: Kind = {
   ...wait,
-  limit: absent('it has a limit of its own'),
   expiry: ['result', 'CONNECTION_LOSS'],
   offlineMsMax: 6_000,
 };
@@ -114,6 +121,16 @@ export const bookkeeping: Kind = {
   sessionOver: RESULT,
   offlineMsMax: 1_000,
 };
+
+/** The same with options. A limit or a signal ends only the wait. */
+export const limitedBookkeeping: Kind = {
+  ...bookkeeping,
+  limit: ['result', 'OPERATION_TIMEOUT'],
+  abort: ['result', 'aborted'],
+};
+
+/** Closes or releases, also if it rejects at its limit. Programs pass it as a listener, so it ignores other arguments. */
+export const closure: Kind = { ...limitedBookkeeping, bareNumber: 'result', closesOnFailure: true };
 
 /** Settles a message. It resolves only when that is stored, and outlasts every outage that its session outlasts. */
 export const settlement: Kind = {

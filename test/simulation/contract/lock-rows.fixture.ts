@@ -17,8 +17,21 @@ import {
   oncePerPeriod,
 } from 'zookeeper-recipes-ts';
 import { watchLeader } from 'zookeeper-recipes-ts/rx';
-import { absent, attempt, bookkeeping, query, recipeWait, request, subscription, wait } from './kinds.fixture.ts';
 import {
+  absent,
+  acquisition,
+  attempt,
+  bookkeeping,
+  closure,
+  limitedBookkeeping,
+  passage,
+  query,
+  recipeWait,
+  request,
+  subscription,
+} from './kinds.fixture.ts';
+import {
+  and,
   type Call,
   closable,
   closing,
@@ -52,7 +65,7 @@ function lockRows(owner: string, variant: string, make: MakeLock, rival = make):
   return [
     ...rowsOf({ make: ({ client }) => make(client) }, {
       [`${owner}.acquire ${variant}`]: {
-        kind: wait,
+        kind: acquisition,
         call: (lock, options) => lock.acquire(options),
         gives: isHeld,
         waitsFor,
@@ -82,7 +95,7 @@ const usingRow = (owner: string, make: MakeLock): Row[] =>
     { make: ({ client }) => make(client) },
     {
       [`${owner}.using`]: {
-        kind: wait,
+        kind: acquisition,
         call: (lock, options, stage) =>
           untilEntered(stage, (enter) => lock.using((held) => enter(held.isHeld()), options)),
         gives: true,
@@ -125,13 +138,13 @@ const locks = [
     { make: ({ client }) => client },
     {
       'FairLock.acquire without waiting': {
-        kind: { ...attempt, expiry: ['result', 'ACQUIRE_TIMEOUT'] },
+        kind: { ...attempt, limit: absent('its limit is 0'), expiry: ['result', 'ACQUIRE_TIMEOUT'] },
         call: (client, options) => mutex(client).acquire({ ...options, timeoutMs: 0 }),
         gives: isHeld,
         isThin: true,
       },
       'InterProcessSemaphoreV2.acquireMany': {
-        kind: wait,
+        kind: acquisition,
         isThin: true,
         call: (client, options) => pair(client).acquireMany(2, options),
         gives: isHeld,
@@ -181,7 +194,7 @@ const webLocks = [
     { make: ({ client }) => lockManager(client, '/a/b') },
     {
       'LockManager.request': {
-        kind: { ...wait, refusal: 'TypeError' },
+        kind: { ...acquisition, bareNumber: 'TypeError' },
         call: (locks, options, stage) =>
           untilEntered(stage, (enter) => locks.request('c', options, (lock) => enter(lock?.signal.aborted))),
         gives: false,
@@ -189,10 +202,10 @@ const webLocks = [
         createsPath: true,
       },
       'LockManager.request if available': {
-        kind: { ...attempt, abort: absent('the standard refuses a signal here') },
-        call: (locks, _, stage) =>
+        kind: { ...attempt, bareNumber: 'TypeError', abort: absent('the standard refuses a signal here') },
+        call: (locks, options, stage) =>
           untilEntered(stage, (enter) =>
-            locks.request('c', { ifAvailable: true }, (lock) => enter(lock?.signal.aborted)),
+            locks.request('c', and(options, { ifAvailable: true }), (lock) => enter(lock?.signal.aborted)),
           ),
         gives: false,
       },
@@ -215,8 +228,8 @@ const webLocks = [
   ),
 ];
 
-const releasing = <H extends Held>(owner: string): Record<string, Call<H>> => ({
-  [`${owner}.release`]: { kind: bookkeeping, call: (held) => held.release() },
+const releasing = <H extends AsyncDisposable & Pick<Ownership, 'release'>>(owner: string): Record<string, Call<H>> => ({
+  [`${owner}.release`]: { kind: closure, call: (held, options) => held.release(options) },
   [`${owner}[Symbol.asyncDispose]`]: {
     kind: bookkeeping,
     call: async (held) => held[Symbol.asyncDispose](),
@@ -278,8 +291,8 @@ const elections = [
       waitsFor: ledByOther,
     },
     'LeaderLatch.pause': {
-      kind: bookkeeping,
-      call: (latch) => latch.pause(),
+      kind: limitedBookkeeping,
+      call: (latch, options) => latch.pause(options),
       applied: (stage) => stage.childrenAt(PATH).length === 0,
       opposite: (latch) => latch.resume(),
     },
@@ -295,12 +308,12 @@ const elections = [
         gives: hasLeader,
       },
       'LeaderLatch.pause of a follower': {
-        kind: bookkeeping,
-        call: (latch) => latch.pause(),
+        kind: limitedBookkeeping,
+        call: (latch, options) => latch.pause(options),
         applied: (stage) => stage.childrenAt(PATH).length === 1,
         opposite: (latch) => latch.resume(),
       },
-      'LeaderLatch.close of a follower': { kind: bookkeeping, call: (latch) => latch.close() },
+      'LeaderLatch.close of a follower': { kind: closure, call: (latch, options) => latch.close(options) },
     },
   ),
   ...rowsOf(
@@ -324,7 +337,7 @@ const elections = [
         call: (selector, options) => selector.getParticipants(options),
         gives: hasLeader,
       },
-      'LeaderSelector.close of a follower': { kind: bookkeeping, call: (selector) => selector.close() },
+      'LeaderSelector.close of a follower': { kind: closure, call: (selector, options) => selector.close(options) },
     },
   ),
   ...rowsOf(
@@ -338,8 +351,8 @@ const elections = [
     { make: ({ client }) => oncePerPeriod(client, PATH, 3_600_000, untilAborted) },
     {
       oncePerPeriod: {
-        kind: { ...bookkeeping, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
-        call: (stop) => stop(),
+        kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
+        call: (stop, options) => stop(options),
         applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
         isVolatile: true,
       },
@@ -362,7 +375,7 @@ const barriers = [
         createsPath: true,
       },
       'DistributedBarrier.waitOnBarrier': {
-        kind: wait,
+        kind: passage,
         call: (barrier, options) => barrier.waitOnBarrier(options),
         waitsFor: ({ other }) =>
           barrierOf(other)
@@ -391,7 +404,7 @@ const barriers = [
     { make: ({ client }) => memberOf(client) },
     {
       'DistributedDoubleBarrier.enter': {
-        kind: wait,
+        kind: passage,
         call: (member, options) => member.enter(options),
         gives: isHeld,
         waitsFor:
@@ -410,7 +423,7 @@ const barriers = [
     },
     {
       'DistributedDoubleBarrier.leave': {
-        kind: wait,
+        kind: passage,
         call: ({ member }, options) => member.leave(options),
         waitsFor: async ({ other }) => {
           const member = memberOf(other);

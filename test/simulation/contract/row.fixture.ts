@@ -1,6 +1,6 @@
 /** The form of the table's rows. Rows that share their set-up are written together. */
 import { firstValueFrom, type Observable } from 'rxjs';
-import { bookkeeping, type Kind } from './kinds.fixture.ts';
+import { bookkeeping, closure, type Kind } from './kinds.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
 /** Where the rows work. Its parents are missing at first. */
@@ -62,16 +62,16 @@ export const closable = <S extends { close(): Promise<unknown> }>(make: Subject<
 });
 
 /** The rows of `close` and of `await using`. */
-export const closing = <S extends AsyncDisposable & { close(): Promise<unknown> }>(
+export const closing = <S extends AsyncDisposable & { close(options?: Options): Promise<unknown> }>(
   owner: string,
   more: Partial<Call<S>> = {},
 ): Record<string, Call<S>> => ({
-  [`${owner}.close`]: { kind: bookkeeping, call: (subject) => subject.close(), ...more },
+  [`${owner}.close`]: { kind: closure, call: (subject, options) => subject.close(options), ...more },
   [`${owner}[Symbol.asyncDispose]`]: {
-    kind: bookkeeping,
     call: async (subject) => subject[Symbol.asyncDispose](),
     isThin: true,
     ...more,
+    kind: { ...(more.kind ?? closure), limit: bookkeeping.limit, abort: bookkeeping.abort },
   },
 });
 
@@ -100,3 +100,7 @@ export async function firstFrom<T>(values: Observable<T>): Promise<T> {
   if (value === ENDED) throw ENDED;
   return value as T; // It is not the default.
 }
+
+/** Adds a row's own options, but passes on a mistake of the caller. */
+export const and = <More>(options: Options, more: More) =>
+  (typeof options === 'object' ? { ...options, ...more } : options) as Options & More;

@@ -16,8 +16,10 @@ export interface Situation {
   readonly name: string;
   /** The situation is absent if this clause of the row's kind is. */
   readonly clause: keyof Clauses;
-  /** The situation is absent if the row has no such property. One about `recipeClosed` also needs `close`. */
+  /** The situation is absent if the row has no such property. */
   readonly needs?: 'waitsFor' | 'opposite' | 'createsPath';
+  /** The situation is absent for other rows. */
+  isFor?(row: Row): boolean;
   /** The situation is repeated with this fault at each message of the undisturbed call. */
   readonly atEach?: readonly [Direction, FaultKind];
   play(cell: Cell, allowed: readonly Outcome[]): Promise<void>;
@@ -176,15 +178,20 @@ export const SITUATIONS: readonly Situation[] = [
     name: 'a number for the options',
     clause: 'limit',
     play: async (cell) => {
-      cell.effects = 0;
+      const { bareNumber = 'INVALID_ARGUMENT' } = cell.row.kind;
+      if (bareNumber !== 'result') cell.effects = 0;
       cell.call(LIMIT_MS as Options); // The mistake of a program without types.
-      await cell.expect([cell.row.kind.refusal ?? 'INVALID_ARGUMENT'], PROMPT_MS);
+      await cell.expect([bareNumber], PROMPT_MS);
     },
   },
   ...at([offline, waiting, silent, slow], 'timeoutMs', 'limit', async (cell, allowed, moment) => {
     await moment.begin(cell, { timeoutMs: LIMIT_MS });
     await endsAtLimit(cell, allowed);
   }),
+  ...at([offline, waiting, silent], 'a limit of 0', 'limit', async (cell, allowed, moment) => {
+    await moment.begin(cell, { timeoutMs: 0 });
+    await cell.expect(allowed, moment === waiting ? PROMPT_MS : (cell.row.kind.zeroLimitMsMax ?? 0));
+  }).map((situation) => ({ ...situation, isFor: ({ kind }: Row) => kind.zeroLimitMsMax !== undefined })),
   ...at([offline, waiting, lostReply], 'operationTimeoutMs', 'clientLimit', async (cell, allowed, moment) => {
     await moment.begin(cell);
     if (!allowed.includes('OPERATION_TIMEOUT')) return outlasts(cell, OUTAGE_MS, allowed);
@@ -215,7 +222,10 @@ export const SITUATIONS: readonly Situation[] = [
     await outlasts(cell, EXPIRY_MS, allowed);
   }),
 
-  ...endings('closing the recipe', 'recipeClosed', ({ row, subject }) => row.close?.(subject)),
+  ...endings('closing the recipe', 'recipeClosed', ({ row, subject }) => row.close?.(subject)).map((situation) => ({
+    ...situation,
+    isFor: (row: Row) => row.close !== undefined,
+  })),
   ...endings('closing the client', 'clientClosed', ({ stage }) => stage.base.close()),
   ...at([offline], 'closing the client', 'clientClosed', async (cell, allowed) => {
     cell.hasEnded = true;
@@ -264,16 +274,13 @@ export const SITUATIONS: readonly Situation[] = [
 
 export const situationsOf = (row: Row): Situation[] =>
   SITUATIONS.filter(
-    ({ clause, needs }) =>
-      !('absent' in row.kind[clause]) &&
-      (needs === undefined || row[needs] !== undefined) &&
-      (clause !== 'recipeClosed' || row.close !== undefined),
+    ({ clause, needs, isFor }) =>
+      !('absent' in row.kind[clause]) && (needs === undefined || row[needs] !== undefined) && (isFor?.(row) ?? true),
   );
 
 /** Plays all situations of a row. Resolves to a line for each problem. */
 export async function problemsOf(row: Row, situations = situationsOf(row)): Promise<string[]> {
   const problems: string[] = [];
-  const contentions: Contention[] = row.waitsFor === undefined ? ['free'] : ['free', 'brief'];
   const messages = new Map<Contention, Record<Direction, number>>();
   for (const situation of situations) {
     const report = (where: string, found: readonly string[]) =>
@@ -282,11 +289,15 @@ export async function problemsOf(row: Row, situations = situationsOf(row)): Prom
       report('', await play(row, situation, situation.needs === 'waitsFor' || row.alwaysWaits ? 'lasting' : 'free'));
       continue;
     }
+    // Every reply of every path is lost once. The other faults take the longest path.
+    const isThorough = situation.name === `a reconnect, ${lostReply.name}`;
+    const contentions: Contention[] =
+      row.waitsFor === undefined ? ['free'] : isThorough ? ['free', 'brief'] : ['brief'];
     for (const contention of contentions) {
       const counts = messages.get(contention) ?? (await countMessages(row, contention));
       messages.set(contention, counts);
       const all = counts[situation.atEach[0]];
-      const steps = row.isThin && situation.name !== `a reconnect, ${lostReply.name}` ? Math.min(all, 1) : all;
+      const steps = row.isThin && !isThorough ? Math.min(all, 1) : all;
       for (let step = 1; step <= steps; step++) {
         report(
           ` at message ${step}${contention === 'free' ? '' : ' with a wait'}`,

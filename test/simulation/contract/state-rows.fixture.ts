@@ -20,7 +20,8 @@ import {
 } from 'zookeeper-recipes-ts';
 import {
   absent,
-  bookkeeping,
+  closure,
+  limitedBookkeeping,
   once,
   query,
   recipeRequest,
@@ -338,8 +339,8 @@ const discovery = [
         isVolatile: true,
       },
       'ServiceDiscovery.unregisterService': {
-        kind: bookkeeping,
-        call: (services) => services.unregisterService(instance),
+        kind: limitedBookkeeping,
+        call: (services, options) => services.unregisterService(instance, options),
         applied: (stage) => !stage.has(INSTANCE),
         opposite: (services) => services.registerService(instance),
       },
@@ -368,7 +369,7 @@ const discovery = [
     (stage) => afterOther(registerByOther)(stage).then((services) => services.serviceCache('web')),
     {
       'ServiceCache.rebuild': rebuilding,
-      'ServiceCache.close': { kind: bookkeeping, call: (cache) => cache.close() },
+      'ServiceCache.close': { kind: closure, call: (cache, options) => cache.close(options) },
     },
   ),
   ...rowsOf(
