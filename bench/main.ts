@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|rates|growth|waiters|workers|leaks …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|leaks …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -10,6 +10,7 @@ import { GoalTable, NO_GOAL } from './goal-table.ts';
 import { GROUPS, goals } from './goals.ts';
 import { growth } from './growth.ts';
 import { leaks } from './leaks.ts';
+import { locks } from './locks.ts';
 import { TIME_SCALE } from './machine.ts';
 import { rates } from './rates.ts';
 import { recipes } from './recipes.ts';
@@ -43,6 +44,7 @@ const measurements: Record<string, () => Promise<void>> = {
   client: () => clients(ROUNDS),
   recipes: () => recipes(ROUNDS),
   mutex: () => mutex(ROUNDS),
+  locks: () => locks(ROUNDS),
   rates: () => rates(ROUNDS),
   growth,
   waiters,

@@ -29,7 +29,7 @@ function count(): void {
 
 async function lockFor(ms: number, name: string): Promise<void> {
   while (round.elapsedMs < ms) {
-    await (await system.acquire(name)).release();
+    await system.lock(name);
     count();
   }
 }

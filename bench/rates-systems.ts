@@ -1,6 +1,6 @@
-/** What `rates.ts` compares: our recipes, `redlock` and `bullmq` on Redis, and the locks of `etcd3` on etcd. */
+/** What `rates.ts` and `locks.ts` compare: our recipes, `redlock` and `bullmq` on Redis, and the locks of `etcd3` on etcd. */
 import { CreateMode, connect, hasCode, nameOf } from 'zookeeper-client-ts';
-import { DistributedQueue, InterProcessMutex, string } from 'zookeeper-recipes-ts';
+import { DistributedQueue, InterProcessMutex, lockManager, string } from 'zookeeper-recipes-ts';
 import { peer } from './clients.ts';
 
 interface Held {
@@ -9,7 +9,8 @@ interface Held {
 
 /** One connection to a system. It ends with its process. */
 export interface System {
-  acquire(name: string): Promise<Held>;
+  /** Takes a lock, and releases it. */
+  lock(name: string): Promise<unknown>;
   readonly queue?: {
     fill(name: string, count: number): Promise<unknown>;
     consume(name: string, inFlight: number, onJob: () => void): { close(): Promise<unknown> };
@@ -24,7 +25,7 @@ async function ours(port: number): Promise<System> {
   const client = await connect(`${host}:${port}`);
   const queueAt = (name: string) => new DistributedQueue(client, `/${name}`, { serializer: string });
   return {
-    acquire: (name) => new InterProcessMutex(client, `/${name}`).acquire(),
+    lock: async (name) => (await new InterProcessMutex(client, `/${name}`).acquire()).release(),
     queue: {
       async fill(name, length) {
         await using queue = queueAt(name);
@@ -39,8 +40,25 @@ async function ours(port: number): Promise<System> {
   };
 }
 
-/** The recipes' requests without retries, ownership or error handling. This shows what server and machine take. */
-async function byHand(port: number): Promise<System> {
+/** The forms that the manual teaches, with a time limit and both signals. */
+const limit = { timeoutMs: LOCK_MS, signal: new AbortController().signal };
+const work = ({ signal }: { readonly signal: AbortSignal }) => signal.throwIfAborted();
+
+async function using(port: number): Promise<System> {
+  const client = await connect(`${host}:${port}`, { reentrant: false });
+  return { lock: (name) => new InterProcessMutex(client, `/${name}`).using(work, limit) };
+}
+
+async function webLocks(port: number): Promise<System> {
+  const locks = lockManager(await connect(`${host}:${port}`), '/');
+  return { lock: (name) => locks.request(name, limit, work) };
+}
+
+/**
+ * The recipes' requests without retries, ownership or error handling. This shows what server and machine take.
+ * @param readsOwn whether a lock watches its own znode by a read, and not by its list
+ */
+async function byHand(port: number, readsOwn = false): Promise<System> {
   const client = await connect(`${host}:${port}`);
   const zk = client.zookeeper;
   const folders = new Set<string>();
@@ -69,21 +87,20 @@ async function byHand(port: number): Promise<System> {
   }
 
   return {
-    async acquire(name) {
+    async lock(name) {
       // The recipe's folders are containers, which the server deletes when they are empty.
       const folder = `/hand-${name}`;
       if (!folders.has(name)) await client.ensurePath(folder);
       folders.add(name);
       let [{ path }, { children }] = await Promise.all([
         zk.create(`${folder}/_c_${crypto.randomUUID()}-lock-`, { mode: CreateMode.EPHEMERAL_SEQUENTIAL }),
-        zk.getChildren(folder),
+        zk.getChildren(folder, { watcher: readsOwn ? undefined : ignore }),
       ]);
       for (;;) {
         children.sort((a, b) => numberOf(a) - numberOf(b));
         const ahead = children[children.indexOf(nameOf(path)) - 1];
         if (ahead === undefined) {
-          const watching = zk.getData(path, { watcher: ignore });
-          return { release: () => Promise.all([watching, zk.delete(path)]) };
+          return readsOwn ? Promise.all([zk.getData(path, { watcher: ignore }), zk.delete(path)]) : zk.delete(path);
         }
         await whenGone(`${folder}/${ahead}`);
         ({ children } = await zk.getChildren(folder));
@@ -116,7 +133,7 @@ async function Redis(port: number): Promise<System> {
   const locks = new redlock.default([new Connection(connection)], { retryCount: -1, retryDelay: 5, retryJitter: 5 });
   const job = { name: 'job', data: 'job', opts: { removeOnComplete: true } };
   return {
-    acquire: (name) => locks.acquire([name], LOCK_MS),
+    lock: async (name) => (await locks.acquire([name], LOCK_MS)).release(),
     queue: {
       fill: (name, length) => new Queue(name, { connection }).addBulk(Array.from({ length }, () => job)),
       consume: (name, concurrency, onJob) => new Worker(name, async () => onJob(), { connection, concurrency }),
@@ -131,10 +148,10 @@ async function etcd(port: number): Promise<System> {
   };
   const client = new Etcd3({ hosts: `${host}:${port}` });
   return {
-    async acquire(name) {
+    async lock(name) {
       for (;;) {
         try {
-          return await client.lock(name).acquire();
+          return await (await client.lock(name).acquire()).release();
         } catch (error) {
           // This lock does not wait for its holder.
           if (!(error instanceof EtcdLockFailedError)) throw error;
@@ -144,5 +161,13 @@ async function etcd(port: number): Promise<System> {
   };
 }
 
-export const SYSTEMS = { ours, 'by hand': byHand, Redis, etcd };
+export const SYSTEMS = {
+  ours,
+  using,
+  lockManager: webLocks,
+  'by hand': byHand,
+  'by hand, with a read': (port: number) => byHand(port, true),
+  Redis,
+  etcd,
+};
 export type SystemName = keyof typeof SYSTEMS;

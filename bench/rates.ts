@@ -27,6 +27,8 @@ interface Measure {
   readonly inFlight: number;
   /** The backlog of each round. Without it, the measure is one of locks. */
   readonly jobs?: number;
+  /** Of a round of locks. */
+  readonly roundMs?: number;
 }
 
 const MEASURES: readonly Measure[] = [
@@ -112,15 +114,19 @@ async function warmUp(measures: readonly Measure[], server: Server, clients: Cli
   }
 }
 
-async function runRound(measure: Measure, server: Server, clients: ClientProcesses): Promise<Round> {
-  const { processes, inFlight, jobs } = measure;
+export async function runRound(
+  measure: Measure,
+  server: Pick<Server, 'requestCount'>,
+  clients: ClientProcesses,
+): Promise<Round> {
+  const { processes, inFlight, jobs, roundMs = ROUND_MS } = measure;
   // Locks keep their paths, so that a round does not measure their creation.
   const name = jobs === undefined ? 'lock' : crypto.randomUUID().slice(0, 8);
   if (jobs !== undefined) await clients.send(1, { kind: 'fill', name, count: jobs });
   const before = (await server.requestCount?.()) ?? 0;
   let reports = await clients.send(
     processes,
-    jobs === undefined ? { kind: 'lock', name, inFlight, ms: ROUND_MS } : { kind: 'consume', name, inFlight },
+    jobs === undefined ? { kind: 'lock', name, inFlight, ms: roundMs } : { kind: 'consume', name, inFlight },
   );
   const sum = (field: keyof Report) => reports.reduce((total, report) => total + report[field], 0);
   const max = (field: keyof Report) => Math.max(...reports.map((report) => report[field]));
@@ -177,7 +183,7 @@ export class ClientProcesses implements AsyncDisposable {
 }
 
 /** Undefined, with a printed reason, if the peer is not installed. */
-async function startPeer(system: 'Redis' | 'etcd'): Promise<Server | undefined> {
+export async function startPeer(system: 'Redis' | 'etcd'): Promise<Server | undefined> {
   const command = system === 'Redis' ? 'redis-server' : 'etcd';
   if (process.env.PEERS === undefined || spawnSync(command, ['--version']).error !== undefined) {
     console.log(`without ${system}: it needs PEERS and ${command}`);
