@@ -22,7 +22,7 @@ export interface SessionRequest {
   readonly trace?: RequestTrace | undefined;
   /** Raises the session's limit for the reply to this request. */
   readonly replyBytesMax?: number | undefined;
-  /** The caller has given up on it: it is not sent any more. A reply that is due still arrives. */
+  /** The caller has given up on it: it is not sent any more, and its reply is dropped. */
   readonly settled: boolean;
   /** Writes the body. Called at most once. */
   write(writer: JuteWriter): void;

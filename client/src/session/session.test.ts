@@ -273,7 +273,7 @@ describe('requests', () => {
     expect(machine.link.requests[0]?.xid).toBe(1);
   });
 
-  test('one that its caller has given up gets its reply, because it may have set a watch', () => {
+  test('the reply of one that its caller has given up is dropped, in its place', () => {
     const { machine, session } = startConnected();
     const given = makeRequest();
     const next = makeRequest();
@@ -284,7 +284,7 @@ describe('requests', () => {
     });
     givenUp.settled = true;
     machine.link.receive(synced(1), synced(2));
-    expect(given.outcomes).toEqual([{ err: 0 }]);
+    expect(given.outcomes).toEqual([]);
     expect(next.outcomes).toEqual([{ err: 0 }]);
   });
 

@@ -552,9 +552,10 @@ export class Session {
       const errorCode = errorCodeName(err) ?? String(err);
       Object.assign(next.request.trace, { zxid, responseBytes, errorCode });
     }
-    // A request that was given up gets its reply too, because it may have set a watch.
-    if (replies.oversizedBytes === 0) this.#answer(next.request, err, reader);
-    else next.request.onFailure(this.#tooLarge(next.request, responseBytes));
+    if (!next.request.settled) {
+      if (replies.oversizedBytes === 0) this.#answer(next.request, err, reader);
+      else next.request.onFailure(this.#tooLarge(next.request, responseBytes));
+    }
     // Only a new connection brings the session back. Earlier versions of our server leave this one open.
     if (err === ErrorCode.SESSION_MOVED) this.#drop(phase.link, new Error('the session has moved to another server'));
   }
