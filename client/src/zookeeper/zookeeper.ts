@@ -436,7 +436,7 @@ export class ZooKeeper implements AsyncDisposable {
   /** Deletes a znode without children. */
   delete(path: string, options: VersionOptions = {}): Promise<void> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path), version: checkVersion(options.version) };
+      const request = { path: this.#toServer(path, options), version: checkVersion(options.version) };
       return this.#call({ operation: operations.delete, request, path, options, onOk: () => undefined });
     });
   }
@@ -445,7 +445,7 @@ export class ZooKeeper implements AsyncDisposable {
   exists(path: string, options: WatchOptions = {}): Promise<Stat | undefined> {
     return rejecting(() => {
       const { watcher } = options;
-      const request = this.#toRead('data', this.#toServer(path), watcher);
+      const request = this.#toRead('data', this.#toServer(path, options), watcher);
       return this.#call<ReadRequest, { stat: Stat }, Stat | undefined>({
         operation: operations.exists,
         request,
@@ -467,13 +467,17 @@ export class ZooKeeper implements AsyncDisposable {
 
   /** The znode's data, empty if it has none. If the call fails, no watch is set. */
   getData(path: string, options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
-    return rejecting(() => this.#readData(this.#toServer(path), path, options));
+    return rejecting(() => this.#readData(this.#toServer(path, options), path, options));
   }
 
   /** Replaces the znode's data. Bytes are not copied: they must not be changed before the call has settled. */
   setData(path: string, data: Uint8Array | string, options: VersionOptions = {}): Promise<Stat> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path), data: toBytes(data), version: checkVersion(options.version) };
+      const request = {
+        path: this.#toServer(path, options),
+        data: toBytes(data),
+        version: checkVersion(options.version),
+      };
       const dataBytes = request.data.length;
       return this.#call({ operation: operations.setData, request, dataBytes, path, options, onOk: ({ stat }) => stat });
     });
@@ -483,7 +487,7 @@ export class ZooKeeper implements AsyncDisposable {
   getChildren(path: string, options: ListOptions = {}): Promise<{ children: string[]; stat: Stat }> {
     return rejecting(() => {
       const { watcher } = options;
-      const request = this.#toRead('child', this.#toServer(path), watcher);
+      const request = this.#toRead('child', this.#toServer(path, options), watcher);
       return this.#call({
         operation: operations.getChildren2,
         replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
@@ -502,7 +506,7 @@ export class ZooKeeper implements AsyncDisposable {
   /** The znode's ACL. */
   getACL(path: string, options: CallOptions = {}): Promise<{ acl: readonly Acl[]; stat: Stat }> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path) };
+      const request = { path: this.#toServer(path, options) };
       const onOk = ({ acl, stat }: { acl: readonly Acl[] | null; stat: Stat }) => ({ acl: acl ?? [], stat });
       return this.#call({ operation: operations.getACL, request, path, options, onOk });
     });
@@ -511,7 +515,11 @@ export class ZooKeeper implements AsyncDisposable {
   /** Replaces the znode's ACL. The version is that of the ACL (`stat.aversion`). */
   setACL(path: string, acl: readonly Acl[], options: VersionOptions = {}): Promise<Stat> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path), acl: checkAcl(acl), version: checkVersion(options.version) };
+      const request = {
+        path: this.#toServer(path, options),
+        acl: checkAcl(acl),
+        version: checkVersion(options.version),
+      };
       return this.#call({ operation: operations.setACL, request, path, options, onOk: ({ stat }) => stat });
     });
   }
@@ -519,7 +527,7 @@ export class ZooKeeper implements AsyncDisposable {
   /** Resolves when the server has caught up with the leader. Later reads see everything committed before this call. */
   sync(path: string, options: CallOptions = {}): Promise<void> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path) };
+      const request = { path: this.#toServer(path, options) };
       return this.#call({ operation: operations.sync, request, path, options, onOk: () => undefined });
     });
   }
@@ -548,7 +556,7 @@ export class ZooKeeper implements AsyncDisposable {
     watcher: Watcher,
     options: CallOptions & { recursive?: boolean | undefined } = {},
   ): Promise<void> {
-    const serverPath = this.#toServer(path);
+    const serverPath = this.#toServer(path, options);
     checkCallOptions(OpCode.addWatch, options);
     const { recursive = false } = options;
     checkBoolean(recursive, 'recursive');
@@ -605,7 +613,7 @@ export class ZooKeeper implements AsyncDisposable {
     checkWatcherType(type);
     checkBoolean(local, 'local');
     if (options.timeoutMs !== undefined) checkMs(options.timeoutMs, 'timeoutMs');
-    const serverPath = this.#toServer(path);
+    const serverPath = this.#toServer(path, options);
     const { removed } = this.#watches.remove(serverPath, type, watcher);
     if (removed.length === 0) throw new NoWatcherError(`no such watch: ${path}`, { path });
     const { state } = this;
@@ -633,7 +641,7 @@ export class ZooKeeper implements AsyncDisposable {
     return rejecting(() => {
       return this.#call({
         operation: operations.getEphemerals,
-        request: { prefixPath: this.#toServer(prefix) },
+        request: { prefixPath: this.#toServer(prefix, options) },
         path: prefix,
         options,
         // The server compares bytes: `/app` is the beginning of `/application` too.
@@ -646,7 +654,7 @@ export class ZooKeeper implements AsyncDisposable {
   /** How many znodes there are below a path, at any depth. ZooKeeper 3.6. */
   getAllChildrenNumber(path: string, options: CallOptions = {}): Promise<number> {
     return rejecting(() => {
-      const request = { path: this.#toServer(path) };
+      const request = { path: this.#toServer(path, options) };
       const operation = operations.getAllChildrenNumber;
       return this.#call({ operation, request, path, options, onOk: ({ totalNumber }) => totalNumber });
     });
@@ -746,8 +754,9 @@ export class ZooKeeper implements AsyncDisposable {
     return this.#call({ operation: operations.removeWatches, request, path, options, onOk: () => undefined });
   }
 
-  #toServer(path: string): string {
-    return this.#chroot.toServer(checkPath(path));
+  /** The framework has checked the paths of its calls. `options` is not checked yet. */
+  #toServer(path: string, options: CallOptions): string {
+    return this.#chroot.toServer(options?.[CALLER] === undefined ? checkPath(path) : path);
   }
 
   /**
