@@ -138,7 +138,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { exclusion } = this.#parts;
     const { signal, mayWait } = this.#request;
     const [lease] = this.#leases;
-    if (exclusion === undefined || lease === undefined || lease.base?.isHeld()) return true;
+    if (exclusion === undefined || lease === undefined || lease.hasBase) return true;
     const place = mayWait ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
     if (place !== undefined) lease.dependOn(place);
     return place !== undefined;

@@ -62,8 +62,7 @@ export class Contender {
     const blockers = znode.isOfThisSession ? await this.#place.blockers(signal) : undefined;
     if (blockers === undefined) return this.#startOver();
     if (blockers.length > 0) return mayWait ? this.#waitFor(blockers, znode, signal) : done(undefined);
-    if (!znode.isConfirmed && !(await znode.confirm({ signal }))) return this.#startOver();
-    const ownership = znode.grant();
+    const ownership = znode.isConfirmed ? znode.grant() : await znode.claim({ signal });
     if (ownership === undefined) return this.#startOver();
     return ownership.isHeld() ? done(ownership) : PAUSE;
   }

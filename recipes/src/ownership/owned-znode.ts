@@ -72,6 +72,11 @@ export class OwnedZnode {
     return this.sessionId === this.#client.sessionId;
   }
 
+  /** Whether the watch on the znode itself is set or requested. */
+  get isWatched(): boolean {
+    return this.#watch !== 'none';
+  }
+
   /** Whether the server has shown the znode, and a watch has reported no change since. */
   get isConfirmed(): boolean {
     return this.#watch === 'set' || (this.#siblings?.shows(this.name) ?? false);
@@ -96,6 +101,15 @@ export class OwnedZnode {
     return this.#base;
   }
 
+  get hasBase(): boolean {
+    return this.#base?.isHeld() ?? false;
+  }
+
+  /** {@link confirm}, then {@link grant}. Undefined if there is nothing to be granted. */
+  async claim(options: { signal?: AbortSignal | undefined } = {}): Promise<Ownership | undefined> {
+    return (await this.confirm(options)) ? this.grant() : undefined;
+  }
+
   /** Watches the znode itself, unless it is watched. False if it is gone. */
   async confirm({ signal }: { signal?: AbortSignal | undefined } = {}): Promise<boolean> {
     // The watch may fire before we have processed the reply, which is then outdated.
@@ -105,7 +119,7 @@ export class OwnedZnode {
 
   /** Makes sure that `onData` receives the present data, and each change while the znode is held. */
   followData(): void {
-    if (this.#watch === 'none') this.#lookAgain();
+    if (!this.isWatched) this.#lookAgain();
   }
 
   /**
@@ -208,7 +222,7 @@ export class OwnedZnode {
 
   /** A held znode must not be without a watch. */
   readonly #verify = (): void => {
-    if (this.#watch === 'none' && !this.isConfirmed && this.#isHeld()) this.#lookAgain();
+    if (!this.isWatched && !this.isConfirmed && this.#isHeld()) this.#lookAgain();
   };
 
   /** Reads a held znode and renews its watch in the background. */
@@ -219,7 +233,7 @@ export class OwnedZnode {
       },
       // Without a watch we would not see it deleted, so it isn't safely ours; the recipe may grant it again.
       () => {
-        if (this.#watch === 'none') this.#end('UNVERIFIED');
+        if (!this.isWatched) this.#end('UNVERIFIED');
       },
     );
   }
