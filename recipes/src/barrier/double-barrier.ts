@@ -27,7 +27,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { bookkeeping, onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
@@ -245,7 +245,7 @@ export class DistributedDoubleBarrier {
   /** Applies the operations if our znode exists. Returns false, with nothing changed, on a conflict. */
   async #apply(ops: readonly TransactionOp[], signal: AbortSignal): Promise<boolean> {
     try {
-      await bookkeeping(this.#client).transaction([this.#client.op.check(this.#memberPath), ...ops], { signal });
+      await this.#client.transaction([this.#client.op.check(this.#memberPath), ...ops], { signal });
       return true;
     } catch (error) {
       const hasChanged = hasCode(error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION');

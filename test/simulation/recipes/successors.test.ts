@@ -99,3 +99,17 @@ describe.each(FAULT_KINDS.filter((kind) => kind.startsWith('cut')))('when the co
     }
   });
 });
+
+it('a closed node does not resend a write, which would replace the data of its successor', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const options = { mode: 'PERSISTENT', data: 'first', serializer: string, keepOnClose: true } as const;
+  const node = await run.perform(() => new PersistentNode(run.client, '/n', options).start());
+  await run.perform(() => node.waitForInitialCreate());
+  faults.push({ direction: 'request', message: run.wire.messages.request + 1, kind: 'cut before' });
+  await run.perform(() => void node.setData('late'));
+  await run.runUntil(() => !run.client.connected, 1_000);
+  await run.perform(() => node.close());
+  await run.runFor(5_000);
+  expect(run.textAt('/n')).toBe('first');
+});
