@@ -6,6 +6,7 @@ import { Observable } from 'rxjs';
 import { outsideLocks } from '../async-scopes.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
+import { onAbort } from '../on-abort.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
 import { EntriesView } from './entries-view.ts';
@@ -77,14 +78,15 @@ export function watch(client: WatchingClient, path: string, options: WatchedZnod
 
 /**
  * The connection states of a client: the present one first, if there is any, then each as it comes. Completes when the
- * client is closed.
+ * client is closed, or with the session of a `withSession`.
  */
 export function states(client: WatchingClient): Observable<ConnectionState> {
   const scope = scopeOf(client);
   return new Observable((subscriber) => {
-    const { connection } = scope;
+    const { connection, session } = scope;
+    const complete = () => outsideLocks(() => subscriber.complete());
+    if (connection.lifecycle === 'STOPPED' || session?.signal.aborted) return complete();
     // Start with the last delivered state. The current state may be ahead of it, which would skip or repeat a state.
-    if (connection.lifecycle === 'STOPPED') return outsideLocks(() => subscriber.complete());
     const { lastDelivered } = connection;
     if (lastDelivered !== undefined) outsideLocks(() => subscriber.next(lastDelivered));
     const unsubscribes = [
@@ -93,6 +95,7 @@ export function states(client: WatchingClient): Observable<ConnectionState> {
         if (lifecycle === 'STOPPED') subscriber.complete();
       }),
     ];
+    if (session !== undefined) unsubscribes.push(onAbort(session.signal, complete));
     return () => {
       for (const unsubscribe of unsubscribes) unsubscribe();
     };

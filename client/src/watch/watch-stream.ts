@@ -36,7 +36,7 @@ export interface WatchScope {
   readonly schemaSet: SchemaSet | undefined;
   readonly persistentWatches: PersistentWatchSupport;
   /** The session that the streams are bound to by `withSession`, if any. They end with it. */
-  readonly session?: Pick<BoundSession, 'retry'> | undefined;
+  readonly session?: Pick<BoundSession, 'retry' | 'signal'> | undefined;
   /** Decompresses stored data. */
   readonly decompress?: Decode | undefined;
   /** See `ReadPass`: {@link decompress} where the client compresses. */
