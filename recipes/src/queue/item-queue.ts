@@ -120,7 +120,7 @@ const CONSUME_OPTIONS = optionNames<keyof ConsumeOptions>({
   retryPauseMs: true,
   signal: true,
 });
-const CLOSE_OPTIONS = optionNames<keyof CloseQueueOptions>({ timeoutMs: true });
+const CLOSE_OPTIONS = optionNames<keyof CloseQueueOptions>({ timeoutMs: true, signal: true });
 const ON_MESSAGE_OPTIONS = optionNames<keyof OnMessageOptions>({
   delivery: true,
   prefetch: true,
@@ -137,6 +137,8 @@ export interface CloseQueueOptions {
    * resolves. By default it waits until they are over.
    */
   readonly timeoutMs?: number | undefined;
+  /** Aborting rejects with its reason. It ends only the wait: closing goes on. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** What an `error` event of a queue is about. */
@@ -327,7 +329,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       const cancel = () => limit.cancel();
       this.#closed.then(cancel, cancel);
     }
-    if (!loops.some(isCalledFrom)) return this.#closed;
+    if (!loops.some(isCalledFrom)) return this.#calls.close({ signal: options?.signal }, this.#closed);
     const others = loops.map((loop) => Promise.race([loop.close(), loop.closedByCall]));
     return Promise.race([this.#closed, Promise.all([...others, this.#producer.close()]).then(() => undefined)]);
   }

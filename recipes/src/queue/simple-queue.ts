@@ -154,8 +154,15 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     return (await withinTime({ client: this.#client, path: this.path, signal, timeoutMs }, wait)) as Buffer;
   }
 
-  /** Rejects waiting calls. While connected, waits for requests in progress. May be called again. */
-  async close(): Promise<void> {
+  /**
+   * Rejects waiting calls. While connected, waits for requests in progress. May be called again. A limit ends only the
+   * wait.
+   */
+  close(options?: CallLimit): Promise<void> {
+    return this.#calls.close(options, this.#close());
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true;
     this.#gauge.close();
     this.#loop.wake();

@@ -10,7 +10,7 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
-import { bookkeeping, loop, once, query, recipeRequest, request, settlement } from './kinds.fixture.ts';
+import { bookkeeping, closure, loop, once, query, recipeRequest, request, settlement } from './kinds.fixture.ts';
 import { closable, closing, firstFrom, firstOf, isText, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
@@ -197,7 +197,7 @@ const consumers = [
       await queue.put('another');
       return queue;
     }),
-    closing('ItemQueue'),
+    closing('ItemQueue', { kind: { ...closure, limit: ['result'] } }),
   ),
   // The call is that of the returned function. The running callback then returns, which acknowledges its message.
   ...rowsOf(
