@@ -151,6 +151,11 @@ export class FakeClient {
     return this as unknown as CuratorFramework;
   }
 
+  /** Binds nothing. The simulator's tests cover the end of a session. */
+  async withSession<T>(work: (scope: { readonly client: CuratorFramework }) => Promise<T>): Promise<T> {
+    return work({ client: this.framework });
+  }
+
   get [BOOKKEEPING](): this {
     return this;
   }

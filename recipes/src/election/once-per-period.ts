@@ -8,7 +8,7 @@
  * record is written only while the leader's znode exists.
  */
 
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, type SessionScope } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../limited-call.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -39,17 +39,30 @@ export function oncePerPeriod(
 ): (options?: CallLimit) => Promise<void> {
   checkWhole('periodMs', periodMs, { min: 1, max: Number.MAX_SAFE_INTEGER });
   const record = `${path}-last-run`;
+  const lead = async (inSession: CuratorFramework, leadership: Ownership): Promise<void> => {
+    const { signal } = leadership;
+    await createRecord(client, record, signal);
+    while (!signal.aborted) {
+      const { lastPeriod, now } = await readRecord(client, record, leadership);
+      const period = now - (now % periodMs);
+      if (period > lastPeriod) {
+        await work(leadership, new Date(period));
+        await write(bookkeeping(inSession), leadership, { record, data: new Date(period).toISOString() });
+      } else await pause(client.clock, Math.min(lastPeriod + periodMs - now, TIME_TRUSTED_MS), signal);
+    }
+  };
   const selector = new LeaderSelector(client, path, {
+    // Recording a period outlasts the leadership, but not its session: the leader's znode is gone then.
     async takeLeadership(_client, leadership) {
-      await createRecord(client, record);
-      while (!leadership.signal.aborted) {
-        const { lastPeriod, now } = await readRecord(client, record, leadership);
-        const period = now - (now % periodMs);
-        if (period > lastPeriod) {
-          await work(leadership, new Date(period));
-          await write(bookkeeping(client), leadership, record, new Date(period).toISOString());
-        } else await pause(client.clock, Math.min(lastPeriod + periodMs - now, TIME_TRUSTED_MS), leadership.signal);
-      }
+      let leading: Promise<void> | undefined;
+      const begin = (scope: SessionScope<CuratorFramework>) => {
+        leading = lead(scope.client, leadership);
+        return leading;
+      };
+      // The work's own outcome counts, also if the session has ended.
+      await client
+        .withSession(begin, { mode: 'FAIL', signal: leadership.signal })
+        .catch((error: unknown) => leading ?? Promise.reject(error));
     },
   });
   selector.autoRequeue().start();
@@ -59,9 +72,9 @@ export function oncePerPeriod(
 /** Never compress the record: every participant must be able to read it. */
 const PLAIN = { compressed: false } as const;
 
-async function createRecord(client: CuratorFramework, record: string): Promise<void> {
+async function createRecord(client: CuratorFramework, record: string, signal: AbortSignal): Promise<void> {
   try {
-    await client.create(record, { ...PLAIN, data: '', containers: true });
+    await client.create(record, { ...PLAIN, data: '', containers: true, signal });
   } catch (error) {
     if (!hasCode(error, 'NODE_EXISTS')) throw error;
   }
@@ -73,9 +86,10 @@ async function readRecord(
   record: string,
   leadership: Ownership,
 ): Promise<{ readonly lastPeriod: number; readonly now: number }> {
-  const { data } = await client.getData(record, { decompressed: false });
+  const { signal } = leadership;
+  const { data } = await client.getData(record, { decompressed: false, signal });
   // Rewriting the same data yields the servers' time. Only the leader writes the record.
-  const now = await write(client, leadership, record, data);
+  const now = await write(client, leadership, { record, data, signal });
   const lastPeriod = Date.parse(data.toString());
   return { lastPeriod: Number.isNaN(lastPeriod) ? Number.NEGATIVE_INFINITY : lastPeriod, now };
 }
@@ -86,16 +100,22 @@ async function readRecord(
  */
 async function write(
   client: CuratorFramework,
-  { path, signal }: Ownership,
-  record: string,
-  data: string | Uint8Array,
+  leadership: Ownership,
+  {
+    record,
+    data,
+    signal,
+  }: { readonly record: string; readonly data: string | Uint8Array; readonly signal?: AbortSignal },
 ): Promise<number> {
   try {
-    const results = await client.transaction([client.op.check(path), client.op.setData(record, data, PLAIN)]);
+    const results = await client.transaction(
+      [client.op.check(leadership.path), client.op.setData(record, data, PLAIN)],
+      { signal },
+    );
     const written = results.find((result) => result.kind === 'setData');
     return written?.stat.mtime ?? Number.NaN;
   } catch (error) {
-    if (hasCode(error, 'NO_NODE') && signal.aborted) throw signal.reason;
+    if (hasCode(error, 'NO_NODE', 'SESSION_FAILED') && leadership.signal.aborted) throw leadership.signal.reason;
     throw error;
   }
 }

@@ -354,6 +354,7 @@ const elections = [
         kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
         call: (stop, options) => stop(options),
         applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
+        outlastsAbort: true,
         isVolatile: true,
       },
     },
