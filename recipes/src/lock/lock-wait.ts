@@ -43,7 +43,7 @@ export async function tryForLock<Grant>(
   try {
     return await wait({ signal, timeoutMs: timeoutMs ?? 0 });
   } catch (error) {
-    if (timeoutMs !== undefined || error === signal?.reason || !hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT'))
+    if (timeoutMs !== undefined || signal?.aborted || !hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT'))
       throw error;
     const { path, cause } = error;
     const failures = new Map(hasCode<ConnectionLossError>(cause, 'CONNECTION_LOSS') ? cause.failures : []);
