@@ -42,12 +42,18 @@ export class ByteRange {
 
   /** Moves to the UTF-8 of a text. */
   setText(text: string): this {
-    const bytesMax = text.length * 3;
-    if (texts.used + bytesMax > texts.bytes.length) {
-      const bytes = Buffer.alloc(Math.max(bytesMax, TEXT_CHUNK_BYTES));
-      texts = { bytes, view: viewOf(bytes), used: 0 };
-    }
+    makeRoomForText(text.length * 3);
     this.set(texts.bytes, texts.view, texts.used, texts.bytes.write(text, texts.used));
+    texts.used += this.length;
+    return this;
+  }
+
+  /** Moves to a copy of another range, followed by an ASCII text. */
+  setJoined({ view, start, length }: ByteRange, ascii: string): this {
+    makeRoomForText(length + ascii.length);
+    copyBytes(view, start, length, texts.view, texts.used);
+    for (let i = 0; i < ascii.length; i++) texts.bytes[texts.used + length + i] = ascii.charCodeAt(i);
+    this.set(texts.bytes, texts.view, texts.used, length + ascii.length);
     texts.used += this.length;
     return this;
   }
@@ -82,6 +88,12 @@ export class ByteRange {
   toString(): string {
     return this.bytes.toString('utf8', this.start, this.start + this.length);
   }
+}
+
+function makeRoomForText(bytesMax: number): void {
+  if (texts.used + bytesMax <= texts.bytes.length) return;
+  const bytes = Buffer.alloc(Math.max(bytesMax, TEXT_CHUNK_BYTES));
+  texts = { bytes, view: viewOf(bytes), used: 0 };
 }
 
 export function viewOf(bytes: Uint8Array): DataView {

@@ -229,7 +229,8 @@ export class SummarySet {
   }
 }
 
-const NAMESPACES_CACHED = 64;
+/** Ten times {@link KEYS_MAX}, so that few keys share a slot. */
+const NAMESPACES_CACHED = 1024;
 const KEYS_MAX = 100;
 const KEY_LENGTH_MAX = 200;
 

@@ -13,7 +13,6 @@ import {
 import { writeAcl } from '../tree/acl-codec.ts';
 import { CONTAINER_OWNER, NO_OWNER, TTL_MS_MAX, ttlOwner } from '../tree/owner.ts';
 import { expandAcl, validAcl } from '../tree/permissions.ts';
-import { ZnodePath } from '../tree/znode-path.ts';
 import { isMemberList, mayDo, type Outlook, type Prepared, passesQuotaGuard, principalOf } from './outlook.ts';
 import { changed, created, isEphemeralOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
@@ -47,9 +46,7 @@ export function prepareCreate(
   if (parent === undefined) return { refused: ErrorCode.NO_NODE };
   if (!mayDo(request, parent, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };
   if (isMemberList(parent.path, outlook)) return { refused: ErrorCode.BAD_ARGUMENTS };
-  const path = isSequential(flags)
-    ? ZnodePath.of(create.path.toString() + sequenceSuffix(parent.cversion))
-    : create.path;
+  const path = isSequential(flags) ? create.path.withSuffix(sequenceSuffix(parent.cversion)) : create.path;
   if (!path.isValid) return { refused: ErrorCode.BAD_ARGUMENTS };
   if (!passesQuotaGuard(request, path, Permission.CREATE, changes)) return { refused: ErrorCode.NO_AUTH };
   if (changes.get(path) !== undefined) return { refused: ErrorCode.NODE_EXISTS };

@@ -21,6 +21,7 @@ export const TTL_MS_MAX = 0xff_ffff_ffff;
 /** Top byte 0xff and the 16 bits of the sub-type 0, read as a signed number. */
 const TTL_MARK = -0x100_0000_0000_0000n;
 const TTL_MS_BITS = 40n;
+const TTL_OWNER_MAX = TTL_MARK + BigInt(TTL_MS_MAX);
 
 /**
  * The owner field of a TTL znode.
@@ -33,8 +34,8 @@ export function ttlOf(owner: bigint): number | undefined {
   return isTtlOwner(owner) ? Number(BigInt.asUintN(Number(TTL_MS_BITS), owner)) : undefined;
 }
 
-/** Whether the owner is the TTL mark followed by any 40 bits. */
-const isTtlOwner = (owner: bigint): boolean => owner >> TTL_MS_BITS === TTL_MARK >> TTL_MS_BITS;
+/** Whether the owner is the TTL mark followed by any 40 bits. Comparing allocates nothing, unlike shifting. */
+const isTtlOwner = (owner: bigint): boolean => owner >= TTL_MARK && owner <= TTL_OWNER_MAX;
 
 /** Whether the owner is a session, whose end deletes the znode. */
 export const isEphemeralOwner = (owner: bigint): boolean =>

@@ -81,3 +81,10 @@ it('decodes its text at most once', () => {
   expect([...paths, ...paths].join('')).toBe('/a/a/a/a');
   expect(decodes.map(({ mock }) => mock.calls.length)).toEqual([1, 0]);
 });
+
+it.each(['/locks/lock-', '/locks/', '/é/.', `/${'a'.repeat(20_000)}`])('adds a suffix as text would: %#', (text) => {
+  const path = received(text).withSuffix('-000000001');
+  const expected = ZnodePath.of(`${text}-000000001`);
+  expect(path.range.equals(expected.range)).toBe(true);
+  expect([path.hash, path.isValid, `${path}`]).toEqual([expected.hash, true, `${expected}`]);
+});

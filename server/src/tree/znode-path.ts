@@ -84,6 +84,15 @@ export class ZnodePath {
     return parent.scan();
   }
 
+  /** This path with ASCII characters added to its end. */
+  withSuffix(suffix: string): ZnodePath {
+    // Decoding replaces bytes that are not UTF-8.
+    if (!this.#isPlain) return ZnodePath.of(this.toString() + suffix);
+    const path = new ZnodePath();
+    path.range.setJoined(this.range, suffix);
+    return path.scan();
+  }
+
   /** Moves the range to the first component of this valid path. */
   firstName(into: ByteRange): ByteRange {
     const { bytes, view, start, length } = this.range;

@@ -263,3 +263,16 @@ describe('what watches take', () => {
     expect(table.counts.watches).toBe(2);
   });
 });
+
+it('keeps its watches, in their order, while many others come and go', () => {
+  const table = new WatchTable<string>();
+  for (const path of ['/b', '/a']) table.addData(path, 'stays');
+  let firedCount = 0;
+  for (let i = 0; i < 1000; i++) {
+    table.addChild(`/lock${i}`, 'goes');
+    table.trigger({ type: NodeDeleted, path: `/lock${i}/holder` }, () => firedCount++);
+  }
+  table.assertConsistent();
+  expect(firedCount).toBe(1000);
+  expect([...table.byPath()].map(([path]) => path)).toEqual(['/b', '/a']);
+});

@@ -23,7 +23,9 @@ import { AncestorFilter } from '../tree/ancestors.ts';
 export class WatchTable<W> {
   readonly #limits: WatchLimits;
   /** Path → watchers there, and the bits of their watches. */
-  readonly #watchersAt = new Map<string, Map<W, number>>();
+  #watchersAt = new Map<string, Map<W, number>>();
+  /** Paths deleted from `#watchersAt` since it was last copied. */
+  #deletedCount = 0;
   readonly #pathsOf = new Map<W, WatchedPaths>();
   #watches = 0;
   /** The memory of all watches. See {@link WatchLimits}. */
@@ -257,14 +259,26 @@ export class WatchTable<W> {
       watchers.set(watcher, bits & ~removed);
       return;
     }
-    watchers.delete(watcher);
-    if (watchers.size === 0) this.#watchersAt.delete(path);
+    // The last watcher goes with its map: emptying a `Map` allocates a new table.
+    if (watchers.size === 1) this.#deletePath(path);
+    else watchers.delete(watcher);
     const watched = this.#pathsOf.get(watcher);
     assert(watched?.paths.delete(path) === true, 'WCH-2: a watcher lacks a path that has it', { path });
     const bytes = bytesOf(path);
     watched.bytes -= bytes;
     this.#bytes -= bytes;
     if (watched.paths.size === 0) this.#pathsOf.delete(watcher);
+  }
+
+  /**
+   * A `Map` keeps replacing its table as entries come and go, and each table points to the next. Once one is in V8's old
+   * generation, all later ones and their values stay alive until a full garbage collection. A copy breaks the chain.
+   */
+  #deletePath(path: string): void {
+    this.#watchersAt.delete(path);
+    if (++this.#deletedCount < this.#watchersAt.size + DELETED_MIN || this.#watchersAt.size > COPIED_MAX) return;
+    this.#watchersAt = new Map(this.#watchersAt);
+    this.#deletedCount = 0;
   }
 
   #uncount(path: string, bits: number): void {
@@ -274,6 +288,11 @@ export class WatchTable<W> {
     this.#recursivePaths.delete(path);
   }
 }
+
+/** With the size, this many deletions pay for one copy of the paths. */
+const DELETED_MIN = 256;
+/** A copy of more paths would stall the server. Such a map rarely replaces its table. */
+const COPIED_MAX = 4096;
 
 /**
  * Memory limits for watches, in bytes, named as in `ServerConfig`. Each path of each watcher counts as its length plus
