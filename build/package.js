@@ -13,6 +13,8 @@ import { dirname, join, relative } from 'node:path/posix';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { buildConsolePage } from './console-page.js';
+import { droppable } from './droppable.js';
+import { inlineConstants } from './inline-constants.js';
 
 /** Paths in this file start at the root of the repository and have slashes. */
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -47,6 +49,7 @@ const SHARED = ['protocol', 'client', 'server'].map((name, index) => ({
 
 rmSync(toFile('dist'), { recursive: true, force: true });
 compile();
+const protocol = await import(new URL(`../${PACKAGES['zookeeper-protocol-ts']}.js`, import.meta.url));
 const entryPoints = ['node-version', ...ENTRY_POINTS].map((name) => [name, `${COMPILED}/entry/${name}.js`]);
 const commands = Object.entries(COMMANDS).map(([name, path]) => [`commands/${name}`, `${COMPILED}/${path}`]);
 await joinCode([...entryPoints, ...commands], 'esm', 'dist');
@@ -82,6 +85,7 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
+    plugins: [inlineConstants(protocol), droppable],
     external: [/^(debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),

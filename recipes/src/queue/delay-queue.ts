@@ -44,14 +44,14 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
 
   /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], dueAt: Date | number, options: PutOptions = {}): Promise<void> {
-    await this.store(toLabel(dueAt), values, options);
+    await this.store(toDueLabel(dueAt), values, options);
   }
 
   /**
    * Like {@link put}, but resolves to the item's path. Any process can pass it to {@link cancel} or {@link reschedule}.
    */
   async schedule(value: T, dueAt: Date | number, options: PutOptions = {}): Promise<string> {
-    const label = toLabel(dueAt);
+    const label = toDueLabel(dueAt);
     return (await this.storeAndFind(label, [value], options)) ?? this.#pathOfNone(label);
   }
 
@@ -74,7 +74,7 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
    */
   async reschedule(path: string, dueAt: Date | number, options: CallLimit = {}): Promise<string> {
     const item = this.#itemAt(path);
-    const label = toLabel(dueAt);
+    const label = toDueLabel(dueAt);
     const client = this.#client;
     return await this.edit({ call: 'reschedule(path, dueAt, options)', options }, async (once, signal) => {
       const { data, stat } = await this.#read(path, signal);
@@ -112,7 +112,7 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
 
 shareClasses({ DistributedDelayQueue });
 
-function toLabel(dueAt: Date | number): string {
+function toDueLabel(dueAt: Date | number): string {
   checkDueTime(dueAt);
   const dueMs = Math.ceil(Number(dueAt));
   if (!(Number.isSafeInteger(dueMs) && dueMs >= 0))
