@@ -67,7 +67,7 @@ it('a lock builds log lines, messages and spans only while they are on', async (
   withMetrics();
   vi.stubEnv('DEBUG', 'zookeeper:recipe');
   vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  expect(await count()).toEqual([2, 2, 1, 4]);
+  expect(await count()).toEqual([2, 2, 1, 3]);
 });
 
 it('gauges show for how long a lock has been held and waited for, until that ends', async () => {

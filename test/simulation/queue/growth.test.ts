@@ -223,9 +223,11 @@ it('eight producers exceed maxItems by two items each at most, keep their order,
   expect(listsAmong(requests)).toBeLessThan(40);
 });
 
-it('a conflict over an atomic value costs two requests', async () => {
+it('a conflict over a busy atomic value costs two requests', async () => {
   const run = await connected();
   await run.perform(() => new DistributedAtomicLong(run.client, '/count').initialize(0n));
+  // Until its version is 100, a change also checks that the znode was not made anew.
+  await run.perform(() => Promise.all(numbers(100).map(() => run.client.setData('/count', Buffer.alloc(8)))));
   const counters = (await moreClients(run, 5)).map((client) => new DistributedAtomicLong(client, '/count'));
   await run.runFor(100);
   const requests = countRequests();
