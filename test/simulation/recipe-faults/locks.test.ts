@@ -4,7 +4,7 @@
  */
 import { describe, it } from 'vitest';
 import {
-  FairLock,
+  type FairLock,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
@@ -95,7 +95,8 @@ async function runReadWriteLock(seed: number, callers = 1): Promise<Marks> {
   await run.play(async (actor) => {
     const lock = new InterProcessReadWriteLock(actor.client, '/catalog');
     // The writer of `lockManager`, whose handle the checks need.
-    const finalWriter = new FairLock(actor.client, '/catalog', { lineName: '__WRIT__', neverDowngrades: true });
+    const Writer = lock.writeLock.constructor as typeof FairLock;
+    const finalWriter = new Writer(actor.client, '/catalog', { lineName: '__WRIT__', neverDowngrades: true });
     await inEachCall(callers, async () => {
       while (run.isWorking) {
         if (actor.chance(0.15)) await downgrade(actor, lock);
