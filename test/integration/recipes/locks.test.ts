@@ -129,8 +129,7 @@ describe('InterProcessMutex', () => {
     const lists = vi.spyOn(client, 'getChildren');
     const reads = vi.spyOn(client, 'getData');
     const held = await mutex.acquire();
-    // The read is that of the watch, which nobody waits for.
-    expect([lists.mock.calls.length, reads.mock.calls.length]).toEqual([1, 1]);
+    expect([lists.mock.calls.length, reads.mock.calls.length]).toEqual([1, 0]);
     await held.release();
   });
 
