@@ -194,7 +194,8 @@ export const SITUATIONS: readonly Situation[] = [
   }).map((situation) => ({ ...situation, isFor: ({ kind }: Row) => kind.zeroLimitMsMax !== undefined })),
   ...at([offline, waiting, lostReply], 'operationTimeoutMs', 'clientLimit', async (cell, allowed, moment) => {
     await moment.begin(cell);
-    if (!allowed.includes('OPERATION_TIMEOUT')) return outlasts(cell, OUTAGE_MS, allowed);
+    const { clientLimit } = cell.row.kind;
+    if (!('absent' in clientLimit) && clientLimit.includes('result')) return outlasts(cell, OUTAGE_MS, allowed);
     await cell.stage.goOffline();
     await endsAtLimit(cell, allowed);
   }),

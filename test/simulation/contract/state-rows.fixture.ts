@@ -19,7 +19,6 @@ import {
   TreeCache,
 } from 'zookeeper-recipes-ts';
 import {
-  absent,
   closure,
   limitedBookkeeping,
   once,
@@ -195,7 +194,8 @@ const withTree =
   (stage: Stage) =>
     stage.other.create(CHILD, { parents: true }).then(() => make(stage));
 const rebuilding = {
-  kind: { ...upkeep, clientLimit: absent('only its first request, a `sync`, has the client’s limit') },
+  // Only its first request, a `sync`, has the client's limit.
+  kind: { ...upkeep, clientLimit: ['OPERATION_TIMEOUT', 'result'] },
   call: (cache: { rebuild(options: Options): Promise<void> }, options: Options) => cache.rebuild(options),
 };
 
