@@ -66,6 +66,8 @@ export class LimitedCalls {
   close(options: CallLimit | undefined, closed: Promise<void>, method = 'close'): Promise<void> {
     const { signal, timeoutMs } = options ?? {};
     if (signal === undefined && timeoutMs === undefined) return closed;
+    // A signal that has fired before, or a wrong limit, rejects the call without waiting.
+    closed.catch(() => undefined);
     return this.run(`${method}(options)`, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
   }
 }

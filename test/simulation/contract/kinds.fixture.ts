@@ -134,8 +134,9 @@ export const closure: Kind = { ...limitedBookkeeping, bareNumber: 'result', clos
 
 /** Settles a message. It resolves only when that is stored, and outlasts every outage that its session outlasts. */
 export const settlement: Kind = {
-  limit: UNSTOPPABLE,
-  abort: UNSTOPPABLE,
+  limit: ['result', 'OPERATION_TIMEOUT'],
+  abort: ['result', 'aborted'],
+  bareNumber: 'result',
   clientLimit: RESULT,
   outage: RESULT,
   expiry: ['OWNERSHIP_LOST', 'SESSION_FAILED', 'CONNECTION_LOSS'],

@@ -178,16 +178,23 @@ const consumers = [
     },
   ),
   ...rowsOf<Awaited<ReturnType<typeof holding.make>>>(holding, {
-    'QueueMessage.ack': { kind: settlement, call: ({ message }) => message.ack(), applied: isEmpty },
+    'QueueMessage.ack': {
+      kind: settlement,
+      outlastsAbort: true,
+      call: ({ message }, options) => message.ack(options),
+      applied: isEmpty,
+    },
     'QueueMessage.requeue': {
       kind: settlement,
-      call: ({ message }) => message.requeue(),
+      outlastsAbort: true,
+      call: ({ message }, options) => message.requeue(options),
       applied: (stage, { message }) => items(stage) - Number(stage.has(message.path)),
     },
     'QueueMessage.reject': {
       kind: settlement,
+      outlastsAbort: true,
       isThin: true,
-      call: ({ message }) => message.reject(),
+      call: ({ message }, options) => message.reject(options),
       applied: (stage) => stage.childrenAt(ERRORS).length,
     },
   }),

@@ -22,6 +22,7 @@ import {
   type Timer,
 } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
+import { LimitedCalls } from '../../limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { WakeUp } from '../../waiting/wake-up.ts';
@@ -385,10 +386,11 @@ export class QueueConsumer<T> implements AsyncIterator<QueueMessage<T>, undefine
   #onOurs(slot: Slot<T>, taken: TakenItem<T>): void {
     const { path, items, held } = taken;
     const hasErrorPath = this.#queue.errorPath !== undefined;
+    const calls = new LimitedCalls(this.#queue.client, path);
     slot.held = held;
     const settle = (settlement: Settlement) => this.#settle(slot, taken, settlement);
     const toMessages = (items: TakenItem<T>['items']) =>
-      new ZnodeInHand({ path, held, settle, items, hasErrorPath }).messages;
+      new ZnodeInHand({ path, held, settle, items, hasErrorPath, calls }).messages;
     // The messages of a deleted znode can be settled independently.
     slot.messages = held === undefined ? items.flatMap((item) => toMessages([item])) : [...toMessages(items)];
     slot.storeAgain = (count) =>

@@ -3,6 +3,7 @@
  * One consumer holds the whole znode, and deletes it when its last message is settled.
  */
 
+import type { CallLimit, LimitedCalls } from '../../limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
 
@@ -25,23 +26,23 @@ export interface QueueMessage<T> {
   /**
    * Acknowledges the message. Resolves when one transaction has deleted the znode and its lock (CURATOR-605). If the
    * znode holds several messages, all but the last resolve at once. A crash before the last one redelivers them all.
-   * Does nothing with `at-most-once`.
+   * Does nothing with `at-most-once`. A limit ends only the wait: the acknowledgement goes on.
    *
    * @throws OwnershipLostError if the lock was lost, so that the message is delivered again; SessionFailedError or
    *   ConnectionLossError if the outcome is unknown
    */
-  ack(): Promise<void>;
+  ack(options?: CallLimit): Promise<void>;
   /**
    * Moves the message to a new znode at the end of the queue, with the same priority or due time. Resolves and rejects
    * like {@link ack}. With `maxAttempts` it counts a failed attempt instead: the message keeps its place and returns
    * after a pause, or goes to `errorPath`.
    */
-  requeue(): Promise<void>;
+  requeue(options?: CallLimit): Promise<void>;
   /**
    * Moves the message to the queue's `errorPath`. Resolves and rejects like {@link ack}.
    * @throws RecipeStateError if the queue has none
    */
-  reject(): Promise<void>;
+  reject(options?: CallLimit): Promise<void>;
 }
 
 /** How a message is settled. */
@@ -67,6 +68,8 @@ export interface ZnodeInHandOptions<T> {
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
   readonly hasErrorPath: boolean;
+  /** Without it, the messages ignore limits. */
+  readonly calls?: LimitedCalls | undefined;
   /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
@@ -86,11 +89,16 @@ export class ZnodeInHand<T> {
       value,
       path,
       held,
-      ack: () => this.#decide(index, 'ack'),
-      requeue: () => this.#decide(index, 'requeue'),
-      reject: () => this.#decide(index, 'reject'),
+      ack: (limit) => this.#limit(limit, index, 'ack'),
+      requeue: (limit) => this.#limit(limit, index, 'requeue'),
+      reject: (limit) => this.#limit(limit, index, 'reject'),
       ...(trace && { trace }),
     }));
+  }
+
+  #limit(limit: CallLimit | undefined, index: number, verdict: Verdict): Promise<void> {
+    const deciding = this.#decide(index, verdict);
+    return this.#options.calls?.close(limit, deciding, verdict) ?? deciding;
   }
 
   async #decide(index: number, verdict: Verdict): Promise<void> {
