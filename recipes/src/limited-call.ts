@@ -3,7 +3,7 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 import { unlessAborted } from './waiting/pause.ts';
 
@@ -22,6 +22,21 @@ export function checkLimit(call: string, options: CallLimit): void {
   checkOptions(call, options, OPTIONS);
   checkTimeout(options.timeoutMs);
 }
+
+/**
+ * The limit in the argument of a call that programs also use as a listener. It then gets an exit code, the name of a
+ * signal, or an event, which set no limit. A number above 0 was probably meant as one.
+ */
+export function toListenerLimit(call: string, given: CallLimit | undefined): CallLimit {
+  if (typeof given === 'number' && given > 0)
+    warnOfMistake(`${call} ignores the number ${given}: pass { timeoutMs } to limit it`, toListenerLimit);
+  const { signal, timeoutMs } = given ?? {};
+  return { signal: signal && typeof signal === 'object' ? signal : undefined, timeoutMs };
+}
+
+/** The options of `start`, which may be a listener. A plain object stays whole, so that its names are checked. */
+export const toStartOptions = (given: CallLimit): CallLimit =>
+  given?.constructor === Object ? given : toListenerLimit('start(options)', given);
 
 /** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
 type Work<T> = (signal: AbortSignal) => Promise<T>;
@@ -59,15 +74,13 @@ export class LimitedCalls {
     }
   }
 
-  /**
-   * Limits only the wait for `closed`: closing always goes on. Programs pass `close` as a listener, so an argument that
-   * sets no limit is ignored.
-   */
+  /** Limits only the wait for `closed`: closing always goes on. The call may be a listener. */
   close(options: CallLimit | undefined, closed: Promise<void>, method = 'close'): Promise<void> {
-    const { signal, timeoutMs } = options ?? {};
+    const call = `${method}(options)`;
+    const { signal, timeoutMs } = toListenerLimit(call, options);
     if (signal === undefined && timeoutMs === undefined) return closed;
     // A signal that has fired before, or a wrong limit, rejects the call without waiting.
     closed.catch(() => undefined);
-    return this.run(`${method}(options)`, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
+    return this.run(call, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
   }
 }

@@ -28,7 +28,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
+import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../acquire-timeout.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -132,6 +132,7 @@ export class DistributedDoubleBarrier {
    */
   async leave(options: AcquireOptions = {}): Promise<void> {
     checkAcquireOptions('leave', options);
+    checkTimeout(options.timeoutMs);
     const move = this.#move;
     if (move?.kind === 'leaving' || (move === undefined && this.#inside === undefined)) {
       throw this.#misuse('leave', move?.kind ?? 'outside');

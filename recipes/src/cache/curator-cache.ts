@@ -32,7 +32,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
-import { LimitedCalls } from '../limited-call.ts';
+import { LimitedCalls, toStartOptions } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
@@ -208,7 +208,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
    * event, so you need not await the call.
    */
   start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(options ?? {}));
+    return mayBeIgnored(this.#start(toStartOptions(options)));
   }
 
   /**

@@ -12,7 +12,7 @@ import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { LimitedCalls } from '../limited-call.ts';
+import { LimitedCalls, toStartOptions } from '../limited-call.ts';
 import type { Serializer } from '../serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -113,7 +113,7 @@ export class ServiceCache<T = unknown> extends CacheView {
    * Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`.
    */
   override start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(options ?? {}));
+    return mayBeIgnored(this.#start(toStartOptions(options)));
   }
 
   override async rebuild(options: CacheCallOptions = {}): Promise<void> {

@@ -27,7 +27,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
 import { startQueueItem } from '../diagnostics.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type CallLimit, LimitedCalls, toListenerLimit } from '../limited-call.ts';
 import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
@@ -317,7 +317,8 @@ export class ItemQueue<T> implements AsyncDisposable {
   close(options: CloseQueueOptions = {}): Promise<void> {
     // Events and timers pass signal names, exit codes, errors and events: only a plain object holds options.
     if (options?.constructor?.name === 'Object') checkOptions('close(options)', options, CLOSE_OPTIONS);
-    const timeoutMs = checkTimeout(options?.timeoutMs);
+    const limit = toListenerLimit('close(options)', options);
+    const timeoutMs = checkTimeout(limit.timeoutMs);
     this.#closed ??= new Promise((resolve, reject) => {
       this.#onClosed = resolve;
       this.#close().then(resolve, reject);
@@ -325,11 +326,11 @@ export class ItemQueue<T> implements AsyncDisposable {
     const loops = [...this.#loops];
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       for (const loop of loops) loop.interruptAfter(timeoutMs);
-      const limit = startLimit(this.#client.clock, timeoutMs + CLOSE_GRACE_MS, this.#onClosed);
-      const cancel = () => limit.cancel();
+      const timer = startLimit(this.#client.clock, timeoutMs + CLOSE_GRACE_MS, this.#onClosed);
+      const cancel = () => timer.cancel();
       this.#closed.then(cancel, cancel);
     }
-    if (!loops.some(isCalledFrom)) return this.#calls.close({ signal: options?.signal }, this.#closed);
+    if (!loops.some(isCalledFrom)) return this.#calls.close({ signal: limit.signal }, this.#closed);
     const others = loops.map((loop) => Promise.race([loop.close(), loop.closedByCall]));
     return Promise.race([this.#closed, Promise.all([...others, this.#producer.close()]).then(() => undefined)]);
   }

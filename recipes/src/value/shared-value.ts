@@ -34,7 +34,7 @@ import type { ChildData } from '../cache/curator-cache.ts';
 import { NodeCache } from '../cache/node-cache.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type CallLimit, LimitedCalls, toStartOptions } from '../limited-call.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
@@ -145,7 +145,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    * call and closes the object. Rejects with {@link RecipeStateError} if the object was already started or closed.
    */
   start(options: SharedValueCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(options ?? {}));
+    return mayBeIgnored(this.#start(toStartOptions(options)));
   }
 
   /**

@@ -17,7 +17,7 @@ import {
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
 import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer.ts';
@@ -114,11 +114,13 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   /**
    * Joins the group. Resolves to this when its znode is there and the members are known. A server error, its limit, or
    * closing this object or the client rejects the call and leaves the group.
-   * @throws RecipeStateError if it was started or closed before
+   * @throws RecipeStateError if it was started or closed before; InvalidArgumentError, before it joins
    */
   start(options: CallLimit = {}): Promise<this> {
+    const limit = toStartOptions(options);
+    checkLimit('start(options)', limit);
     this.#node.start();
-    return mayBeIgnored(this.#start(options ?? {}));
+    return mayBeIgnored(this.#start(limit));
   }
 
   /** Updates this member's data. Settles as {@link PersistentNode.setData}. */

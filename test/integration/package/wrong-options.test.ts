@@ -40,8 +40,11 @@ const NOT_CALLED = [
   /^(validatePath|checkSignalOption)$/,
 ];
 
-/** They ignore what events and timers pass. */
-const LENIENT = ['start', 'close', 'release'];
+/** They ignore what events and timers pass, but warn of a number that looks like a time limit. */
+const LENIENT = ['start', 'close', 'release', 'ack', 'requeue', 'reject'];
+
+/** Their path is that of an item of the queue. */
+const TAKE_AN_ITEM = ['DistributedDelayQueue.cancel', 'DistributedDelayQueue.reschedule'];
 
 /** Numbers that are meant to be given as text as well, because they come from the environment. */
 const READ_AS_TEXT = ['port', 'sslPort'];
@@ -127,6 +130,8 @@ const optionsOf = ({ required, owner }: Call) => ({
   ...(owner === 'ZooKeeperServer' && { clientPort: 0, clientPortAddress: '127.0.0.1' }),
 });
 
+const acquireGroup = () => new recipes.InterProcessMultiLock(client, [newPath()]).acquire();
+
 /** Objects that no constructor with options makes. */
 const INSTANCES: Record<string, () => unknown> = {
   CuratorFramework: () => client,
@@ -143,6 +148,14 @@ const INSTANCES: Record<string, () => unknown> = {
   ServiceCache: () => new recipes.ServiceDiscovery(client, newPath()).serviceCache('a'),
   ServiceProvider: () => new recipes.ServiceDiscovery(client, newPath()).serviceProvider('a'),
   Ownership: () => new recipes.InterProcessMutex(client, newPath()).acquire(),
+  OwnershipGroup: acquireGroup,
+  HeldTogether: acquireGroup,
+  LockManager: () => recipes.lockManager(client, newPath()),
+  QueueMessage: async () => {
+    const queue = new recipes.DistributedQueue(client, newPath());
+    await queue.put(Buffer.from('1'));
+    return (await queue.consume()[Symbol.asyncIterator]().next()).value;
+  },
   CertificateAuthority: () => testing.createCertificateAuthority(),
   TestingServer: () => testing.TestingServer.start(),
   TestingCluster: () => testing.TestingCluster.start(1),
@@ -164,6 +177,7 @@ async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'war
   const exported = MODULES[call.entry][call.owner];
   const target = call.kind === 'method' ? await instanceFor(call) : exported;
   const given = [...argumentsOf(call), options];
+  if (TAKE_AN_ITEM.includes(call.title)) given[0] = await target.schedule(Buffer.from('1'), new Date());
   warnings.mockClear();
   const result = (async () => {
     if (call.kind === 'constructor') return new target(...given);
@@ -197,6 +211,7 @@ it.each(CALLS.map((call) => [call.title, call] as const))('%s', async (_, call) 
   await check('right options', optionsOf(call), 'goes on');
   if (call.kind === 'method' && LENIENT.includes(call.method)) {
     for (const passed of [0, 'SIGTERM', null, new Event('abort')]) await check(String(passed), passed, 'goes on');
+    if (call.numbers.includes('timeoutMs')) await check('a bare limit', 200 + count++, 'warns');
   } else {
     for (const wrong of [5, 'text', nothing]) await check(typeof wrong, wrong, 'refuses', 'warns');
     await check('misspelt', { ...optionsOf(call), [`misspelt${count++}`]: 1 }, 'refuses', 'warns');

@@ -98,7 +98,8 @@ export const recipeWait: Kind = { ...recipeRequest, limit: ['ACQUIRE_TIMEOUT'], 
 /** Waits until the servers have what the recipe keeps, or the recipe has what they keep. */
 export const upkeep: Kind = { ...recipeRequest, clientLimit: RESULT };
 
-export const start: Kind = { ...upkeep, closesOnFailure: true };
+/** Programs pass `start` as a listener, so it only warns of a number. */
+export const start: Kind = { ...upkeep, bareNumber: 'result', closesOnFailure: true };
 
 /** Takes a lock if it is free. It waits for no holder, and 5 s for a server. */
 export const attempt: Kind = {
@@ -129,7 +130,7 @@ export const limitedBookkeeping: Kind = {
   abort: ['result', 'aborted'],
 };
 
-/** Closes or releases, also if it rejects at its limit. Programs pass it as a listener, so it ignores other arguments. */
+/** Closes or releases, also if it rejects at its limit. It may be a listener, so it only warns of a number. */
 export const closure: Kind = { ...limitedBookkeeping, bareNumber: 'result', closesOnFailure: true };
 
 /** Settles a message. It resolves only when that is stored, and outlasts every outage that its session outlasts. */
