@@ -1,5 +1,5 @@
 import { shareClasses } from './copies.ts';
-import { JuteReader } from './jute/reader.ts';
+import { asBuffer, JuteReader } from './jute/reader.ts';
 import { MarshallingError } from './marshalling-error.ts';
 
 /** Apache ZooKeeper's `jute.maxbuffer`: the largest frame that is accepted by default, in bytes. */
@@ -36,7 +36,7 @@ export class FrameReader {
 
   push(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    const chunk = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    const chunk = asBuffer(bytes);
     if (this.#buffered === 0) this.#begin(chunk);
     else this.#waiting.push(chunk);
     this.#buffered += chunk.length;

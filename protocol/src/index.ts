@@ -1,7 +1,8 @@
 /// <reference types="node" preserve="true" />
 /// <reference lib="esnext.disposable" preserve="true" />
+export { type ClientOperation, clientOperations } from './client-operations.ts';
 export { type Codec, nothing } from './codec.ts';
-export { shareClasses } from './copies.ts';
+export { isInstanceOf, shareClasses } from './copies.ts';
 export {
   CreateMode,
   type CreateModeName,
@@ -59,6 +60,8 @@ export {
   connectRequest,
   connectResponse,
   PASSWORD_BYTES,
+  readConnectResponse,
+  writeConnectRequest,
 } from './operations/session.ts';
 export type { SetAclRequest } from './operations/set-acl.ts';
 export type { SetDataRequest } from './operations/set-data.ts';
@@ -102,10 +105,13 @@ export {
 export {
   type ReplyHeader,
   type RequestHeader,
+  readReplyHeader,
+  readWatcherEvent,
   replyHeader,
   requestHeader,
   type WatcherEvent,
   watcherEvent,
+  writeRequestHeader,
 } from './records/headers.ts';
 export {
   LEARNER_PROTOCOL_VERSION,

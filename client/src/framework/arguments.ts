@@ -1,10 +1,10 @@
 /** Validates the options of `CuratorFramework` when a client is built, because callers can bypass the types. */
 
+import { isInstanceOf } from 'zookeeper-protocol-ts';
 import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkLogger } from '../logger.ts';
-import { SchemaSet } from '../schema/schema-set.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import {
@@ -90,7 +90,7 @@ export function checkFrameworkOptions(ensemble: Ensemble, options: FrameworkOpti
     checkMethods(compressionProvider, 'compressionProvider', ['compress', 'decompress']);
   }
   if (options.circuitBreaking !== undefined) checkMethods(options.circuitBreaking, 'circuitBreaking', ['nextDelayMs']);
-  if (options.schemaSet !== undefined && !(options.schemaSet instanceof SchemaSet)) {
+  if (options.schemaSet !== undefined && !isInstanceOf('SchemaSet', options.schemaSet)) {
     throw new InvalidArgumentError('schemaSet', 'not a SchemaSet');
   }
   if (options.clock !== undefined) checkMethods(options.clock, 'clock', ['now', 'wallTime', 'after', 'soon']);

@@ -9,7 +9,7 @@ import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.
 import { CALLER } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';
-import { Modifiers } from './modifiers.ts';
+import { CallModifiers } from './modifiers.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
@@ -69,7 +69,7 @@ export class GetConfigBuilder<Result = Buffer> extends ReadBuilder<ReadOptions> 
 }
 
 /** Fluent form of {@link ReconfigOptions}; `forEnsemble` runs it. */
-export class ReconfigBuilder<Result = Buffer> extends Modifiers<ReconfigOptions> {
+export class ReconfigBuilder<Result = Buffer> extends CallModifiers<ReconfigOptions> {
   readonly #scope: OperationScope;
   readonly #toResult: (read: ZnodeData) => Result;
 
@@ -93,10 +93,6 @@ export class ReconfigBuilder<Result = Buffer> extends Modifiers<ReconfigOptions>
 
   fromConfig(fromConfig: bigint): this {
     return this.with({ fromConfig });
-  }
-
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
   }
 
   /** `forEnsemble` then resolves to the `Stat` as well. */

@@ -9,7 +9,7 @@ import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import { Modifiers } from './modifiers.ts';
+import { CallModifiers } from './modifiers.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
@@ -136,7 +136,7 @@ async function deleteTree(
 }
 
 /** Fluent form of {@link DeleteOptions}; `forPath` runs it. */
-export class DeleteBuilder extends Modifiers<DeleteOptions> {
+export class DeleteBuilder extends CallModifiers<DeleteOptions> {
   readonly #scope: OperationScope;
 
   constructor(scope: OperationScope) {
@@ -163,10 +163,6 @@ export class DeleteBuilder extends Modifiers<DeleteOptions> {
 
   withVersion(version: number): this {
     return this.with({ version });
-  }
-
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
   }
 
   forPath(path: string): Promise<void> {

@@ -15,6 +15,19 @@ export abstract class Modifiers<Options extends object> {
   }
 }
 
+/** The modifiers of a call of its own, which a signal can end. */
+export abstract class CallModifiers<Options extends object> extends Modifiers<Options | CallOptions> {
+  declare protected options: Options;
+
+  withSignal(signal: AbortSignal): this {
+    return this.with({ signal });
+  }
+}
+
+interface CallOptions {
+  readonly signal?: AbortSignal | undefined;
+}
+
 interface DataOptions {
   /** Write the data compressed. False by default, unless compression is enabled for the whole client. */
   readonly compressed?: boolean | undefined;

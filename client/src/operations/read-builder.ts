@@ -1,15 +1,16 @@
 import type { Watcher } from '../session/watch-registry.ts';
+import { CallModifiers } from './modifiers.ts';
 import type { OperationScope } from './operation-scope.ts';
 import type { ReadOptions } from './read-options.ts';
 
 /** The base of the read builders. It collects options, including a watcher and a signal. */
-export abstract class ReadBuilder<Options extends ReadOptions> {
+export abstract class ReadBuilder<Options extends ReadOptions> extends CallModifiers<Options | ReadOptions> {
   protected readonly scope: OperationScope;
-  protected options: Options;
+  declare protected options: Options;
 
   constructor(scope: OperationScope, options: Options) {
+    super(options);
     this.scope = scope;
-    this.options = options;
   }
 
   watched(): this {
@@ -18,14 +19,5 @@ export abstract class ReadBuilder<Options extends ReadOptions> {
 
   usingWatcher(watcher: Watcher): this {
     return this.with({ watcher });
-  }
-
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
-  }
-
-  protected with(options: ReadOptions | Partial<Options>): this {
-    this.options = { ...this.options, ...options };
-    return this;
   }
 }

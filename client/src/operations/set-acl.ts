@@ -4,7 +4,7 @@ import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
-import { Modifiers } from './modifiers.ts';
+import { CallModifiers } from './modifiers.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
@@ -33,7 +33,7 @@ export async function setZnodeAcl(
 }
 
 /** Fluent form of {@link SetAclOptions}; `forPath` runs it. */
-export class SetAclBuilder extends Modifiers<SetAclOptions> {
+export class SetAclBuilder extends CallModifiers<SetAclOptions> {
   readonly #scope: OperationScope;
   #acl: readonly Acl[] = OPEN_ACL;
 
@@ -50,10 +50,6 @@ export class SetAclBuilder extends Modifiers<SetAclOptions> {
 
   withVersion(version: number): this {
     return this.with({ version });
-  }
-
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
   }
 
   /** Resolves to the znode's new `Stat`. */

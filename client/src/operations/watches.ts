@@ -9,7 +9,7 @@ import type { Watcher } from '../session/watch-registry.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkSignal, checkWatcher } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
-import { Modifiers } from './modifiers.ts';
+import { CallModifiers } from './modifiers.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';
@@ -136,7 +136,7 @@ export class WatchesBuilder {
 }
 
 /** Fluent form of {@link AddWatchOptions}. Recursive by default, as in Curator. */
-export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
+export class AddWatchBuilder extends CallModifiers<AddWatchOptions> {
   readonly #scope: OperationScope;
   #watcher: Watcher | undefined;
 
@@ -159,17 +159,13 @@ export class AddWatchBuilder extends Modifiers<AddWatchOptions> {
     return this;
   }
 
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
-  }
-
   forPath(path: string): Promise<void> {
     return addWatch(this.#scope, path, this.#watcher ?? this.#scope.defaultWatcher, this.options);
   }
 }
 
 /** Fluent form of {@link RemoveWatchesOptions}; `forPath` runs it. */
-export class RemoveWatchesBuilder extends Modifiers<RemoveWatchesOptions> {
+export class RemoveWatchesBuilder extends CallModifiers<RemoveWatchesOptions> {
   readonly #scope: OperationScope;
 
   constructor(scope: OperationScope, watcher: Watcher | undefined) {
@@ -187,10 +183,6 @@ export class RemoveWatchesBuilder extends Modifiers<RemoveWatchesOptions> {
 
   quietly(): this {
     return this.with({ quietly: true });
-  }
-
-  withSignal(signal: AbortSignal): this {
-    return this.with({ signal });
   }
 
   forPath(path: string): Promise<void> {

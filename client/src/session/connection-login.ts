@@ -4,8 +4,8 @@ import {
   errorCodeName,
   type JuteReader,
   OpCode,
-  operations,
-  replyHeader,
+  clientOperations as operations,
+  readReplyHeader,
   type SaslClientMechanism,
   SaslLogin,
   type Xid,
@@ -29,7 +29,7 @@ export class ConnectionLogin {
       const xid = writer.writeRequest({
         opCode: OpCode.sasl,
         path: undefined,
-        write: (body) => operations.sasl.request.write(body, { token }),
+        write: (body) => operations.sasl.writeRequest(body, { token }),
       });
       if (typeof xid !== 'number') return onEnd(xid);
       this.#dueXid = xid;
@@ -45,10 +45,10 @@ export class ConnectionLogin {
 
   /** @throws if the frame is no verdict on the credentials: another connection may succeed */
   onFrame(frame: JuteReader): void {
-    const { xid, err } = replyHeader.read(frame);
+    const { xid, err } = readReplyHeader(frame);
     if (xid !== this.#dueXid) throw new Error(`the server answered xid ${xid} during the SASL exchange`);
     this.#dueXid = undefined;
-    if (err === ErrorCode.OK) return this.#login.onToken(operations.sasl.response.read(frame).token);
+    if (err === ErrorCode.OK) return this.#login.onToken(operations.sasl.readResponse(frame).token);
     if (err !== ErrorCode.AUTH_FAILED && err !== ErrorCode.SESSION_CLOSED_REQUIRE_SASL_AUTH) {
       throw new Error(`the server answered a SASL token with ${errorCodeName(err) ?? err}`);
     }

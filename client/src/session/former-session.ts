@@ -3,11 +3,11 @@
  * session closes it first, on a connection of its own: a handshake with its id and password, then closeSession.
  */
 import {
-  connectResponse,
   ErrorCode,
   type JuteReader,
   NO_SESSION,
-  replyHeader,
+  readConnectResponse,
+  readReplyHeader,
   SpecialXid,
   ZERO_ZXID,
 } from 'zookeeper-protocol-ts';
@@ -41,11 +41,11 @@ export class FormerSessionClosing {
   /** @throws if the attempt has failed */
   onFrame(frame: JuteReader): ClosingProgress {
     if (this.#hasAskedToClose) {
-      const { xid, err } = replyHeader.read(frame);
+      const { xid, err } = readReplyHeader(frame);
       if (err === ErrorCode.SESSION_MOVED) throw new Error('the former session has moved to another server');
       return xid === SpecialXid.notification ? 'waiting' : 'closed';
     }
-    const { readOnly, timeoutMs, sessionId } = connectResponse.read(frame);
+    const { readOnly, timeoutMs, sessionId } = readConnectResponse(frame);
     if (readOnly) return 'readOnly';
     if (timeoutMs <= 0 || sessionId === NO_SESSION) return 'closed';
     return 'joined';

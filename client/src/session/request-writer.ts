@@ -6,13 +6,13 @@
 import {
   type Codec,
   type ConnectRequest,
-  connectRequest,
   JuteWriter,
   OpCode,
-  operations,
-  requestHeader,
+  clientOperations as operations,
   SpecialXid,
   toXid,
+  writeConnectRequest,
+  writeRequestHeader,
   type Xid,
 } from 'zookeeper-protocol-ts';
 import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
@@ -50,25 +50,25 @@ export class RequestWriter {
   }
 
   writeConnect(request: ConnectRequest): void {
-    this.#writeFrame(connectRequest, request);
+    this.#writeFrame(writeConnectRequest, request);
   }
 
   writeCredential({ scheme, auth }: Credential): void {
     const frame = this.#writer.startFrame();
-    requestHeader.write(this.#writer, { xid: SpecialXid.auth, type: OpCode.auth });
-    operations.auth.request.write(this.#writer, { type: 0, scheme, auth });
+    writeRequestHeader(this.#writer, { xid: SpecialXid.auth, type: OpCode.auth });
+    operations.auth.writeRequest(this.#writer, { type: 0, scheme, auth });
     this.#writer.endFrame(frame);
   }
 
   writePing(): void {
-    this.#writeFrame(requestHeader, { xid: SpecialXid.ping, type: OpCode.ping });
+    this.#writeFrame(writeRequestHeader, { xid: SpecialXid.ping, type: OpCode.ping });
   }
 
   #writeBody(request: Outgoing, xid: Xid, mark: number): ZooKeeperError | undefined {
     const { path, trace } = request;
     try {
       const frame = this.#writer.startFrame();
-      requestHeader.write(this.#writer, { xid, type: request.opCode });
+      writeRequestHeader(this.#writer, { xid, type: request.opCode });
       request.write(this.#writer);
       this.#writer.endFrame(frame);
     } catch (cause) {
@@ -86,9 +86,9 @@ export class RequestWriter {
     return undefined;
   }
 
-  #writeFrame<T>(codec: Codec<T>, value: T): void {
+  #writeFrame<T>(write: Codec<T>['write'], value: T): void {
     const frame = this.#writer.startFrame();
-    codec.write(this.#writer, value);
+    write(this.#writer, value);
     this.#writer.endFrame(frame);
   }
 

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import { CREDENTIALS_BYTES_MAX, ITEM_BYTES } from '../limits.ts';
 import type { Credential } from './session-request.ts';
 
-const bytesOf = ({ scheme, auth }: Credential): number => ITEM_BYTES + scheme.length + auth.length;
+const bytesOfCredential = ({ scheme, auth }: Credential): number => ITEM_BYTES + scheme.length + auth.length;
 
 /** The identities that a session sends on each connection. A repeated one is kept only until a server accepts it. */
 export class SessionCredentials implements Iterable<Credential> {
@@ -12,12 +12,12 @@ export class SessionCredentials implements Iterable<Credential> {
 
   /** @returns the error if there is no room for it */
   add(credential: Credential): InvalidArgumentError | undefined {
-    if (this.#bytes + bytesOf(credential) > CREDENTIALS_BYTES_MAX) {
+    if (this.#bytes + bytesOfCredential(credential) > CREDENTIALS_BYTES_MAX) {
       const rule = `the identities of a session may have ${CREDENTIALS_BYTES_MAX} bytes together: use another client`;
       return new InvalidArgumentError('auth', rule);
     }
     this.#all.add(credential);
-    this.#bytes += bytesOf(credential);
+    this.#bytes += bytesOfCredential(credential);
     return undefined;
   }
 
@@ -25,7 +25,7 @@ export class SessionCredentials implements Iterable<Credential> {
     const key = `${Buffer.from(credential.auth).toString('base64')} ${credential.scheme}`;
     const first = this.#accepted.get(key);
     if (first === undefined) this.#accepted.set(key, credential);
-    else if (first !== credential && this.#all.delete(credential)) this.#bytes -= bytesOf(credential);
+    else if (first !== credential && this.#all.delete(credential)) this.#bytes -= bytesOfCredential(credential);
   }
 
   [Symbol.iterator](): Iterator<Credential> {

@@ -16,7 +16,6 @@
 
 import {
   type ConnectResponse,
-  connectResponse,
   ErrorCode,
   errorCodeName,
   FRAME_BYTES_MAX_DEFAULT,
@@ -25,13 +24,14 @@ import {
   NO_SESSION,
   OpCode,
   PASSWORD_BYTES,
-  replyHeader,
+  readConnectResponse,
+  readReplyHeader,
+  readWatcherEvent,
   type SaslClientMechanism,
   type SessionId,
   type SetWatches2Request,
   SpecialXid,
   toError,
-  watcherEvent,
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
@@ -451,7 +451,7 @@ export class Session {
 
   #onConnectResponse(link: Link, sentAt: number, frame: JuteReader): void {
     link.replies.requireWhole();
-    const response = connectResponse.read(frame);
+    const response = readConnectResponse(frame);
     this.#isKnownExpired = response.timeoutMs <= 0 || response.sessionId === NO_SESSION;
     if (this.#isKnownExpired) return this.#end('expired');
     if (this.#isEnsembleSession && response.sessionId !== this.#sessionId) {
@@ -524,7 +524,7 @@ export class Session {
   #onReply(phase: Connected, reader: JuteReader): void {
     const { replies } = phase.link;
     const responseBytes = replies.oversizedBytes || reader.remaining;
-    const { xid, zxid, err } = replyHeader.read(reader);
+    const { xid, zxid, err } = readReplyHeader(reader);
     // Only the reply to a request may be skipped. Skipping a notification would lose a watch event.
     if (xid < 0) replies.requireWhole();
     if (err === ErrorCode.SESSION_CLOSED_REQUIRE_SASL_AUTH) {
@@ -534,7 +534,7 @@ export class Session {
     }
     switch (xid) {
       case SpecialXid.notification:
-        return this.#handler.onEvent(watcherEvent.read(reader));
+        return this.#handler.onEvent(readWatcherEvent(reader));
       case SpecialXid.ping:
         return this.#touched(phase, phase.pings.shift());
       case SpecialXid.auth:

@@ -1,7 +1,7 @@
 /** The production ports: TCP through node:net, and the system's monotonic clock. */
 
 import { lookup } from 'node:dns';
-import { connect, type Socket } from 'node:net';
+import { createConnection, type Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
@@ -100,7 +100,7 @@ function startFakeTimer(ms: number, run: () => void): Timer {
 export const tcpTransport: Transport = {
   resolve: lookUp,
   connect: ({ host, port }, handler) =>
-    new SocketConnection(connect({ host, port, noDelay: true }), 'connect', handler),
+    new SocketConnection(createConnection({ host, port, noDelay: true }), 'connect', handler),
 };
 
 /**

@@ -131,11 +131,9 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
   }
 }
 
-const { NodeCreated, NodeDeleted, NodeDataChanged, NodeChildrenChanged } = EventType;
-
 /** The znode with its data. */
 export const dataAspect: Aspect<Znode, ZnodeChange> = {
-  events: [NodeCreated, NodeDeleted, NodeDataChanged],
+  events: [EventType.NodeCreated, EventType.NodeDeleted, EventType.NodeDataChanged],
   async read(pass, { server, user }) {
     const read = (options: Parameters<typeof pass.zk.getData>[1]) => pass.zk.getData(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
@@ -149,7 +147,7 @@ export const dataAspect: Aspect<Znode, ZnodeChange> = {
 
 /** Whether the znode exists. */
 export const existenceAspect: Aspect<Stat, ExistenceChange> = {
-  events: [NodeCreated, NodeDeleted],
+  events: [EventType.NodeCreated, EventType.NodeDeleted],
   read: ({ zk, watcher }, { server }) => zk.exists(server, { watcher }),
   differs: (old, now) => !isSameZnode(old, now),
   follows: () => false,
@@ -164,7 +162,7 @@ interface Children {
 
 /** The names of its children. */
 export const childrenAspect: Aspect<Children, ChildrenChange> = {
-  events: [NodeCreated, NodeDeleted, NodeChildrenChanged],
+  events: [EventType.NodeCreated, EventType.NodeDeleted, EventType.NodeChildrenChanged],
   async read(pass, { server }) {
     const read = (options: Parameters<typeof pass.zk.getChildren>[1]) => pass.zk.getChildren(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });

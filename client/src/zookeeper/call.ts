@@ -3,7 +3,7 @@
  * connection or the session, by the call's own timeout, or by its signal.
  */
 
-import { ErrorCode, type JuteReader, type JuteWriter, type OpCode, type Operation } from 'zookeeper-protocol-ts';
+import { type ClientOperation, ErrorCode, type JuteReader, type JuteWriter, type OpCode } from 'zookeeper-protocol-ts';
 import { fromNetwork } from '../call-site.ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
@@ -38,7 +38,7 @@ export interface CallOptions {
 }
 
 export interface CallPlan<Request, Response, Result> {
-  readonly operation: Operation<Request, Response>;
+  readonly operation: ClientOperation<Request, Response>;
   readonly request: Request;
   /** The path as the user gave it, for errors. */
   readonly path: string | undefined;
@@ -107,14 +107,14 @@ export class Call<Request, Response, Result> implements SessionRequest {
 
   write(writer: JuteWriter): void {
     this.#isSent = true;
-    this.#plan.operation.request.write(writer, this.#plan.request);
+    this.#plan.operation.writeRequest(writer, this.#plan.request);
   }
 
   onReply(err: number, body: JuteReader): void {
     const { operation, onOk, onRefused, path } = this.#plan;
     if (err === ErrorCode.OK) {
       // Decode outside `#answer`, so that the session handles a malformed reply.
-      const response = operation.response.read(body);
+      const response = operation.readResponse(body);
       this.#answer(() => onOk(response));
     } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
       const limits = 'connectionWatchBytesMax or watchBytesMax';

@@ -99,7 +99,7 @@ export function toMultiResults(
         })
       : errorFromCode(failure.err, operation?.path, operationCodes);
   }
-  checkCount(operations, results);
+  checkResultCount(operations, results);
   return results.map((result) => toMultiResult(result, chroot));
 }
 
@@ -111,7 +111,7 @@ const codeOf = (result: WireResult): string => {
   return errorCodeName(code) ?? String(code);
 };
 
-function checkCount(operations: readonly unknown[], results: readonly unknown[]): void {
+function checkResultCount(operations: readonly unknown[], results: readonly unknown[]): void {
   if (results.length === operations.length) return;
   throw new MarshallingFailedError(`a multi of ${operations.length} operations has ${results.length} results`);
 }
@@ -131,7 +131,7 @@ export function toMultiReadResults(
   operations: readonly MultiReadOperation[],
   results: readonly WireResult[],
 ): MultiReadResult[] {
-  checkCount(operations, results);
+  checkResultCount(operations, results);
   return results.map((result, index): MultiReadResult => {
     switch (result.type) {
       case OpCode.getData:

@@ -2,7 +2,7 @@
  * Finds out whether a server supports persistent watches. ZooKeeper 3.5 closes the connection of a client that asks
  * for one, so the probe asks in a separate session. That session owns nothing: it expires if it can't be closed.
  */
-import { AddWatchMode, ErrorCode, KeeperState, operations } from 'zookeeper-protocol-ts';
+import { AddWatchMode, ErrorCode, KeeperState, clientOperations as operations } from 'zookeeper-protocol-ts';
 import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import type { Session } from '../session/session.ts';
 
@@ -62,7 +62,7 @@ export class PersistentWatchProbe {
         opCode: operations.addWatch.opCode,
         path: REQUEST.path,
         settled: false,
-        write: (writer) => operations.addWatch.request.write(writer, REQUEST),
+        write: (writer) => operations.addWatch.writeRequest(writer, REQUEST),
         onReply: (code) => {
           isAsking = false;
           this.#support.onAnswer(server, code);

@@ -18,7 +18,7 @@ import {
   keeperStateName,
   OpCode,
   opCodeName,
-  operations,
+  clientOperations as operations,
   type SaslCredentials,
   type SessionId,
   type SetWatches2Request,

@@ -17,7 +17,7 @@ export class JuteReader {
 
   /** @param part the part of the bytes that is read, and a view of all of them, which many readers may share */
   constructor(bytes: Uint8Array, part?: { readonly start: number; readonly end: number; readonly view: DataView }) {
-    this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = asBuffer(bytes);
     this.#view = part?.view ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#start = part?.start ?? 0;
     this.#end = part?.end ?? bytes.length;
@@ -168,3 +168,7 @@ export class JuteReader {
 }
 
 shareClasses({ JuteReader });
+
+/** The same memory, with the methods of a `Buffer`. */
+export const asBuffer = (bytes: Uint8Array): Buffer =>
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

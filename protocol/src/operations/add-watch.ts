@@ -1,4 +1,4 @@
-import type { Codec } from '../codec.ts';
+import type { Codec, Read, Write } from '../codec.ts';
 
 /** `path ustring, mode int`: a persistent watch, since 3.6. */
 export interface AddWatchRequest {
@@ -7,12 +7,14 @@ export interface AddWatchRequest {
   readonly mode: number;
 }
 
+export const writeAddWatchRequest: Write<AddWatchRequest> = (writer, value) => {
+  writer.writeString(value.path);
+  writer.writeInt(value.mode);
+};
+
 export const addWatchRequest: Codec<AddWatchRequest> = {
   read: (reader) => ({ path: reader.readRequiredString('path'), mode: reader.readInt() }),
-  write: (writer, value) => {
-    writer.writeString(value.path);
-    writer.writeInt(value.mode);
-  },
+  write: writeAddWatchRequest,
 };
 
 /** `err int`, always 0 after a header without error. */
@@ -20,7 +22,9 @@ export interface ErrorResponse {
   readonly err: number;
 }
 
+export const readErrorResponse: Read<ErrorResponse> = (reader) => ({ err: reader.readInt() });
+
 export const errorResponse: Codec<ErrorResponse> = {
-  read: (reader) => ({ err: reader.readInt() }),
+  read: readErrorResponse,
   write: (writer, value) => writer.writeInt(value.err),
 };

@@ -1,4 +1,4 @@
-import type { Codec } from '../codec.ts';
+import type { Codec, Read, Write } from '../codec.ts';
 import { stringList } from '../records/string-list.ts';
 
 /** `prefixPath ustring`: of this session's ephemerals, those that start with it; null, empty or `/` for all. */
@@ -6,9 +6,12 @@ export interface GetEphemeralsRequest {
   readonly prefixPath: string | null;
 }
 
+export const writeGetEphemeralsRequest: Write<GetEphemeralsRequest> = (writer, value) =>
+  writer.writeString(value.prefixPath);
+
 export const getEphemeralsRequest: Codec<GetEphemeralsRequest> = {
   read: (reader) => ({ prefixPath: reader.readString() }),
-  write: (writer, value) => writer.writeString(value.prefixPath),
+  write: writeGetEphemeralsRequest,
 };
 
 /** `ephemerals vector<ustring>`: whole paths. */
@@ -16,7 +19,11 @@ export interface GetEphemeralsResponse {
   readonly ephemerals: readonly string[];
 }
 
+export const readGetEphemeralsResponse: Read<GetEphemeralsResponse> = (reader) => ({
+  ephemerals: stringList.read(reader),
+});
+
 export const getEphemeralsResponse: Codec<GetEphemeralsResponse> = {
-  read: (reader) => ({ ephemerals: stringList.read(reader) }),
+  read: readGetEphemeralsResponse,
   write: (writer, value) => stringList.write(writer, value.ephemerals),
 };

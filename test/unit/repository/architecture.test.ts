@@ -69,6 +69,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'codec framing',
     'records',
     'operations',
+    'client-operations',
     'index tls',
   ],
   client: [
