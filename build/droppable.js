@@ -24,7 +24,7 @@ export const droppable = {
           edits.push([statement, `const ${name} = ${pure(`${text(statement).slice(0, -1)}${sharing}}`)};`]);
         }
         for (const { init } of statement.declarations ?? []) {
-          if (init && !PLAIN_VALUES.has(init.type)) edits.push([init, pure(text(init))]);
+          if (init && !PLAIN_VALUES.has(init.type) && !isAlwaysUsed(init, file)) edits.push([init, pure(text(init))]);
         }
       }
       if (shared.size > 0) this.error(`${file} shares classes that it doesn't declare: ${[...shared].join(', ')}`);
@@ -41,5 +41,12 @@ export const droppable = {
 
 /** Bundlers know that these have no effect. A function would also lose its name in a wrapper. */
 const PLAIN_VALUES = new Set(['Literal', 'Identifier', 'ArrowFunctionExpression', 'FunctionExpression']);
+
+/** Files that every program with a client, or with a recipe, uses. */
+const ALWAYS_USED =
+  /client.src.(?!schema)|protocol.src.client-operations|recipes.src.(acquire-timeout|limited-call|waiting)/;
+
+/** Rolldown leaves the mark of a call in minified code. In these files it would cost more than it saves. */
+const isAlwaysUsed = ({ type }, file) => type === 'CallExpression' && ALWAYS_USED.test(file);
 
 const pure = (expression) => `/* @__PURE__ */ (() => (${expression}))()`;

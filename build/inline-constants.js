@@ -1,5 +1,15 @@
 /** The protocol's tables of numbers. */
-const TABLES = ['AddWatchMode', 'CreateMode', 'ErrorCode', 'EventType', 'KeeperState', 'OpCode', 'WatcherType'];
+const TABLES = [
+  'AddWatchMode',
+  'CreateMode',
+  'ErrorCode',
+  'EventType',
+  'KeeperState',
+  'OpCode',
+  'Permission',
+  'SpecialXid',
+  'WatcherType',
+];
 
 /**
  * A rolldown plugin that replaces `OpCode.create` and the like with their numbers, in the code that users bundle. Their

@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { buildConsolePage } from './console-page.js';
 import { droppable } from './droppable.js';
+import { functionsLast } from './functions-last.js';
 import { inlineConstants } from './inline-constants.js';
 
 /** Paths in this file start at the root of the repository and have slashes. */
@@ -85,7 +86,7 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    plugins: [inlineConstants(protocol), droppable],
+    plugins: [inlineConstants(protocol), droppable, functionsLast],
     external: [/^(debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),
@@ -96,6 +97,7 @@ async function joinCode(files, format, folder) {
     format,
     exports: 'named',
     keepNames: true,
+    topLevelVar: true,
     comments: { jsdoc: false },
     chunkFileNames: 'shared/[name].js',
     codeSplitting: { groups: SHARED },

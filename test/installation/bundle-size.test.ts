@@ -5,7 +5,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { root, run, write } from './user.fixture.ts';
 
-const BYTES_MAX = 212_000;
+const BYTES_MAX = 200_000;
 
 const folder = inject('folder');
 const ESBUILD = [join(folder, 'node_modules/.bin/esbuild'), 'main.js', '--bundle', '--minify', '--platform=node'];
@@ -36,7 +36,8 @@ describe.each([
 
     const bundle = await readFile(join(cwd, file));
     expect(bundle.length).toBeLessThanOrEqual(BYTES_MAX);
-    const unused = /DistributedQueue|dueAt|ServiceDiscovery|ServiceProvider|DistributedBarrier|CuratorCache/g;
+    const unused =
+      /DistributedQueue|dueAt|ServiceDiscovery|ServiceProvider|DistributedBarrier|CuratorCache|SchemaViolation/g;
     expect(bundle.toString().match(unused)).toBeNull();
 
     await using server = await TestingServer.start();
