@@ -48,16 +48,6 @@ export class ByteRange {
     return this;
   }
 
-  /** Moves to a copy of another range, followed by an ASCII text. */
-  setJoined({ view, start, length }: ByteRange, ascii: string): this {
-    makeRoomForText(length + ascii.length);
-    copyBytes(view, start, length, texts.view, texts.used);
-    for (let i = 0; i < ascii.length; i++) texts.bytes[texts.used + length + i] = ascii.charCodeAt(i);
-    this.set(texts.bytes, texts.view, texts.used, length + ascii.length);
-    texts.used += this.length;
-    return this;
-  }
-
   setNull(): this {
     this.set(NO_BYTES, NO_VIEW, 0, 0).isNull = true;
     return this;
@@ -137,4 +127,13 @@ export function equalBytes(one: DataView, start: number, length: number, other: 
   for (; i + 4 <= length; i += 4) if (one.getInt32(start + i, true) !== other.getInt32(at + i, true)) return false;
   for (; i < length; i++) if (one.getUint8(start + i) !== other.getUint8(at + i)) return false;
   return true;
+}
+
+/** Moves `target` to a copy of another range, followed by an ASCII text. */
+export function setJoined(target: ByteRange, { view, start, length }: ByteRange, ascii: string): void {
+  makeRoomForText(length + ascii.length);
+  copyBytes(view, start, length, texts.view, texts.used);
+  for (let i = 0; i < ascii.length; i++) texts.bytes[texts.used + length + i] = ascii.charCodeAt(i);
+  target.set(texts.bytes, texts.view, texts.used, length + ascii.length);
+  texts.used += target.length;
 }

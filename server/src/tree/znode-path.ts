@@ -1,5 +1,5 @@
 import { type JuteReader, MarshallingError, pathProblem } from 'zookeeper-protocol-ts';
-import { ByteRange, equalBytes } from '../byte-range.ts';
+import { ByteRange, equalBytes, setJoined } from '../byte-range.ts';
 
 const SLASH = 0x2f;
 const DOT = 0x2e;
@@ -89,7 +89,7 @@ export class ZnodePath {
     // Decoding replaces bytes that are not UTF-8.
     if (!this.#isPlain) return ZnodePath.of(this.toString() + suffix);
     const path = new ZnodePath();
-    path.range.setJoined(this.range, suffix);
+    setJoined(path.range, this.range, suffix);
     return path.scan();
   }
 
