@@ -8,6 +8,7 @@ const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 /** Tests run the sources, not `dist`: package names resolve to their public doors in `src`. */
 const alias = {
+  'zookeeper-protocol-ts/internal': source('./protocol/src/internal.ts'),
   'zookeeper-protocol-ts/tls': source('./protocol/src/tls/index.ts'),
   'zookeeper-protocol-ts': source('./protocol/src/index.ts'),
   'zookeeper-client-ts/internal': source('./client/src/internal.ts'),

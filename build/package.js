@@ -87,6 +87,8 @@ async function joinCode(files, format, folder) {
     input: Object.fromEntries(files),
     platform: 'node',
     plugins: [inlineConstants(protocol), droppable, functionsLast],
+    // On a busy machine, it would advise those who install the package to tune these plugins.
+    checks: { bundlerTimings: false },
     external: [/^(debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),

@@ -1,8 +1,7 @@
 /// <reference types="node" preserve="true" />
 /// <reference lib="esnext.disposable" preserve="true" />
-export { type ClientOperation, clientOperations } from './client-operations.ts';
 export { type Codec, nothing } from './codec.ts';
-export { isInstanceOf, shareClasses } from './copies.ts';
+export { shareClasses } from './copies.ts';
 export {
   CreateMode,
   type CreateModeName,
@@ -60,8 +59,6 @@ export {
   connectRequest,
   connectResponse,
   PASSWORD_BYTES,
-  readConnectResponse,
-  writeConnectRequest,
 } from './operations/session.ts';
 export type { SetAclRequest } from './operations/set-acl.ts';
 export type { SetDataRequest } from './operations/set-data.ts';
@@ -105,13 +102,10 @@ export {
 export {
   type ReplyHeader,
   type RequestHeader,
-  readReplyHeader,
-  readWatcherEvent,
   replyHeader,
   requestHeader,
   type WatcherEvent,
   watcherEvent,
-  writeRequestHeader,
 } from './records/headers.ts';
 export {
   LEARNER_PROTOCOL_VERSION,

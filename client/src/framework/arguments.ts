@@ -1,6 +1,6 @@
 /** Validates the options of `CuratorFramework` when a client is built, because callers can bypass the types. */
 
-import { isInstanceOf } from 'zookeeper-protocol-ts';
+import { isInstanceOf } from 'zookeeper-protocol-ts/internal';
 import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { InvalidArgumentError } from '../errors.ts';

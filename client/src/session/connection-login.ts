@@ -4,12 +4,11 @@ import {
   errorCodeName,
   type JuteReader,
   OpCode,
-  clientOperations as operations,
-  readReplyHeader,
   type SaslClientMechanism,
   SaslLogin,
   type Xid,
 } from 'zookeeper-protocol-ts';
+import { clientOperations as operations, readReplyHeader } from 'zookeeper-protocol-ts/internal';
 import type { RequestWriter } from './request-writer.ts';
 import type { Connection, HostAddress } from './transport.ts';
 

@@ -2,15 +2,8 @@
  * A session that the client has given up, and that the servers may still keep with its ephemeral znodes. The next
  * session closes it first, on a connection of its own: a handshake with its id and password, then closeSession.
  */
-import {
-  ErrorCode,
-  type JuteReader,
-  NO_SESSION,
-  readConnectResponse,
-  readReplyHeader,
-  SpecialXid,
-  ZERO_ZXID,
-} from 'zookeeper-protocol-ts';
+import { ErrorCode, type JuteReader, NO_SESSION, SpecialXid, ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { readConnectResponse, readReplyHeader } from 'zookeeper-protocol-ts/internal';
 import { toCloseRequest } from './own-requests.ts';
 import type { RequestWriter } from './request-writer.ts';
 import type { SessionKey } from './session-options.ts';

@@ -1,5 +1,6 @@
 /** The requests that a session makes for itself. */
-import { ErrorCode, OpCode, clientOperations as operations, type SetWatches2Request } from 'zookeeper-protocol-ts';
+import { ErrorCode, OpCode, type SetWatches2Request } from 'zookeeper-protocol-ts';
+import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
 import { errorFromCode } from '../errors.ts';
 import type { SessionRequest } from './session-request.ts';
 

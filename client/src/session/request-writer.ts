@@ -8,13 +8,15 @@ import {
   type ConnectRequest,
   JuteWriter,
   OpCode,
-  clientOperations as operations,
   SpecialXid,
   toXid,
-  writeConnectRequest,
-  writeRequestHeader,
   type Xid,
 } from 'zookeeper-protocol-ts';
+import {
+  clientOperations as operations,
+  writeConnectRequest,
+  writeRequestHeader,
+} from 'zookeeper-protocol-ts/internal';
 import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import { type Credential, describe, type SessionRequest } from './session-request.ts';
 

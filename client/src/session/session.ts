@@ -24,9 +24,6 @@ import {
   NO_SESSION,
   OpCode,
   PASSWORD_BYTES,
-  readConnectResponse,
-  readReplyHeader,
-  readWatcherEvent,
   type SaslClientMechanism,
   type SessionId,
   type SetWatches2Request,
@@ -35,6 +32,7 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { readConnectResponse, readReplyHeader, readWatcherEvent } from 'zookeeper-protocol-ts/internal';
 import {
   AuthFailedError,
   ConnectionLossError,

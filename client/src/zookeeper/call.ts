@@ -3,7 +3,8 @@
  * connection or the session, by the call's own timeout, or by its signal.
  */
 
-import { type ClientOperation, ErrorCode, type JuteReader, type JuteWriter, type OpCode } from 'zookeeper-protocol-ts';
+import { ErrorCode, type JuteReader, type JuteWriter, type OpCode } from 'zookeeper-protocol-ts';
+import type { ClientOperation } from 'zookeeper-protocol-ts/internal';
 import { fromNetwork } from '../call-site.ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';

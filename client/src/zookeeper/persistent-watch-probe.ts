@@ -2,7 +2,8 @@
  * Finds out whether a server supports persistent watches. ZooKeeper 3.5 closes the connection of a client that asks
  * for one, so the probe asks in a separate session. That session owns nothing: it expires if it can't be closed.
  */
-import { AddWatchMode, ErrorCode, KeeperState, clientOperations as operations } from 'zookeeper-protocol-ts';
+import { AddWatchMode, ErrorCode, KeeperState } from 'zookeeper-protocol-ts';
+import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
 import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import type { Session } from '../session/session.ts';
 

@@ -18,7 +18,6 @@ import {
   keeperStateName,
   OpCode,
   opCodeName,
-  clientOperations as operations,
   type SaslCredentials,
   type SessionId,
   type SetWatches2Request,
@@ -27,6 +26,7 @@ import {
   WatcherType,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
 import { fromNetwork, rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
 import {

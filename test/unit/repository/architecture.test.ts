@@ -18,7 +18,14 @@ const packages = {
     commands: [],
   },
   client: {
-    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
+    imports: [
+      'zookeeper-protocol-ts',
+      'zookeeper-protocol-ts/internal',
+      'zookeeper-protocol-ts/tls',
+      'rxjs',
+      'retry',
+      'debug/src/common.js',
+    ],
     commands: ['cli/main.ts'],
   },
   recipes: {
@@ -70,7 +77,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'records',
     'operations',
     'client-operations',
-    'index tls',
+    'index internal tls',
   ],
   client: [
     'async-scopes churn-map connection-state errors limits listener-list name-suggestions',
