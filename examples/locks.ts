@@ -37,12 +37,12 @@ await using bob = await connect(connectString);
 const report = new Report();
 await Promise.all(
   [alice, bob].map(async (client, worker) => {
-    const mutex = new InterProcessMutex(client, '/example/report');
+    const mutex = new InterProcessMutex(client, '/example/report', { reentrant: false });
     for (let line = 1; line <= 3; line++) {
       await mutex.using(async (held) => {
         report.append(`worker ${worker}, line ${line}`, held);
         // Code in here owns the lock already, and may enter it again.
-        await mutex.using(() => undefined);
+        await mutex.using(() => undefined, { owner: held });
       });
     }
   }),

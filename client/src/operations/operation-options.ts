@@ -14,8 +14,8 @@ export interface OperationOptions {
   readonly timeoutMs?: number | undefined;
   /** @internal */
   readonly [FATE]?: Fate | undefined;
-  /** @internal */
-  readonly [ONE_ATTEMPT]?: boolean | undefined;
+  /** @internal Any truthy value. It is no flag that programs could misspell. */
+  readonly [ONE_ATTEMPT]?: unknown;
 }
 
 export const OPERATION_OPTIONS = optionNames<keyof OperationOptions>({ signal: true, timeoutMs: true });

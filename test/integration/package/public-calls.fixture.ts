@@ -59,8 +59,7 @@ export function publicCalls(entries: readonly string[]): (PublicCall & { readonl
         const names = (test: (option: ts.Symbol) => boolean) =>
           typeOf(last)
             .getProperties()
-            // Options under a symbol are internal.
-            .filter((option) => !option.name.startsWith('__@') && test(option))
+            .filter(test)
             .map(({ name }) => name);
         const takes = (kind: ts.TypeFlags) => (option: ts.Symbol) =>
           partsOf(typeOf(option)).some(({ flags }) => flags & kind);
