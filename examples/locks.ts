@@ -41,7 +41,7 @@ await Promise.all(
     for (let line = 1; line <= 3; line++) {
       await mutex.using(async (held) => {
         report.append(`worker ${worker}, line ${line}`, held);
-        // Code in here owns the lock already, and may enter it again.
+        // The holder enters again by showing its handle.
         await mutex.using(() => undefined, { owner: held });
       });
     }
