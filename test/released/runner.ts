@@ -18,6 +18,11 @@ const leftOut = new Map([
     'test/integration/example-services.test.ts > the scheduler runs each job once, whatever becomes of its masters',
     'it forbids the line with which a latch now names whom it waits for',
   ],
+  // A correction too. Abandoned, the test would leave a process that never ends.
+  [
+    'test/integration/close-on-signals.test.ts > closeOnSignals > lets a second signal end what hangs',
+    'its second signal comes within half a second, and so counts as a copy of the first',
+  ],
 ]);
 
 /** What this file needs of a test, or of the file or block around it. */

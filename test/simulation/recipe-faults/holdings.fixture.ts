@@ -123,7 +123,9 @@ export class Holdings {
   /** In the end: nothing is left in the folder, and in those others. */
   async checkOrphans(...others: readonly string[]): Promise<void> {
     const folders = [this.#rules.folder, ...others];
-    const left = () => folders.flatMap((folder) => this.#run.childrenOf(folder).map((name) => `${folder}/${name}`));
+    const below = () => folders.flatMap((folder) => this.#run.childrenOf(folder).map((name) => `${folder}/${name}`));
+    // A server keeps a container that has never had a child, and a program may die before it creates the first.
+    const left = () => below().filter((path) => !folders.includes(path) || !this.#hasNeverHadChild(path));
     try {
       await this.#run.until('R-ORPHAN: nothing is left', () => left().length === 0);
     } catch (cause) {
@@ -150,6 +152,12 @@ export class Holdings {
     const { tree } = this.#run.server.database;
     const node = tree.find(path);
     return node === undefined ? undefined : tree.owner(node);
+  }
+
+  #hasNeverHadChild(path: string): boolean {
+    const { tree } = this.#run.server.database;
+    const node = tree.find(path);
+    return node !== undefined && tree.cversion(node) === 0;
   }
 
   #withOwner(path: string): string {

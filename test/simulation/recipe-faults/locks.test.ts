@@ -348,7 +348,7 @@ describe('in every seed', seeded(), () => {
   });
 
   it('a mutex, a writer and a semaphore mutex at one path exclude each other', async () => {
-    await runSeeds({ name: 'several kinds', file, covers: LOCK_MARKS, run: runMixedLocks });
+    await runSeeds({ name: 'a mutex, a writer and', file, covers: LOCK_MARKS, run: runMixedLocks });
   });
 
   it('a release of a mutex wakes one of those who wait', async () => {
