@@ -202,6 +202,6 @@ describe('in every seed', seeded(), () => {
 
   it('a cached number gives out nothing twice', async () => {
     const covers = [...FAULTS, 'given out', 'outcome unknown'];
-    await runSeeds({ name: 'a cached number', file, covers, run: runCachedNumber });
+    await runSeeds({ name: 'a cached number', file, covers, seeds: 45, run: runCachedNumber });
   });
 });
