@@ -5,7 +5,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { root, run, write } from './user.fixture.ts';
 
-const BYTES_MAX = 200 * 1024;
+const BYTES_MAX = 200_000;
 
 const folder = inject('folder');
 const ESBUILD = [join(folder, 'node_modules/.bin/esbuild'), 'main.js', '--bundle', '--minify', '--platform=node'];

@@ -92,7 +92,7 @@ it('workers with a prefetch of 50 share instant jobs', async () => {
 });
 
 it.each([
-  ['LATEST', 5],
+  ['LATEST', 4],
   ['ZOOKEEPER_3_5', 8],
 ] as const)('waiters of six clients alternate, %s: a handover takes less than %d requests', async (servers, max) => {
   const run = await connected();
