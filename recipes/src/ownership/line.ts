@@ -158,6 +158,7 @@ export class Line {
       .then(onNames, (error: unknown) => {
         if (hasCode(error, 'NO_NODE')) return onNames([]);
         if (this.#listing === listing) this.#listing = undefined;
+        // Whoever awaits this list gets the error. If nobody does, the next waiter lists again and meets it then.
         listing.catch(() => undefined);
         throw error;
       });

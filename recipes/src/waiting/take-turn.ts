@@ -22,12 +22,10 @@ export async function takeTurn<Result>(
   signal?: AbortSignal,
 ): Promise<Result> {
   signal?.throwIfAborted();
-  // Test doubles of the client have no `watchScope`.
-  const scope: CuratorFramework['watchScope'] | undefined = client.watchScope;
-  const connection = scope?.connection ?? client;
+  const { connection, namespace } = client.watchScope;
   const turns = lastTurns.get(connection) ?? new Map<string, Promise<void>>();
   lastTurns.set(connection, turns);
-  const serverPath = scope?.namespace.toServer(path) ?? path;
+  const serverPath = namespace.toServer(path);
   const before = turns.get(serverPath);
   let handOver: (() => void) | undefined;
   const own = new Promise<void>((resolve) => {
