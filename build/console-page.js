@@ -1,6 +1,6 @@
 /** Bundles the console's page into four static files. */
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -8,7 +8,22 @@ const changedAt = (path) => statSync(toFile(path), { throwIfNoEntry: false })?.m
 
 const SOURCES = 'console/page';
 const OTHER_INPUTS = ['console/src/api.ts', 'console/src/wording.ts', 'console/package.json', 'build/console-page.js'];
-const STYLES = ['base', 'frame', 'recipes', 'tree'];
+const STYLES = ['base', 'frame', 'recipes', 'contents', 'tree'];
+
+/** The module `page:kinds`. It finds the files in `kind/`, so a new kind of recipe needs no entry in a second table. */
+const kinds = {
+  name: 'kinds',
+  resolveId: (id) => (id === 'page:kinds' ? `\0${id}` : null),
+  load(id) {
+    if (id !== '\0page:kinds') return null;
+    const files = readdirSync(toFile(`${SOURCES}/kind`)).filter((file) => file.endsWith('.tsx'));
+    const imports = files.map(
+      (file, at) => `import { look as look${at} } from ${JSON.stringify(toFile(`${SOURCES}/kind/${file}`))};`,
+    );
+    const entries = files.map((file, at) => `${JSON.stringify(basename(file, '.tsx'))}: look${at}`);
+    return `${imports.join('\n')}\nconst looks = { ${entries} };\nexport const lookOf = (kind) => looks[kind];`;
+  },
+};
 
 /** Does nothing if the folder is newer than every input. */
 export async function buildConsolePage(folder) {
@@ -24,6 +39,7 @@ export async function buildConsolePage(folder) {
   const { build } = await import('rolldown');
   await build({
     input: toFile(`${SOURCES}/main.tsx`),
+    plugins: [kinds],
     platform: 'browser',
     tsconfig: false,
     transform: { jsx: { runtime: 'automatic', importSource: 'preact' } },

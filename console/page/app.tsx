@@ -20,7 +20,7 @@ export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): v
   const route = useRoute();
   const [feed] = useState(() => new Feed(hello));
   const [, setUpdates] = useState(0);
-  const [state, setState] = useState<ViewState>({ rowsFrom: 0, revealed: undefined });
+  const [state, setState] = useState<ViewState>({ rowsFrom: 0, revealed: undefined, refreshes: 0 });
   const { ensembles } = feed;
   const view = VIEWS.find(({ name }) => name === route.view) ?? recipesView;
   const ensemble = route.ensemble === '' ? ensembles[0] : ensembles.find(({ name }) => name === route.ensemble);

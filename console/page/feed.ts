@@ -23,6 +23,8 @@ export class Ensemble {
   readonly name: string;
   report: Report | undefined;
   value: Value | undefined;
+  /** The list of the selected recipe. */
+  contents: unknown;
   readonly changes: Record<Change['topic'], (Change & { id: number })[]> = { recipe: [], znode: [], ensemble: [] };
   samples: Sample[] = [];
   /** The open folders stay while another ensemble is shown. */
@@ -38,6 +40,7 @@ export class Ensemble {
     const { now, selected, ensemble, outage } = report;
     this.report = report;
     this.value = selected?.valueTag === undefined ? undefined : (selected.value ?? this.value);
+    this.contents = selected?.contents?.tag ? (selected.contents.value ?? this.contents) : undefined;
     for (const change of report.changes) {
       const changes = this.changes[change.topic];
       if (changes.push({ ...change, id: this.#nextId++ }) > CHANGES_MAX) changes.shift();
@@ -105,6 +108,7 @@ export class Feed {
       ...this.#queries[index],
       cursor: report?.cursor,
       valueTag: report?.selected?.valueTag,
+      contentsTag: report?.selected?.contents?.tag,
     }));
     const { user, ensembles } = this.#hello;
     const signal = AbortSignal.any([controller.signal, AbortSignal.timeout(POLL_MS_MAX)]);

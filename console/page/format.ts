@@ -6,7 +6,9 @@ const DATE = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'med
 export const number = (value: number | undefined): string =>
   value === undefined ? '–' : NUMBER.format(value < 100 ? value : Math.round(value));
 export const time = (at: number): string => TIME.format(at);
-export const date = (at: number): string => DATE.format(at);
+/** Stored times may lie beyond the range of `Date`. */
+export const date = (at: number): string =>
+  Number.isNaN(new Date(at).getTime()) ? `${at} ms since 1970` : DATE.format(at);
 
 export function duration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
@@ -15,6 +17,12 @@ export function duration(ms: number): string {
   if (hours === 0) return `${minutes} min ${seconds % 60} s`;
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
+
+export const ago = (at: number | undefined, now: number): string =>
+  at === undefined ? '–' : `${duration(now - at)} ago`;
+
+/** Leaves out the empty parts. */
+export const joined = (...parts: (string | false | undefined)[]): string => parts.filter(Boolean).join(', ');
 
 export function size(bytes: number): string {
   const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));

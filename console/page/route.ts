@@ -1,7 +1,7 @@
 /** The URL holds the state of every view: `#/tree?ensemble=prod&path=/app&open=/app`. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-const PARAMETERS = ['ensemble', 'path', 'filter', 'kind', 'page', 'as'] as const;
+const PARAMETERS = ['ensemble', 'path', 'filter', 'kind', 'state', 'id', 'page', 'as'] as const;
 
 export type Route = Readonly<Record<(typeof PARAMETERS)[number] | 'view', string>> & {
   readonly open: readonly string[];
@@ -17,6 +17,8 @@ function currentRoute(): Route {
     path: text('path'),
     filter: text('filter'),
     kind: text('kind'),
+    state: text('state'),
+    id: text('id'),
     page: text('page'),
     as: text('as'),
     open: parameters.getAll('open'),

@@ -24,12 +24,27 @@ export interface Query {
   readonly revealsSecrets?: boolean;
   /** The tag of the value that the page has already. */
   readonly valueTag?: string;
+  /** The list to read for the selected recipe. */
+  readonly contents?: ContentsQuery;
+  /** The tag of the contents that the page has already. */
+  readonly contentsTag?: string;
+  /** How often the user has asked to read the contents again. */
+  readonly refreshes?: number;
   readonly wantsMatches?: boolean;
   /** The cursor of the last report that the page has got. */
   readonly cursor?: string;
 }
 
 export const TREE_ROWS_MAX = 160;
+export const CONTENTS_PAGE_SIZE = 25;
+
+export interface ContentsQuery {
+  /** Such as `failed`, for a kind with several lists. */
+  readonly state: string;
+  /** Unless it is empty, only the entry with this id is read, and with all its data. */
+  readonly id: string;
+  readonly from: number;
+}
 
 export interface Report {
   readonly now: number;
@@ -47,11 +62,10 @@ export interface Report {
   readonly changesPerSecond: number;
 }
 
-export type RecipeKind = 'election' | 'lock' | 'semaphore' | 'queue' | 'barrier' | 'counter' | 'service';
-
-export interface Recipe {
+export interface Recipe<Details = unknown> {
   readonly path: string;
-  readonly kind: RecipeKind;
+  /** The name of a kind in `kind/table.ts`. */
+  readonly kind: string;
   /** Such as `LeaderLatch`. */
   readonly variant: string;
   /** The znodes allow another reading, so the path's name or the data's shape decided. */
@@ -70,6 +84,10 @@ export interface Recipe {
   /** Running totals: added and removed items or contenders, or a counter's writes. */
   readonly totals?: { readonly added: number; readonly removed: number };
   readonly trend?: { readonly added: number; readonly removed: number; readonly values: readonly number[] };
+  /** What only this kind has. Its module defines the type. */
+  readonly details?: Details;
+  /** Why the details can't be read. */
+  readonly problem?: string | undefined;
 }
 
 export interface Member {
@@ -87,7 +105,10 @@ export interface Member {
 export interface RecipeList {
   readonly shown: readonly Recipe[];
   readonly matching: number;
-  readonly counts: Readonly<Partial<Record<RecipeKind, number>>>;
+  /** By kind, in the order of the cards. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** The tree is small, so all of it is searched again and again. */
+  readonly coversTree: boolean;
   /** Some closed folders that may hold more recipes. */
   readonly unopened: readonly string[];
   /** Where the console could not look, and why. */
@@ -111,7 +132,7 @@ export interface TreeRow {
   readonly children: number | undefined;
   readonly isEphemeral: boolean;
   readonly problem: string | undefined;
-  readonly recipe: RecipeKind | undefined;
+  readonly recipe: string | undefined;
 }
 
 export interface Selected {
@@ -122,6 +143,31 @@ export interface Selected {
   readonly valueTag: string | undefined;
   /** Left out if the query had this tag. */
   readonly value: Value | undefined;
+  /** Undefined until the first read is over. */
+  readonly contents: ContentsReport | undefined;
+}
+
+export interface ContentsReport<Contents = unknown> {
+  readonly query: ContentsQuery;
+  readonly tag: string;
+  /** Its kind defines the type. Left out if the query had this tag. */
+  readonly value: Contents | undefined;
+  readonly secrets: Content['secrets'];
+  readonly problem: string | undefined;
+  readonly readAt: number;
+  /** The time until the next read. It is long for long lists. */
+  readonly pauseMs: number;
+}
+
+/** A job's or an item's data, ready to be shown. */
+export interface Payload {
+  /** `large`: too large for this view. `secret`: nothing of it may be shown. Both have no text. */
+  readonly form: 'text' | 'hex' | 'large' | 'secret';
+  readonly text: string;
+  /** As stored. */
+  readonly bytes: number;
+  readonly isCut: boolean;
+  readonly isUnzipped: boolean;
 }
 
 export interface ZnodeStat {
@@ -157,6 +203,8 @@ export interface SearchStatus {
   readonly total: number | undefined;
   readonly unreadable: number;
   readonly recipes: number;
+  /** Recipes whose insides were left out. */
+  readonly sealed: number;
   readonly matching: number;
   readonly matches: readonly string[];
 }
@@ -216,3 +264,14 @@ export type Edit =
   | { readonly kind: 'set'; readonly path: string; readonly base64: string; readonly mzxid: string }
   | { readonly kind: 'delete'; readonly path: string; readonly czxid: string }
   | { readonly kind: 'import'; readonly path: string; readonly file: string; readonly overwrites: boolean };
+
+/** A write that a kind of recipe offers, such as the retry of a job. */
+export interface Action {
+  readonly kind: 'action';
+  /** Of the recipe. */
+  readonly path: string;
+  readonly name: string;
+  /** The entry, and its state as the user saw it. Both are empty for an action on the whole recipe. */
+  readonly id: string;
+  readonly state: string;
+}

@@ -18,3 +18,23 @@ export function Chart({ points, top, label }: { points: readonly Point[]; top: n
     </svg>
   );
 }
+
+/** A card's samples of the last minute. With `startsAtLeast`, the chart begins at the least value, and not at 0. */
+export function Trend({
+  of,
+  values = [],
+  startsAtLeast,
+}: {
+  of: string;
+  values: readonly number[] | undefined;
+  startsAtLeast?: boolean;
+}) {
+  const floor = startsAtLeast ? values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY) : 0;
+  return (
+    <Chart
+      label={`${of} in the last minute`}
+      points={values.map((each, index) => [index, each - floor])}
+      top={values.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY) - floor}
+    />
+  );
+}

@@ -54,14 +54,14 @@ export function Choices({
   chosen,
   choices,
 }: {
-  parameter: 'kind' | 'as';
+  parameter: 'kind' | 'state' | 'as';
   chosen: string;
   choices: readonly (readonly [value: string, label: string, count?: number])[];
 }) {
   return (
     <div class="choices">
       {choices.map(([value, label, count]) => (
-        <a key={value} href={hrefTo({ [parameter]: value, page: '' })} aria-current={value === chosen}>
+        <a key={value} href={hrefTo({ [parameter]: value, id: '', page: '' })} aria-current={value === chosen}>
           {label} {count !== undefined && <span class="muted">{number(count)}</span>}
         </a>
       ))}

@@ -1,8 +1,9 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Edit, Value } from '../../src/api.ts';
 import { fromBase64, fromHex, indentJson, isBinary, toBase64, toHex, toText } from '../bytes.ts';
 import { call } from '../call.ts';
 import { go, parentOf } from '../route.ts';
+import { Confirmation } from './confirmation.tsx';
 import { Dialog, useAction } from './controls.tsx';
 
 /** The znode as it was when the dialog opened. Later changes don't reach the form. */
@@ -31,7 +32,6 @@ export function EditDialog({
 }) {
   const { run, onSubmit, isBusy, failure } = useAction();
   const [plan, setPlan] = useState<{ edit: Edit; effects: string[] }>();
-  const back = useRef<HTMLButtonElement>(null);
   const { kind, path } = intent;
   const review = async (form: FormData): Promise<void> => {
     const edit = await toEdit(intent, form);
@@ -48,7 +48,6 @@ export function EditDialog({
   useLayoutEffect(() => {
     if (kind === 'delete') void run(() => review(new FormData()));
   }, []);
-  useLayoutEffect(() => back.current?.focus(), [plan]);
   return (
     <Dialog title={`${WORDS[kind].title} ${path}`} onClose={onClose}>
       <form class="stack" hidden={plan !== undefined || kind === 'delete'} onSubmit={onSubmit(review)}>
@@ -71,27 +70,16 @@ export function EditDialog({
       </form>
       {isBusy && <progress aria-label="Working" />}
       {plan && (
-        <>
-          <ul class="notice warning effects">
-            {[...new Set(plan.effects)].map((effect) => (
-              <li key={effect}>{effect}</li>
-            ))}
-          </ul>
-          <div class="bar end">
-            <small class="grow">On {ensemble.name}. There is no undo.</small>
-            <button ref={back} type="button" onClick={kind === 'delete' ? onClose : () => setPlan(undefined)}>
-              {kind === 'delete' ? 'Cancel' : 'Back'}
-            </button>
-            <button
-              type="button"
-              class={kind === 'delete' ? 'danger' : 'primary'}
-              disabled={isBusy}
-              onClick={() => run(() => write(plan.edit))}
-            >
-              {WORDS[kind].verb}
-            </button>
-          </div>
-        </>
+        <Confirmation
+          effects={plan.effects}
+          note={`On ${ensemble.name}. There is no undo.`}
+          back={kind === 'delete' ? 'Cancel' : 'Back'}
+          verb={WORDS[kind].verb}
+          isDangerous={kind === 'delete'}
+          isBusy={isBusy}
+          onBack={kind === 'delete' ? onClose : () => setPlan(undefined)}
+          onConfirm={() => run(() => write(plan.edit))}
+        />
       )}
       {failure}
     </Dialog>

@@ -7,7 +7,7 @@ import { useAction } from './controls.tsx';
 const STATES = { running: 'Searching', done: 'Searched', stopped: 'Stopped searching' };
 
 export function SearchProgress({ search, ensemble }: { search: SearchStatus; ensemble: number }) {
-  const { state, path, visited, total, recipes, unreadable } = search;
+  const { state, path, visited, total, recipes, sealed, unreadable } = search;
   const { run, failure } = useAction();
   return (
     <div class="card bar progress">
@@ -18,6 +18,7 @@ export function SearchProgress({ search, ensemble }: { search: SearchStatus; ens
         {number(visited)}
         {state !== 'done' && total !== undefined && ` of ${number(total)}`} znodes, {counted(recipes, 'recipe')}
         {unreadable > 0 && `, ${counted(unreadable, 'unreadable znode')}`}
+        {sealed > 0 && <small> The znodes inside {counted(sealed, 'recipe')} are left out.</small>}
       </span>
       {state === 'running' && (
         <>

@@ -1,3 +1,4 @@
+import { lookOf } from 'page:kinds';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { TREE_ROWS_MAX, type TreeRow, type TreeWindow } from '../../src/api.ts';
 import { number, shortened } from '../format.ts';
@@ -143,7 +144,7 @@ function Row({ id, row, topPx, isOpen, isSelected, onSelect }: RowProps) {
     >
       <span class="twisty">{children > 0 && <Icon name="chevron" />}</span>
       <span class="clipped path">{shortened(nameOf(path))}</span>
-      {recipe && <span class={`badge ${recipe}`}>{recipe}</span>}
+      {recipe && <span class={`badge ${lookOf(recipe).tone}`}>{lookOf(recipe).singular}</span>}
       {row.isEphemeral && <span class="badge">ephemeral</span>}
       {row.problem && <span class="badge warning">unreadable</span>}
       {children > 0 && <small>{number(children)}</small>}

@@ -49,7 +49,7 @@ export function Problems({ status: { servers, problems } }: { status: EnsembleSt
 }
 
 const TONES: Readonly<Record<string, string>> = {
-  leader: 'election',
+  leader: 'violet',
   unreachable: 'error',
   'not serving': 'error',
   'read-only': 'warning',
@@ -65,7 +65,7 @@ function Server({ server }: { server: ServerStatus }) {
     <article class={`card ${toneOf(server)}`} aria-label={address}>
       <header>
         <span class="emblem">
-          <Icon name={role === 'leader' ? 'election' : 'service'} />
+          <Icon name={role === 'leader' ? 'crown' : 'server'} />
         </span>
         <div>
           <h2 class="path">{address}</h2>

@@ -31,9 +31,9 @@ function History({ route, ensemble, report }: ViewProps) {
   return (
     <>
       <div class="cards fitted">
-        <Rate title="Requests" tone="queue" samples={samples} rate="requests" />
-        <Rate title="Writes" tone="election" samples={samples} rate="writes" />
-        <Rate title="Changes in followed folders" tone="service" samples={samples} rate="changes" />
+        <Rate title="Requests" tone="blue" samples={samples} rate="requests" />
+        <Rate title="Writes" tone="violet" samples={samples} rate="writes" />
+        <Rate title="Changes in followed folders" tone="green" samples={samples} rate="changes" />
       </div>
       <div class="bar">
         <Choices parameter="kind" chosen={route.kind} choices={TOPICS} />

@@ -1,21 +1,34 @@
-import type { Recipe } from '../../src/api.ts';
+import { lookOf } from 'page:kinds';
 import { number } from '../format.ts';
+import type { CardProps } from '../look.ts';
 import { Changes, changesOf } from '../part/changes.tsx';
+import { contentsQueryOf } from '../part/contents.tsx';
 import { Empty, PathLink } from '../part/controls.tsx';
-import { RecipeCard, roleOf, timeOf } from '../part/recipe-card.tsx';
+import { roleOf, timeOf } from '../part/line.tsx';
+import { RecipeCard } from '../part/recipe-card.tsx';
 import { hrefTo } from '../route.ts';
-import type { View, ViewProps } from './view.ts';
+import { revealsSecrets, type View, type ViewProps } from './view.ts';
 
 const CHANGES_MAX = 20;
 
 export const recipeView: View = {
   name: 'recipe',
   title: 'Recipe',
-  query: ({ path }) => ({ selected: path }),
+  query: (route, state) => ({
+    selected: route.path,
+    contents: contentsQueryOf(route),
+    refreshes: state.refreshes,
+    revealsSecrets: revealsSecrets(route, state),
+  }),
   Content: OneRecipe,
 };
 
-function OneRecipe({ route: { path }, ensemble, report: { selected, now } }: ViewProps) {
+function OneRecipe(props: ViewProps) {
+  const {
+    route: { path },
+    ensemble,
+    report: { selected },
+  } = props;
   const { recipe, problem, stat } = selected?.path === path ? selected : {};
   const changes = changesOf(ensemble, (change) => `${change.path}/`.startsWith(`${path}/`));
   return (
@@ -29,10 +42,7 @@ function OneRecipe({ route: { path }, ensemble, report: { selected, now } }: Vie
         </a>
       </div>
       {recipe ? (
-        <div class="split">
-          <RecipeCard recipe={recipe} now={now} />
-          {recipe.members.length > 0 && <Members recipe={recipe} now={now} />}
-        </div>
+        <CardAndMore key={path} {...props} recipe={recipe} now={props.report.now} look={lookOf(recipe.kind)} />
       ) : (
         <Empty title={path || 'No path'}>{problem ?? (stat ? 'No recipe is in use at this path.' : 'Loading…')}</Empty>
       )}
@@ -41,16 +51,25 @@ function OneRecipe({ route: { path }, ensemble, report: { selected, now } }: Vie
   );
 }
 
-function Members({ recipe, now }: { recipe: Recipe; now: number }) {
-  const isQueue = recipe.kind === 'queue';
-  const more = recipe.waiting + (isQueue ? 0 : recipe.active) - recipe.members.length;
+function CardAndMore(props: ViewProps & CardProps) {
+  const { recipe, now, look } = props;
   return (
-    <table aria-label={isQueue ? 'Oldest items' : 'Members'}>
+    <div class={look.Contents ? 'stack with-contents' : 'split'}>
+      <RecipeCard recipe={recipe} now={now} />
+      {look.Contents ? <look.Contents {...props} /> : recipe.members.length > 0 && <Members {...props} />}
+    </div>
+  );
+}
+
+function Members({ recipe, now, look }: CardProps) {
+  const more = recipe.waiting + recipe.active - recipe.members.length;
+  return (
+    <table aria-label="Members">
       <thead>
         <tr>
           <th>Place</th>
-          <th>{isQueue ? 'Item, oldest first' : 'Id'}</th>
-          {!isQueue && <th>Session</th>}
+          <th>Id</th>
+          <th>Session</th>
           <th>Time</th>
         </tr>
       </thead>
@@ -58,24 +77,22 @@ function Members({ recipe, now }: { recipe: Recipe; now: number }) {
         {recipe.members.map((member) => (
           <tr key={member.path}>
             <td>
-              <span class={`badge ${member.isActive ? recipe.kind : ''}`}>{roleOf(member, recipe)}</span>
+              <span class={`badge ${member.isActive ? look.tone : ''}`}>{roleOf(member, { recipe, look })}</span>
             </td>
             <td>
               <PathLink path={member.path}>{member.label || '…'}</PathLink>{' '}
               {member.note && <span class="badge">{member.note}</span>}
             </td>
-            {!isQueue && (
-              <td class="muted path">
-                {member.session}
-                {member.address && ` at ${member.address}`}
-              </td>
-            )}
+            <td class="muted path">
+              {member.session}
+              {member.address && ` at ${member.address}`}
+            </td>
             <td class="muted">{timeOf(member, now)}</td>
           </tr>
         ))}
         {more > 0 && (
           <tr>
-            <td class="muted" colSpan={isQueue ? 3 : 4}>
+            <td class="muted" colSpan={4}>
               and {number(more)} more
             </td>
           </tr>

@@ -1,7 +1,8 @@
+import { lookOf } from 'page:kinds';
 import { call } from '../call.ts';
 import { Choices, Empty, Filter, Notice, Pager, pageOf, useAction } from '../part/controls.tsx';
 import { Icon } from '../part/icon.tsx';
-import { KINDS, RecipeCard } from '../part/recipe-card.tsx';
+import { RecipeCard } from '../part/recipe-card.tsx';
 import { SearchProgress } from '../part/search-progress.tsx';
 import { hrefTo } from '../route.ts';
 import type { View, ViewProps } from './view.ts';
@@ -22,17 +23,14 @@ function Recipes(props: ViewProps) {
   const { recipes, search, now } = report;
   const counts = new Map(Object.entries(recipes.counts));
   const total = [...counts.values()].reduce((sum, count) => sum + count, 0);
-  const kinds = Object.entries(KINDS).filter(([kind]) => counts.has(kind) || kind === route.kind);
+  const kinds = [...counts].filter(([kind, count]) => count > 0 || kind === route.kind);
   return (
     <>
       <div class="bar spread">
         <Choices
           parameter="kind"
           chosen={route.kind}
-          choices={[
-            ['', 'All', total],
-            ...kinds.map(([kind, { plural }]) => [kind, plural, counts.get(kind) ?? 0] as const),
-          ]}
+          choices={[['', 'All', total], ...kinds.map(([kind, count]) => [kind, lookOf(kind).plural, count] as const)]}
         />
         <Filter route={route} label="Filter by path, holder or session" />
       </div>
@@ -47,9 +45,17 @@ function Recipes(props: ViewProps) {
       )}
       {total > 0 && recipes.matching === 0 && <Empty title="No recipe matches" />}
       {total === 0 && (
-        <Empty title={recipes.isLoading ? 'Looking for recipes…' : 'No recipes in these folders yet'}>
-          Elections, locks and queues appear here as soon as a client uses them. To look further, add a folder above or
-          search the whole tree.
+        <Empty
+          title={
+            recipes.isLoading
+              ? 'Looking for recipes…'
+              : `No recipes ${recipes.coversTree ? '' : 'in these folders '}yet`
+          }
+        >
+          Elections, locks and queues appear here as soon as a client uses them.
+          {!recipes.isLoading &&
+            !recipes.coversTree &&
+            ' This tree is large. To look further, add a folder above or search the whole tree.'}
         </Empty>
       )}
       <Pager route={route} total={recipes.matching} size={PAGE_SIZE} />
@@ -70,7 +76,9 @@ function Places({ hello, route: { open }, ensemble, report }: ViewProps) {
   return (
     <div class="bar places">
       <small>Looking in</small>
-      {!hello.roots.includes('/') && <span class="chip">/</span>}
+      {!hello.roots.includes('/') && (
+        <span class="chip">{report.recipes.coversTree ? '/ and below' : '/ and small folders'}</span>
+      )}
       {hello.roots.map((root) => (
         <span key={root} class="chip">
           {root} and below

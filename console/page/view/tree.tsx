@@ -8,15 +8,15 @@ import { ExportDialog } from '../part/export-dialog.tsx';
 import { RecipeCard } from '../part/recipe-card.tsx';
 import { TreeRows } from '../part/tree-rows.tsx';
 import { ancestorsOf, go, hrefTo, nameOf } from '../route.ts';
-import type { View, ViewProps } from './view.ts';
+import { revealsSecrets, type View, type ViewProps } from './view.ts';
 
 export const treeView: View = {
   name: 'tree',
   title: 'Tree',
-  query: ({ ensemble, path }, { rowsFrom, revealed }) => ({
-    rowsFrom,
-    selected: path || '/',
-    revealsSecrets: revealed?.path === path && revealed.ensemble === ensemble,
+  query: (route, state) => ({
+    rowsFrom: state.rowsFrom,
+    selected: route.path || '/',
+    revealsSecrets: revealsSecrets(route, state),
   }),
   Content: Tree,
 };

@@ -8,6 +8,8 @@ export interface ViewState {
   readonly rowsFrom: number;
   /** The znode whose secrets are shown. */
   readonly revealed: Pick<Route, 'ensemble' | 'path'> | undefined;
+  /** How often the user has asked to read a recipe's list again. */
+  readonly refreshes: number;
 }
 
 export interface ViewProps {
@@ -28,3 +30,6 @@ export interface View {
   query?(route: Route, state: ViewState): Partial<Query>;
   readonly Content: FunctionComponent<ViewProps>;
 }
+
+export const revealsSecrets = ({ ensemble, path }: Route, { revealed }: ViewState): boolean =>
+  revealed?.path === path && revealed.ensemble === ensemble;

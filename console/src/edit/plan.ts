@@ -3,18 +3,12 @@ import { type Acl, hasCode, Permission, parentOf, toHex, type ZooKeeper } from '
 import type { Edit } from '../api.ts';
 import { isSystemPath } from '../recipe/recognize.ts';
 import { Refusal } from '../refusal.ts';
+import type { Plan } from '../site/kind.ts';
 import { counted, messageOf } from '../wording.ts';
 import { ownerOf, readSummary, type Summary } from '../znode/summary.ts';
 import { inBatches, walk } from '../znode/walk.ts';
 import { effectsOnRecipes } from './effects.ts';
 import { parseSubtree, type StoredZnode } from './subtree-file.ts';
-
-export interface Plan {
-  readonly effects: readonly string[];
-  /** For the history. */
-  readonly outcome: string;
-  carryOut(): Promise<unknown>;
-}
 
 type EditOf<Kind> = Extract<Edit, { kind: Kind }>;
 
@@ -159,7 +153,7 @@ function refuseSystemPath(path: string): void {
 }
 
 /** Without the permission ADMIN, servers report a digest's hash as `x`. A copy of that ACL would lock its user out. */
-function refuseMaskedAcl(path: string, acl: readonly Acl[]): void {
+export function refuseMaskedAcl(path: string, acl: readonly Acl[]): void {
   if (acl.some(({ id }) => id.scheme === 'digest' && id.id?.endsWith(':x'))) {
     throw new Refusal(403, `The ACL of ${path} can't be copied: reading all of it needs the permission admin.`);
   }

@@ -1,9 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import {
+  type Acl,
   type Authorization,
   type ClientTls,
   CuratorFramework,
   hasCode,
+  OPEN_ACL,
+  parentOf,
   RetryNTimes,
   type SaslCredentials,
   systemPorts,
@@ -41,6 +44,8 @@ export class Link {
   readonly monitor: Monitor;
   /** Called when the connection or the servers' figures change. */
   readonly listeners = new Set<() => void>();
+  /** The ACLs for the znodes that actions create, by the paths of their recipes. */
+  readonly recipeAcls = new Map<string, readonly Acl[]>();
   readonly #closing = new AbortController();
   #authFailure: string | undefined;
 
@@ -57,6 +62,7 @@ export class Link {
       .retryPolicy(new RetryNTimes(0, 0))
       .replyBytesMax(REPLY_BYTES_MAX)
       .authorization(authorization)
+      .aclProvider({ getDefaultAcl: () => OPEN_ACL, getAclForPath: (path) => this.#aclFor(path) })
       .ports({ ...systemPorts(), transport });
     if (tls !== undefined) builder.tls(tls);
     if (sasl !== undefined) builder.sasl(sasl);
@@ -108,6 +114,10 @@ export class Link {
   readonly #notify = (): void => {
     for (const listener of this.listeners) listener();
   };
+
+  #aclFor(path: string): readonly Acl[] {
+    return this.recipeAcls.get(path) ?? (path === '/' ? OPEN_ACL : this.#aclFor(parentOf(path)));
+  }
 
   async #followMembers(): Promise<void> {
     try {

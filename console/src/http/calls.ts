@@ -1,9 +1,11 @@
 /** What an admitted page can ask for. */
-import type { Edit, Query } from '../api.ts';
+import type { Action, Edit, Query } from '../api.ts';
+import { planAction } from '../edit/action.ts';
 import { planEdit } from '../edit/plan.ts';
 import { exportSubtree } from '../edit/subtree-file.ts';
 import type { Fields } from '../fields.ts';
 import { Refusal } from '../refusal.ts';
+import type { Plan } from '../site/kind.ts';
 import type { EnsembleView } from '../view/ensemble-view.ts';
 import type { Login } from './login.ts';
 
@@ -30,10 +32,7 @@ export const READS: Calls = new Map<string, (call: Call) => unknown>([
 ]);
 
 export const WRITES: Calls = new Map<string, (call: Call) => unknown>([
-  [
-    'plan',
-    async (call) => (await planEdit(viewOf(call).link.session, toEdit(call.body.object('edit')), call.signal)).effects,
-  ],
+  ['plan', async (call) => (await planOf(call, toEdit(call.body.object('edit')))).effects],
   ['write', write],
 ]);
 
@@ -56,25 +55,30 @@ function startSearch(call: Call): void {
   });
 }
 
+function planOf(call: Call, edit: Edit | Action): Promise<Plan> {
+  const { link } = viewOf(call);
+  return edit.kind === 'action' ? planAction(link, edit, call.signal) : planEdit(link.session, edit, call.signal);
+}
+
 async function write(call: Call): Promise<void> {
-  const { body, login, logins, signal } = call;
+  const { body, login, logins } = call;
   const edit = toEdit(body.object('edit'));
   const own = viewOf(call);
-  const plan = await planEdit(own.link.session, edit, signal);
-  await login.finish(plan.carryOut());
+  const plan = await planOf(call, edit);
+  await login.finish(plan.carryOut()).finally(() => own.readAgain());
   const change = {
-    topic: 'znode',
+    topic: edit.kind === 'action' ? 'recipe' : 'znode',
     path: edit.path,
     text: `${plan.outcome} in the console`,
     by: login.user ?? 'a local user',
   } as const;
+  const keepsZnode = edit.kind === 'set' || edit.kind === 'action';
   const name = login.ensembles[body.count('ensemble')]?.name;
   for (const other of logins) {
     const index = other.ensembles.findIndex((ensemble) => ensemble.name === name);
     for (const { views } of other.pages.values()) {
       // Other logins learn only about znodes that they can read themselves.
-      if (other === login || (edit.kind === 'set' && views[index]?.hasRead(edit.path)))
-        views[index]?.history.add(change);
+      if (other === login || (keepsZnode && views[index]?.hasRead(edit.path))) views[index]?.history.add(change);
     }
   }
 }
@@ -87,11 +91,17 @@ function viewOf({ login, body }: Call): EnsembleView {
 
 function toQuery(query: Fields): Query {
   const recipes = query.has('recipes') ? query.object('recipes') : undefined;
+  const contents = query.has('contents') ? query.object('contents') : undefined;
   return {
     open: query.texts('open').slice(-OPEN_MAX),
     revealsSecrets: query.flag('revealsSecrets'),
     wantsMatches: query.flag('wantsMatches'),
     valueTag: query.text('valueTag', ''),
+    contentsTag: query.text('contentsTag', ''),
+    ...(query.has('refreshes') && { refreshes: query.count('refreshes') }),
+    ...(contents && {
+      contents: { state: contents.text('state'), id: contents.text('id'), from: contents.count('from') },
+    }),
     ...(query.has('cursor') && { cursor: query.text('cursor') }),
     ...(query.has('selected') && { selected: query.text('selected') }),
     ...(query.has('rowsFrom') && { rowsFrom: query.count('rowsFrom') }),
@@ -106,7 +116,7 @@ function toQuery(query: Fields): Query {
   };
 }
 
-function toEdit(edit: Fields): Edit {
+function toEdit(edit: Fields): Edit | Action {
   const [kind, path] = [edit.text('kind'), edit.path('path')];
   switch (kind) {
     case 'create':
@@ -117,7 +127,9 @@ function toEdit(edit: Fields): Edit {
       return { kind, path, czxid: edit.text('czxid') };
     case 'import':
       return { kind, path, file: edit.text('file'), overwrites: edit.flag('overwrites') };
+    case 'action':
+      return { kind, path, name: edit.text('name'), id: edit.text('id', ''), state: edit.text('state', '') };
     default:
-      throw new Refusal(400, 'The kind of an edit is create, set, delete or import.');
+      throw new Refusal(400, 'The kind of an edit is create, set, delete, import or action.');
   }
 }

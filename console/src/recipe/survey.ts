@@ -1,8 +1,7 @@
 import { joinPath } from 'zookeeper-client-ts';
 import type { Recipe } from '../api.ts';
 import type { LookUp } from '../znode/summary.ts';
-import { groupNames } from './child-names.ts';
-import { isSystemPath, recipePathOf, recognize } from './recognize.ts';
+import { foldersIn, isBelow, isSealed, isSystemPath, recognize } from './recognize.ts';
 
 /** Each examined znode costs two watches. */
 export const ZNODES_MAX = 10_000;
@@ -36,6 +35,8 @@ export function survey(
   const isOpened = (path: string): boolean =>
     opened.has(path) || roots.some((root) => root === '/' || path.startsWith(`${root}/`));
   const paths = new Set([...opened, ...found]);
+  // A folder inside one of these may be open in the tree.
+  const sealed = [...before.values()].filter(isSealed);
   let examined = 0;
   for (const path of paths) {
     if (++examined > ZNODES_MAX) {
@@ -44,16 +45,15 @@ export function survey(
       );
       break;
     }
-    const znode = isSystemPath(path) ? undefined : lookUp(path);
+    const znode = isSystemPath(path) || isBelow(path, sealed) ? undefined : lookUp(path);
     if (znode === undefined) continue;
     if (znode.problem !== undefined) result.omissions.push(`${path}: ${znode.problem}`);
     else if (znode.stat === undefined && roots.includes(path)) result.omissions.push(`${path} does not exist yet.`);
     const lookUpPart: LookUp = (part) => lookUp(part) ?? void result.incomplete.add(path);
     const recipe = recognize(path, lookUpPart, { membersMax, before: before.get(path) });
     if (recipe !== undefined) result.recipes.set(path, recipe);
-    if (recipe?.kind === 'service' || recipePathOf(path, lookUp) !== path) continue;
-    const { others, ids } = groupNames(znode.children);
-    const count = others.length + (recipe ? 0 : ids.length);
+    if (recipe !== undefined && isSealed(recipe) && !before.has(path)) sealed.push(recipe);
+    const { count, first } = foldersIn(path, recipe, lookUp);
     if (!isOpened(path)) {
       if (count > 0 && recipe === undefined) result.unopened.push(path);
       continue;
@@ -64,8 +64,7 @@ export function survey(
       );
     }
     if (paths.size > ZNODES_MAX) continue;
-    const names = [...others.slice(0, CHILDREN_MAX), ...ids.slice(0, recipe ? 0 : CHILDREN_MAX)];
-    for (const name of names.slice(0, CHILDREN_MAX)) paths.add(joinPath(path, name));
+    for (const name of first(CHILDREN_MAX)) paths.add(joinPath(path, name));
   }
   return result;
 }

@@ -1,14 +1,17 @@
 import { toHex } from 'zookeeper-client-ts';
-import type { Query, Recipe, RecipeKind, RecipeList, Report, Selected } from '../api.ts';
+import type { Query, Recipe, RecipeList, Report, Selected } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
 import { problemOfPath } from '../fields.ts';
+import { KINDS, kindOf } from '../kind/table.ts';
 import { recognize } from '../recipe/recognize.ts';
 import { type Survey, survey, ZNODES_MAX } from '../recipe/survey.ts';
 import { Mirror } from '../znode/mirror.ts';
 import { ownerOf } from '../znode/summary.ts';
 import { FollowedValue } from './followed-value.ts';
 import { History } from './history.ts';
+import { RecipeReader } from './recipe-reader.ts';
 import { RecipeTracker } from './recipe-tracker.ts';
+import { Scout } from './scout.ts';
 import { Search, type SearchRequest } from './search.ts';
 import { treeWindow } from './tree-window.ts';
 
@@ -17,7 +20,6 @@ const UNOPENED_MAX = 12;
 const OMISSIONS_MAX = 5;
 /** Searches leave half of the survey to the open folders. */
 const FOUND_MAX = ZNODES_MAX / 2;
-const KINDS: readonly RecipeKind[] = ['election', 'lock', 'semaphore', 'queue', 'barrier', 'counter', 'service'];
 
 /** What one page sees of one ensemble. It follows exactly the znodes that its last report needed. */
 export class EnsembleView {
@@ -27,6 +29,8 @@ export class EnsembleView {
   readonly #onChange: () => void;
   readonly #mirror: Mirror;
   readonly #tracker: RecipeTracker;
+  readonly #reader: RecipeReader;
+  readonly #scout: Scout;
   readonly #found = new Set<string>();
   #recipes: ReadonlyMap<string, Recipe> = new Map();
   #value: FollowedValue | undefined;
@@ -43,6 +47,8 @@ export class EnsembleView {
       if (old !== undefined) this.history.onRead(path, old, now, (other) => this.#mirror.lastOwnerOf(other));
       onChange();
     });
+    this.#reader = new RecipeReader(link.client, (path) => this.#mirror.peek(path), onChange);
+    this.#scout = new Scout(link.client, roots, onChange);
     link.listeners.add(this.#onLinkChange);
   }
 
@@ -51,7 +57,8 @@ export class EnsembleView {
     // Paths come from the URL, which people edit.
     const open = ['/', ...query.open.filter((path) => problemOfPath(path) === undefined)];
     const selected = wanted !== undefined && problemOfPath(wanted) === undefined ? wanted : undefined;
-    const found = selected === undefined ? this.#found : [selected, ...this.#found];
+    if (query.recipes !== undefined) this.#scout.keepLooking(this.#recipes);
+    const found = [...(selected === undefined ? [] : [selected]), ...this.#found, ...this.#scout.paths];
     const membersMax = MEMBERS_MAX[query.recipes?.filter ? 'filtered' : 'unseen'];
     const surveyed = survey({ open, roots: this.#roots, found }, this.#mirror.lookUp, {
       before: this.#recipes,
@@ -78,6 +85,7 @@ export class EnsembleView {
       changesPerSecond: this.#changes.perSecond,
     };
     this.#mirror.sweep();
+    this.#reader.sweep();
     return report;
   }
 
@@ -90,9 +98,15 @@ export class EnsembleView {
   tick(): void {
     const [at, { total }] = [performance.now(), this.history];
     this.#changes = { at, total, perSecond: ((total - this.#changes.total) * 1000) / (at - this.#changes.at) };
-    this.#tracker.sample(this.#recipes);
+    this.#tracker.sample([...this.#recipes.values()].map((recipe) => this.#reader.peek(recipe)));
     this.history.tick();
     this.#mirror.refresh();
+  }
+
+  /** After a write, the page shows its effect without the usual pause. */
+  readAgain(): void {
+    this.#reader.expire();
+    this.#onChange();
   }
 
   startSearch(request: SearchRequest): void {
@@ -112,6 +126,8 @@ export class EnsembleView {
     this.link.listeners.delete(this.#onLinkChange);
     this.stopSearch();
     this.#value?.close();
+    this.#reader.close();
+    this.#scout.close();
     this.#mirror.close();
   }
 
@@ -122,30 +138,34 @@ export class EnsembleView {
 
   #list({ recipes, unopened, omissions }: Survey, query: Query): RecipeList {
     const { filter = '', kind = '', from = 0, count = 0 } = query.recipes ?? {};
-    const counts: Partial<Record<RecipeKind, number>> = {};
-    for (const recipe of recipes.values()) counts[recipe.kind] = (counts[recipe.kind] ?? 0) + 1;
+    const counts = new Map(KINDS.map(({ name }) => [name, 0]));
+    for (const recipe of recipes.values()) counts.set(recipe.kind, (counts.get(recipe.kind) ?? 0) + 1);
     const isWanted = ({ path, members }: Recipe): boolean =>
       [path, ...members.flatMap(({ label, session }) => [label, session])].some((text) =>
         text?.toLowerCase().includes(filter.toLowerCase()),
       );
     const matching = (count === 0 ? [] : [...recipes.values()])
       .filter((recipe) => (kind === '' || recipe.kind === kind) && isWanted(recipe))
-      .sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || (a.path < b.path ? -1 : 1));
+      .sort((a, b) => KINDS.indexOf(kindOf(a)) - KINDS.indexOf(kindOf(b)) || (a.path < b.path ? -1 : 1));
     if (this.#found.size === FOUND_MAX)
       omissions.unshift(`Only ${FOUND_MAX.toLocaleString('en')} recipes from searches are followed.`);
     return {
       shown: matching.slice(from, from + count).flatMap(({ path }) => this.#detail(path, MEMBERS_MAX.card) ?? []),
       matching: matching.length,
-      counts,
-      unopened: unopened.slice(0, UNOPENED_MAX),
+      counts: Object.fromEntries(counts),
+      coversTree: this.#scout.coversTree,
+      unopened: this.#scout
+        .unsearched(unopened)
+        .filter((path) => !query.open.includes(path))
+        .slice(0, UNOPENED_MAX),
       omissions: omissions.slice(0, OMISSIONS_MAX),
-      isLoading: this.#mirror.isLoading,
+      isLoading: this.#mirror.isLoading || (count > 0 && this.#scout.isLoading),
     };
   }
 
   #detail(path: string, membersMax: number): Recipe | undefined {
     const recipe = recognize(path, this.#mirror.lookUpUrgently, { membersMax, before: this.#recipes.get(path) });
-    return recipe && this.#tracker.describe(recipe);
+    return recipe && this.#tracker.describe(this.#reader.complete(recipe));
   }
 
   #followValue(path: string | undefined): void {
@@ -163,10 +183,14 @@ export class EnsembleView {
     const znode = invalid === undefined ? this.#mirror.lookUpUrgently(path) : undefined;
     const stat = znode?.stat;
     const absence = znode && !stat ? 'This znode does not exist. It appears here when it is created.' : undefined;
+    const known = this.#recipes.get(path);
+    // A recipe with a list of its own needs its members only for the card.
+    const recipe = stat && known && this.#detail(path, MEMBERS_MAX[kindOf(known).readContents ? 'card' : 'selected']);
     return {
       path,
       problem: invalid ?? znode?.problem ?? absence ?? this.#value?.problem,
-      recipe: stat && this.#detail(path, MEMBERS_MAX.selected),
+      recipe,
+      contents: recipe && this.#reader.contentsOf(recipe, query),
       stat: stat && {
         czxid: toHex(stat.czxid),
         mzxid: toHex(stat.mzxid),

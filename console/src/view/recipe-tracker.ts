@@ -1,7 +1,7 @@
-import type { Member, Recipe } from '../api.ts';
+import type { Recipe } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
+import { kindOf } from '../kind/table.ts';
 import type { Survey } from '../recipe/survey.ts';
-import { capitalized, counted } from '../wording.ts';
 import type { History } from './history.ts';
 
 const SAMPLES_MAX = 60;
@@ -33,8 +33,9 @@ export class RecipeTracker {
     for (const [path, recipe] of recipes) {
       const track = this.#tracks.get(path) ?? { samples: [] };
       this.#tracks.set(path, track);
-      const holder = holderOf(recipe);
-      const text = headlineOf(recipe);
+      const kind = kindOf(recipe);
+      const holder = kind.holderOf?.(recipe);
+      const text = kind.headlineOf(recipe);
       const state = holder?.path ?? text;
       // An empty label means that the holder's znode has just vanished.
       if (incomplete.has(path) || holder?.label === '' || state === track.state) continue;
@@ -47,8 +48,8 @@ export class RecipeTracker {
     }
   }
 
-  sample(recipes: ReadonlyMap<string, Recipe>): void {
-    for (const { path, totals, waiting, value = waiting } of recipes.values()) {
+  sample(recipes: Iterable<Recipe>): void {
+    for (const { path, totals, waiting, value = waiting } of recipes) {
       const samples = this.#tracks.get(path)?.samples;
       if (totals === undefined || samples === undefined) continue;
       if (samples.push({ at: performance.now(), value: Number(value) || 0, ...totals }) > SAMPLES_MAX) samples.shift();
@@ -71,30 +72,5 @@ export class RecipeTracker {
       members,
       trend: { added: rate('added'), removed: rate('removed'), values: samples.map(({ value }) => value) },
     };
-  }
-}
-
-/** Readers share a lock, so the first of them has not taken it over when the reader before it leaves. */
-const holderOf = ({ kind, members: [first] }: Recipe): Member | undefined =>
-  (kind === 'election' || kind === 'lock') && first?.note !== 'read' ? first : undefined;
-
-function headlineOf(recipe: Recipe): string {
-  const holder = holderOf(recipe)?.label;
-  switch (recipe.kind) {
-    case 'election':
-      return `${holder ?? 'Nobody'} leads`;
-    case 'lock':
-      if (recipe.active === 0) return 'The lock is free';
-      return `${holder ? `${holder} holds` : capitalized(counted(recipe.active, 'reader holds', 'readers hold'))} the lock`;
-    case 'semaphore':
-      return `${capitalized(counted(recipe.active, 'lease is', 'leases are'))} held`;
-    case 'service':
-      return `The service has ${counted(recipe.active, 'instance')}`;
-    case 'barrier':
-      return `The barrier is ${recipe.value}`;
-    case 'queue':
-    case 'counter':
-      // These change too often for a line each. They have charts.
-      return `It is a ${recipe.kind} now`;
   }
 }

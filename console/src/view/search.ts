@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CuratorFramework, isRetryable, joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
 import type { SearchStatus } from '../api.ts';
-import { recognize } from '../recipe/recognize.ts';
+import { isSealed, recognize } from '../recipe/recognize.ts';
 import { toContent } from '../znode/content.ts';
 import { readSummary, type Summary, withSummaries } from '../znode/summary.ts';
 import { walk } from '../znode/walk.ts';
@@ -20,14 +20,14 @@ export interface SearchRequest {
   readonly includesData: boolean;
 }
 
-/** Walks a subtree for names, data and recipes. It pauses during an outage. */
+/** Walks a subtree for names, data and recipes. It enters no sealed recipe, and pauses during an outage. */
 export class Search {
   readonly #client: CuratorFramework;
   readonly #request: SearchRequest;
   readonly #onRecipe: (path: string) => void;
   readonly #stopping = new AbortController();
   readonly #matches: string[] = [];
-  readonly #counts = { visited: 0, unreadable: 0, recipes: 0, matching: 0 };
+  readonly #counts = { visited: 0, unreadable: 0, recipes: 0, sealed: 0, matching: 0 };
   /** Folders with unvisited children. Recognizing a recipe needs its parent, which must not be listed once for each child. */
   readonly #parents = new Map<string, { readonly znode: Summary; unvisited: number }>();
   #bytesOfBatch = 0;
@@ -61,7 +61,7 @@ export class Search {
       this.#bytesOfBatch = 0;
     };
     try {
-      this.#total = await this.#count().catch(() => undefined);
+      this.#total = await this.#count(this.#request.path).catch(() => undefined);
       await walk(this.#request.path, (path) => this.#visit(path), { signal, afterBatch });
       this.#state = 'done';
     } catch {
@@ -70,10 +70,10 @@ export class Search {
     this.#parents.clear();
   }
 
-  async #count(): Promise<number | undefined> {
+  async #count(path: string): Promise<number | undefined> {
     const zk = this.#client.zookeeper;
     // ZooKeeper 3.5 has neither operation, and would drop the connection.
-    return (await zk.supportsPersistentWatches()) ? 1 + (await zk.getAllChildrenNumber(this.#request.path)) : undefined;
+    return (await zk.supportsPersistentWatches()) ? 1 + (await zk.getAllChildrenNumber(path)) : undefined;
   }
 
   async #visit(path: string): Promise<readonly string[]> {
@@ -95,18 +95,23 @@ export class Search {
     const known = new Map([[path, znode]]);
     if (parent !== undefined) known.set(parentOf(path), parent.znode);
     const recipe = await withSummaries(zk, (lookUp) => recognize(path, lookUp, { membersMax: 0 }), known);
+    const staysOut = recipe !== undefined && isSealed(recipe);
+    const children = staysOut ? [] : znode.children;
+    const leftOut = staysOut ? ((await this.#count(path).catch(() => undefined)) ?? 1) - 1 : 0;
     const isListed = parent !== undefined && this.#isIn(nameOf(path));
     if (!isListed && (await this.#isInData(path, znode))) this.#add(path);
-    for (const name of znode.children) if (this.#isIn(name)) this.#add(joinPath(path, name));
+    for (const name of children) if (this.#isIn(name)) this.#add(joinPath(path, name));
     if (znode.stat !== undefined || znode.problem !== undefined) this.#counts.visited++;
     if (znode.problem !== undefined) this.#counts.unreadable++;
+    if (staysOut) this.#counts.sealed++;
+    if (this.#total !== undefined) this.#total -= leftOut;
     if (recipe !== undefined) {
       this.#counts.recipes++;
       this.#onRecipe(path);
     }
     if (parent !== undefined && --parent.unvisited === 0) this.#parents.delete(parentOf(path));
-    if (znode.children.length > 0) this.#parents.set(path, { znode, unvisited: znode.children.length });
-    return znode.children;
+    if (children.length > 0) this.#parents.set(path, { znode, unvisited: children.length });
+    return children;
   }
 
   async #isInData(path: string, { stat, data, problem }: Summary): Promise<boolean> {

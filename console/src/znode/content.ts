@@ -4,7 +4,7 @@ import type { Content } from '../api.ts';
 import { messageOf } from '../wording.ts';
 import { looksSecret, maskSecrets } from './secrets.ts';
 
-const UNZIPPED_BYTES_MAX = 4 * 1024 * 1024;
+export const UNZIPPED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Undefined for binary data. */
 export function textOf(data: Buffer | undefined): string | undefined {
@@ -14,7 +14,7 @@ export function textOf(data: Buffer | undefined): string | undefined {
 
 /** The data as the page gets it. Hidden secrets stay in the back end. */
 export function toContent(path: string, data: Buffer, { revealsSecrets }: { revealsSecrets: boolean }): Content {
-  const { unzipped, ...problem } = unzip(data);
+  const { unzipped, isTooLarge, damage } = unzip(data, UNZIPPED_BYTES_MAX);
   const text = (unzipped ?? data).toString();
   const masked = looksSecret(path) ? '' : maskSecrets(text);
   if (masked !== text && !revealsSecrets) {
@@ -24,18 +24,20 @@ export function toContent(path: string, data: Buffer, { revealsSecrets }: { reve
     secrets: masked === text ? 'none' : 'shown',
     base64: data.toString('base64'),
     ...(unzipped && { unzipped: unzipped.toString('base64') }),
-    ...problem,
+    ...(isTooLarge && { unzipProblem: 'The unzipped data has more than 4 MB.' }),
+    ...(damage && { unzipProblem: `The data can't be unzipped: ${damage}.` }),
   };
 }
 
-function unzip(data: Buffer): { unzipped?: Buffer; unzipProblem?: string } {
+/** Returns an empty object for data that is neither gzip nor zlib. */
+export function unzip(data: Buffer, bytesMax: number): { unzipped?: Buffer; isTooLarge?: true; damage?: string } {
   const isGzip = data[0] === 0x1f && data[1] === 0x8b;
   if (!isGzip && data[0] !== 0x78) return {};
   try {
-    return { unzipped: unzipSync(data, { maxOutputLength: UNZIPPED_BYTES_MAX }) };
+    return { unzipped: unzipSync(data, { maxOutputLength: bytesMax }) };
   } catch (error) {
-    if (Object(error).code === 'ERR_BUFFER_TOO_LARGE') return { unzipProblem: 'The unzipped data has more than 4 MB.' };
+    if (Object(error).code === 'ERR_BUFFER_TOO_LARGE') return { isTooLarge: true };
     // The first byte of zlib data is also the letter x.
-    return isGzip ? { unzipProblem: `The data can't be unzipped: ${messageOf(error)}.` } : {};
+    return isGzip ? { damage: messageOf(error) } : {};
   }
 }

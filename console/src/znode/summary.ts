@@ -20,11 +20,18 @@ export const MISSING: Summary = { stat: undefined, children: [], data: undefined
 
 const DATA_BYTES_MAX = 4096;
 
+interface ReadOptions {
+  readonly watcher?: Watcher;
+  readonly old?: Summary | undefined;
+  /** Gets the number of children. If it refuses, the summary has none. */
+  readonly mayList?: (count: number) => boolean;
+}
+
 /** Costs one request for an empty leaf without a watcher, and three at most. Rejects only if the connection is lost. */
 export async function readSummary(
   zk: ZooKeeper,
   path: string,
-  { watcher, old }: { watcher?: Watcher; old?: Summary | undefined } = {},
+  { watcher, old, mayList = () => true }: ReadOptions = {},
 ): Promise<Summary> {
   let stat: Stat | undefined;
   try {
@@ -36,7 +43,7 @@ export async function readSummary(
     const needsList = stat.numChildren > 0 || (watcher !== undefined && ownerOf(stat) === undefined);
     const [read, list] = await Promise.all([
       needsData ? zk.getData(path) : undefined,
-      needsList ? zk.getChildren(path, { watcher }) : undefined,
+      needsList && mayList(stat.numChildren) ? zk.getChildren(path, { watcher }) : undefined,
     ]);
     const { pzxid, cversion, numChildren } = list?.stat ?? stat;
     return {
@@ -64,12 +71,13 @@ export async function withSummaries<T>(
   zk: ZooKeeper,
   compute: (lookUp: LookUp) => T,
   known = new Map<string, Summary>(),
+  read = (path: string) => readSummary(zk, path),
 ): Promise<T> {
   for (;;) {
     const unread = new Set<string>();
     const result = compute((path) => known.get(path) ?? void unread.add(path));
     if (unread.size === 0) return result;
-    await Promise.all([...unread].map(async (path) => known.set(path, await readSummary(zk, path))));
+    await Promise.all([...unread].map(async (path) => known.set(path, await read(path))));
   }
 }
 

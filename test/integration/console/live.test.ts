@@ -12,13 +12,12 @@ import { kept, startAll } from '../../support/console/console.fixture.ts';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 
 describe.skipIf(hasNoBrowser)('the page', () => {
-  it('finds a queue when its folder is opened, and shows it grow and shrink', async () => {
+  it('finds a new queue in a small tree, and shows it grow and shrink', async () => {
     const { client, url, web, server } = await startAll();
     const jobs = kept(new DistributedQueue(client, '/queues/jobs', { serializer: json() }));
-    await jobs.put(0);
     const page = await openPage(url);
-    await shows(page.locator('main'), 'No recipes in these folders yet');
-    await page.getByRole('link', { name: 'Look in /queues' }).click();
+    await shows(page.locator('main'), 'No recipes yet');
+    await jobs.put(0);
     await shows(card(page, jobs.path), /Depth 1 In \/ s 0 /);
     await Promise.all([1, 2, 3, 4].map((item) => jobs.put(item)));
     await shows(card(page, jobs.path), /Depth 5 In \/ s (0\.|[1-9])/);

@@ -44,7 +44,12 @@ const packages = {
     commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
   },
   console: {
-    imports: ['zookeeper-client-ts', 'zookeeper-client-ts/internal', 'zookeeper-client-ts/tools'],
+    imports: [
+      'zookeeper-client-ts',
+      'zookeeper-client-ts/internal',
+      'zookeeper-client-ts/tools',
+      'zookeeper-recipes-ts',
+    ],
     commands: ['index.ts'],
   },
 } as const;
@@ -52,7 +57,7 @@ type PackageName = keyof typeof packages;
 
 /** The only places that may see the real machine. */
 const machine = [
-  /^console\/src\/(?!recipe\/)/,
+  /^console\/src\/(?!(site|kind|recipe)\/)/,
   /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/(diagnostics|telemetry\/subscriptions)\.ts$/,
@@ -119,7 +124,18 @@ const layers: Record<PackageName, readonly string[]> = {
     'node',
     'index testing zkserver',
   ],
-  console: ['api refusal wording', 'fields', 'ensemble znode', 'recipe', 'edit view', 'http', 'command', 'index'],
+  console: [
+    'api refusal wording',
+    'fields',
+    'ensemble znode',
+    'site',
+    'kind',
+    'recipe',
+    'edit view',
+    'http',
+    'command',
+    'index',
+  ],
 };
 
 /** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */

@@ -18,13 +18,23 @@ export interface Site {
   readonly before: Recipe | undefined;
 }
 
-export type Recognizer = (site: Site) => Omit<Recipe, 'path'> | undefined;
+export const NOBODY = { active: 0, waiting: 0, members: [] };
 
 export const hasChild = ({ znode }: Site, name: string): boolean => indexOfChild(znode.children, name) >= 0;
 
-/** Whether `<path><suffix>` exists. Asking the parent saves a watch for each absent znode. */
+/** Whether the parent of `path` has this child. Asking the parent saves a watch for each absent znode. */
+export const isBeside = (path: string, name: string, lookUp: LookUp): boolean =>
+  path !== '/' && indexOfChild(lookUp(parentOf(path))?.children ?? [], name) >= 0;
+
+/** Whether `<path><suffix>` exists. */
 export const hasSibling = ({ path, lookUp }: Site, suffix: string): boolean =>
-  path !== '/' && indexOfChild(lookUp(parentOf(path))?.children ?? [], nameOf(path) + suffix) >= 0;
+  isBeside(path, nameOf(path) + suffix, lookUp);
+
+/** For `<main><suffix>`, the path `<main>`, if it exists. */
+export function siblingWithout(path: string, suffix: RegExp, lookUp: LookUp): string | undefined {
+  const main = nameOf(path).replace(suffix, '');
+  return main !== nameOf(path) && isBeside(path, main, lookUp) ? joinPath(parentOf(path), main) : undefined;
+}
 
 /** `cversion` counts creations and deletions, so the totals include children that came and went between two reads. */
 export const totalsOf = ({ cversion, numChildren }: Stat) => ({
@@ -47,7 +57,7 @@ export function membersOf(
     const fallback = session !== undefined ? `session ${session}` : znode?.stat || znode?.problem ? name : '';
     return {
       path,
-      label: idIn(znode?.data) || fallback,
+      label: toLabel(textOf(znode?.data)) || fallback,
       isActive: role === 'active',
       session,
       joinedAt: znode?.stat?.ctime,
@@ -55,8 +65,8 @@ export function membersOf(
   });
 }
 
-function idIn(data: Buffer | undefined): string {
-  const text = textOf(data) ?? '';
+/** What a process calls itself, short and without secrets. */
+export function toLabel(text = ''): string {
   // A lock's default data, `host:pid`, is no setting, even on a host called `token-service`.
   return (/^[\w.-]+:\d+$/.test(text) ? text : maskSecrets(text)).slice(0, LABEL_LENGTH_MAX);
 }

@@ -1,0 +1,13 @@
+import type { Look } from '../look.ts';
+import { ICONS } from '../part/icon.tsx';
+import { Line, waitersOf } from '../part/line.tsx';
+
+export const look: Look = {
+  singular: 'election',
+  plural: 'Elections',
+  icon: ICONS.crown,
+  tone: 'violet',
+  activeRole: 'Leader',
+  summaryOf: waitersOf,
+  Body: (props) => <Line {...props} nobody="Nobody leads" />,
+};
