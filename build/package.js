@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { buildConsolePage } from './console-page.js';
 import { droppable } from './droppable.js';
+import { droppableCroner } from './droppable-croner.js';
 import { functionsLast } from './functions-last.js';
 import { inlineConstants } from './inline-constants.js';
 
@@ -86,10 +87,10 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    plugins: [inlineConstants(protocol), droppable, functionsLast],
+    plugins: [inlineConstants(protocol), droppable, droppableCroner, functionsLast],
     // On a busy machine, it would advise those who install the package to tune these plugins.
     checks: { bundlerTimings: false },
-    external: [/^(debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
+    external: [/^(croner|debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),
     },

@@ -51,7 +51,6 @@ export {
   type LeaderLatchStatus,
 } from './election/leader-latch.ts';
 export { LeaderSelector, type LeaderSelectorListener, type LeaderSelectorOptions } from './election/leader-selector.ts';
-export { oncePerPeriod } from './election/once-per-period.ts';
 export type { Participant } from './election/participant.ts';
 // Former names. They stay for the programs that use them.
 export type {
@@ -107,6 +106,9 @@ export { ItemNotWaitingError, type NotWaitingReason } from './queue/producer/wai
 export { DistributedQueue } from './queue/queue.ts';
 export { SimpleDistributedQueue } from './queue/simple-queue.ts';
 export { type RecipeState, RecipeStateError } from './recipe-state.ts';
+export { oncePerPeriod } from './schedule/once-per-period.ts';
+export { readSchedule, type ScheduleStatus } from './schedule/read-schedule.ts';
+export { type ScheduledJob, type ScheduleOptions, schedule } from './schedule/schedule.ts';
 export { bytes, DeserializationError, deserialize, json, type Serializer, string } from './serializer.ts';
 export { DistributedAtomicInteger } from './value/atomic-integer.ts';
 export { DistributedAtomicLong } from './value/atomic-long.ts';

@@ -37,7 +37,7 @@ describe.each([
     const bundle = await readFile(join(cwd, file));
     expect(bundle.length).toBeLessThanOrEqual(BYTES_MAX);
     const unused =
-      /DistributedQueue|dueAt|ServiceDiscovery|ServiceProvider|DistributedBarrier|CuratorCache|SchemaViolation/g;
+      /DistributedQueue|dueAt|ServiceDiscovery|ServiceProvider|DistributedBarrier|CuratorCache|SchemaViolation|MONTH_NAMES/g;
     expect(bundle.toString().match(unused)).toBeNull();
 
     await using server = await TestingServer.start();

@@ -90,7 +90,7 @@ export function recipeSchema(parent: string): Schema {
 }
 
 /** Recipes keep `<path>-<suffix>` where a child would disturb Java Curator. */
-const SIBLINGS = ['locks', 'producers', 'unreadable', 'ids', 'last-run', 'maintenance'];
+const SIBLINGS = ['locks', 'producers', 'unreadable', 'ids', 'last-run', 'schedule-state', 'maintenance'];
 const CONTENDER = /[/-](?:lock-|latch-|lease-|__READ__|__WRIT__)$/;
 
 const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');

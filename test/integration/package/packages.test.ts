@@ -29,7 +29,7 @@ beforeAll(async () => {
     await mkdir(target, { recursive: true });
     await run('tar', ['-xzf', join(folder, tarball), '-C', target, '--strip-components=1']);
   }
-  for (const dependency of ['debug', 'ms', 'node-forge', 'retry', 'undici-types', '@types/node'])
+  for (const dependency of ['croner', 'debug', 'ms', 'node-forge', 'retry', 'undici-types', '@types/node'])
     await install(dependency);
 });
 

@@ -15,6 +15,9 @@ import {
   lockManager,
   type Ownership,
   oncePerPeriod,
+  readSchedule,
+  type ScheduleStatus,
+  schedule,
 } from 'zookeeper-recipes-ts';
 import { watchLeader } from 'zookeeper-recipes-ts/rx';
 import {
@@ -356,6 +359,38 @@ const elections = [
         applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
         outlastsAbort: true,
         isVolatile: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    { make: ({ client }) => schedule(client, PATH, { everyMs: 1 }, untilAborted) },
+    {
+      schedule: {
+        kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
+        call: (stop, options) => stop(options),
+        applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
+        outlastsAbort: true,
+        isVolatile: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    {
+      async make({ client, other }) {
+        await new Promise((resolve) => {
+          schedule(other, PATH, { everyMs: 1, id: 'other' }, (held) => {
+            resolve(undefined);
+            return untilAborted(held);
+          });
+        });
+        return client;
+      },
+    },
+    {
+      readSchedule: {
+        kind: query,
+        call: (client, options) => readSchedule(client, PATH, options),
+        gives: (status: ScheduleStatus) => status.leader === 'other' && status.running !== undefined,
       },
     },
   ),

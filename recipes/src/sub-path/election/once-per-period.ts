@@ -1,1 +1,1 @@
-export { oncePerPeriod } from '../../election/once-per-period.ts';
+export { oncePerPeriod } from '../../schedule/once-per-period.ts';
