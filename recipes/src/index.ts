@@ -84,7 +84,7 @@ export { UnknownContenderError } from './ownership/contender-names.ts';
 export { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership/ownership.ts';
 export type { QueueBacklog } from './queue/backlog.ts';
 export type { Delivery } from './queue/consumer/delivery.ts';
-export type { CallbackConsumer } from './queue/consumer/message-loop.ts';
+export type { CallbackConsumer } from './queue/consumer/error-modes.ts';
 export { DistributedDelayQueue } from './queue/delay-queue.ts';
 export { DistributedIdQueue, type IdQueueOptions } from './queue/id-queue.ts';
 export type { QueueMessage, TraceHeaders } from './queue/item/message.ts';

@@ -9,10 +9,10 @@ import type { CallLimit } from '../limited-call.ts';
 import type { OptionsFor } from '../serializer.ts';
 import type { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence, compareItems, type ItemName, idLabel } from './item/item-names.ts';
-import { QueueView, type ViewUser } from './item/view.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';
 import { type ItemNotWaitingError, takeOut } from './producer/waiting-item.ts';
+import { QueueView, type ViewUser } from './view/view.ts';
 
 /** Options of a {@link DistributedIdQueue}. */
 export interface IdQueueOptions<T> extends QueueOptions<T> {

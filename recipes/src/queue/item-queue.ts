@@ -28,7 +28,6 @@ import {
 import { checkTimeout } from '../acquire-timeout.ts';
 import { startQueueItem } from '../diagnostics.ts';
 import { type CallLimit, LimitedCalls, toListenerLimit } from '../limited-call.ts';
-import { isCalledFrom } from '../ownership/reentrancy.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { deserialize, type Serializer, toSerializer } from '../serializer.ts';
@@ -37,9 +36,10 @@ import { doneUnlessOffline } from '../waiting/closing.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { BacklogGauge, type QueueBacklog } from './backlog.ts';
-import { type ConsumedQueue, QueueConsumer } from './consumer/consumer.ts';
+import { QueueConsumer } from './consumer/consumer.ts';
 import type { Delivery } from './consumer/delivery.ts';
-import { type CallbackConsumer, MessageLoop } from './consumer/message-loop.ts';
+import { type CallbackConsumer, MessageLoop } from './consumer/error-modes.ts';
+import { ItemSource, type SuppliedQueue } from './consumer/item-supply.ts';
 import { type AttemptLimit, RETRY_PAUSE_MS_MAX } from './item/attempts.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';
 import { decodeItems, encodeItems } from './item/item-format.ts';
@@ -195,9 +195,9 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly #producer: QueueProducer;
   /** Stores what consumers give back, also while the queue is full, or being closed. */
   readonly #returns: QueueProducer;
-  readonly #consumed: ConsumedQueue<T>;
+  readonly #consumed: SuppliedQueue<T>;
   readonly #events: EventSource<QueueEvents>;
-  readonly #consumers = new Set<QueueConsumer<T>>();
+  readonly #consumers = new Set<QueueConsumer<QueueMessage<T>>>();
   readonly #loops = new Set<MessageLoop<T>>();
   #closed: Promise<void> | undefined;
   /** Resolves `#closed`. */
@@ -232,8 +232,8 @@ export class ItemQueue<T> implements AsyncDisposable {
     this.#consumed = {
       ...{ client, path, lockPath, errorPath, report: this.#report },
       order: kind.order,
-      itemsBeforeRefresh: kind.itemsBeforeRefresh ?? Number.POSITIVE_INFINITY,
-      msBeforeRefresh: kind.msBeforeRefresh ?? Number.POSITIVE_INFINITY,
+      itemsBeforeRefresh: kind.itemsBeforeRefresh,
+      msBeforeRefresh: kind.msBeforeRefresh,
       read: (path, data) => deserialize(this.#items, path, data),
       requeue: (label, data) => this.#putBack(label, data),
       reportUnknownChildren: (names) => reportUnknownChildren(this.#report, UnknownItemError, path, names),
@@ -330,7 +330,7 @@ export class ItemQueue<T> implements AsyncDisposable {
       const cancel = () => timer.cancel();
       this.#closed.then(cancel, cancel);
     }
-    if (!loops.some(isCalledFrom)) return this.#calls.close({ signal: limit.signal }, this.#closed);
+    if (!loops.some((loop) => loop.isInCall)) return this.#calls.close({ signal: limit.signal }, this.#closed);
     const others = loops.map((loop) => Promise.race([loop.close(), loop.closedByCall]));
     return Promise.race([this.#closed, Promise.all([...others, this.#producer.close()]).then(() => undefined)]);
   }
@@ -414,15 +414,28 @@ export class ItemQueue<T> implements AsyncDisposable {
     await Promise.all(rest.map((work) => doneUnlessOffline(this.#client, work)));
   }
 
-  #newConsumer({ delivery = 'at-least-once', prefetch = 1, signal, ...trying }: ConsumeOptions): QueueConsumer<T> {
+  #newConsumer({
+    delivery = 'at-least-once',
+    prefetch = 1,
+    signal,
+    ...trying
+  }: ConsumeOptions): QueueConsumer<QueueMessage<T>> {
     if (delivery !== 'at-least-once' && delivery !== 'at-most-once')
       throw new InvalidArgumentError('delivery', `${String(delivery)} is not at-least-once or at-most-once`);
     checkWhole('prefetch', prefetch, AT_LEAST_ONE);
     const limit = this.#limitOf(trying);
     if (this.#closed !== undefined) throw new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
-    const consumer = new QueueConsumer(this.#consumed, {
-      ...{ delivery, prefetch, limit, signal },
-      onEnd: () => void this.#consumers.delete(consumer),
+    const source = new ItemSource(this.#consumed, { delivery, prefetch, limit });
+    const consumer: QueueConsumer<QueueMessage<T>> = new QueueConsumer(this.#client, {
+      path: this.path,
+      prefetch,
+      signal,
+      takesOnDemand: delivery === 'at-most-once',
+      open: (scope, wake) => source.open(scope, wake),
+      onEnd: async () => {
+        await source.close();
+        this.#consumers.delete(consumer);
+      },
     });
     this.#consumers.add(consumer);
     this.#gauge.onUse();

@@ -22,9 +22,10 @@ import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { BacklogGauge } from './backlog.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';
-import { bySequence, type ItemName } from './item/item-names.ts';
-import { QueueView, type ViewUser } from './item/view.ts';
+import { bySequence } from './item/item-names.ts';
 import { type PutOptions, QueueProducer } from './producer/producer.ts';
+import { type Claim, type ClaimEnd, Claims, DELETED, REMOVED, RETURNED } from './view/claims.ts';
+import { QueueView, type ViewUser } from './view/view.ts';
 
 const ITEM_PREFIX = 'qn-';
 const ORDER = { ...bySequence, prefix: ITEM_PREFIX };
@@ -54,6 +55,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   readonly #user: ViewUser;
   /** Kept from the first read until `close`. */
   #view: QueueView | undefined;
+  #claims: Claims | undefined;
   /** Oldest first. They are served one at a time, as {@link ExactlyOnce} needs it. */
   readonly #takers = new Set<Taker>();
   /** Present while takers are served. Never rejects. */
@@ -186,7 +188,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     const { signal } = call;
     if (this.#isClosed) throw this.#closedError();
     this.#gauge.onUse();
-    if (this.#handedOutAt !== undefined) this.#view?.onWorked(this.#handedOutAt);
+    if (this.#handedOutAt !== undefined) this.#claims?.onWorked(this.#handedOutAt);
     this.#handedOutAt = undefined;
     return new Promise((resolve, reject) => {
       let grace: Timer | undefined;
@@ -219,9 +221,10 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   /** Never rejects. */
   async #run(): Promise<void> {
     this.#view ??= this.#enter(this.#user);
-    const view = this.#view;
+    this.#claims ??= new Claims(this.#view, this.#client.clock);
+    const [view, claims] = [this.#view, this.#claims];
     // A failed request rejects the takers, also in an outage: the client's retry policy limits their wait.
-    const step = () => this.#step(view).catch((error: unknown) => done(this.#rejectAll(error)));
+    const step = () => this.#step(view, claims).catch((error: unknown) => done(this.#rejectAll(error)));
     while (this.#takers.size > 0) {
       await this.#loop.run(step, { needs: 'nothing' }).catch(async (error: unknown) => {
         await this.#client.whenClosed();
@@ -232,21 +235,20 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   }
 
   /** Lists the queue, takes an item, or sleeps. */
-  async #step(view: QueueView): Promise<Next<void>> {
+  async #step(view: QueueView, claims: Claims): Promise<Next<void>> {
     if (this.#isClosed) throw this.#closedError();
     const [first] = this.#takers;
     if (first === undefined) return done(undefined);
-    const [item] = view.items.free();
     if (first.signal?.aborted && !isTimeUp(first.signal)) {
       first.reject(first.signal.reason);
-    } else if (view.needsRefresh || (item === undefined && view.isOutdated)) {
-      await view.refresh();
-    } else {
-      const waitMs = view.waitMsFor(item);
-      if (item === undefined) return this.#onEmpty(view);
-      if (waitMs > 0 && !first.signal?.aborted) return sleepFor(waitMs);
-      await this.#take(view, item);
+      return AGAIN;
     }
+    const preparing = claims.prepare();
+    if (preparing !== undefined) return preparing.then(() => AGAIN);
+    const claim = claims.claimNext({ isUrgent: first.signal?.aborted });
+    if (claim === Number.POSITIVE_INFINITY) return this.#onEmpty(view);
+    if (typeof claim === 'number') return sleepFor(claim);
+    await this.#take(claims, claim);
     return AGAIN;
   }
 
@@ -265,20 +267,18 @@ export class SimpleDistributedQueue implements AsyncDisposable {
   }
 
   /** Deletes the item for the first taker. Never rejects. */
-  async #take(view: QueueView, item: ItemName): Promise<void> {
+  async #take(claims: Claims, claim: Claim): Promise<void> {
     const client = this.#client;
-    const path = joinPath(this.path, item.name);
-    const startedAt = client.clock.now();
-    let isGone = false;
-    view.items.claim(item, this);
+    const path = joinPath(this.path, claim.item.name);
+    let end: ClaimEnd = RETURNED;
     try {
       const { data, stat } = await client.getData(path);
       if (this.#takers.size === 0) return;
       this.#deleting = path;
       const outcome = await this.#once.transaction([client.op.delete(path, { version: stat.version })]);
       if (outcome.kind === 'refused') throw outcome.error;
-      isGone = true;
-      view.onSuccess(startedAt);
+      end = REMOVED;
+      claims.onWon(claim);
       this.#handedOutAt = client.clock.now();
       const [taker] = this.#takers;
       if (taker !== undefined) taker.resolve(data);
@@ -287,13 +287,13 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     } catch (error) {
       if (hasCode(error, 'BAD_VERSION')) return;
       // An item that the servers refuse is skipped until the next list.
-      isGone = !isOutage(error);
+      if (!isOutage(error)) end = REMOVED;
       const [taker] = this.#takers;
-      if (hasCode(error, 'NO_NODE')) view.onCollision(startedAt);
+      if (hasCode(error, 'NO_NODE')) end = DELETED;
       else (taker?.reject ?? this.#report)(error);
     } finally {
       this.#deleting = undefined;
-      view.release(item, this, { isGone });
+      claims.release(claim, end);
     }
   }
 

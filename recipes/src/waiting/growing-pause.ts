@@ -16,3 +16,6 @@ export class GrowingPause {
     this.#failures = 0;
   }
 }
+
+/** The pause before a consumer that the servers have refused is started again. */
+export const REFUSED_PAUSE_MS = 5_000;

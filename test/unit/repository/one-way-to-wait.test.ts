@@ -8,7 +8,6 @@ const root = fileURLToPath(new URL('../../../recipes/src', import.meta.url));
 
 const OWN_MEANS: Record<string, RegExp> = {
   'a timer': /\bclock\.after\(|\bstartLimit\(/,
-  'a wake-up': /\bWakeUp\b/,
   'a pause constant': /\bconst (\w+_)?PAUSE_MS\b/,
   'a grace period': /\bconst (\w+_)?GRACE_MS\b/,
   'a copy of canWrite': /connected (&&|\|\|) [\w.#]*state [!=]== 'READ_ONLY'/,
@@ -23,11 +22,8 @@ const EXCEPTIONS: Record<string, string> = {
   'ownership/wait-notice.ts': 'a delayed log line',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',
   'queue/backlog.ts': 'takes samples at intervals',
-  'queue/consumer/consumer.ts': 'the consumer has its own loop',
-  'queue/consumer/message-loop.ts': 'part of the consumer',
-  'queue/item/view.ts': 'part of the consumer',
   'queue/item-queue.ts': 'limits the closing of consumers',
-  'queue/simple-queue.ts': 'a second consumer',
+  'queue/simple-queue.ts': 'a call that has given up still waits for its deletion',
 };
 
 const found = readdirSync(root, { recursive: true, encoding: 'utf8' })

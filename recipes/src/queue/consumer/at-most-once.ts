@@ -16,11 +16,12 @@ import { removeWatcher } from '../item/child-watch.ts';
 import { decodeAttempts, encodeItems } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import type { ReadItem, Settlement } from '../item/message.ts';
-import { type DeliveryScope, type ItemTaker, storeItem, type Taken } from './delivery.ts';
+import { type ClaimEnd, DELETED, REMOVED } from '../view/claims.ts';
+import { storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
-export class AtMostOnce<T> implements ItemTaker<T> {
-  readonly #scope: DeliveryScope<T>;
+export class AtMostOnce<T> implements Taker<T> {
+  readonly #scope: TakerScope<T>;
   readonly #deleting: TransactionBatches;
   readonly #stopListening: () => void;
   /**
@@ -29,13 +30,13 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
   #isClosed = false;
 
-  constructor(scope: DeliveryScope<T>) {
+  constructor(scope: TakerScope<T>) {
     this.#scope = scope;
     this.#deleting = new TransactionBatches(bookkeeping(scope.client));
     this.#stopListening = scope.client.on('state', () => this.#discardAhead());
   }
 
-  async take(item: ItemName): Promise<Taken<T>> {
+  async take(item: ItemName): Promise<WonItem<T> | ClaimEnd> {
     const { client, read, report, errorPath } = this.#scope;
     const path = joinPath(this.#scope.path, item.name);
     try {
@@ -51,21 +52,16 @@ export class AtMostOnce<T> implements ItemTaker<T> {
         report(error, path);
         if (errorPath === undefined) return { kind: 'unusable' };
         await this.#moveAway(path, { errorPath, label: item.label, data, version: stat.version });
-        this.#scope.onDeleted?.(item.name);
-        this.#scope.onLeft(item.name);
-        return { kind: 'gone' };
+        return REMOVED;
       }
       const retryAt = retryTimeOf(attempts, client.clock.wallTime());
-      if (retryAt !== undefined || this.#isClosed) {
-        this.#scope.onLeft(item.name, retryAt);
-        return { kind: 'gone' };
-      }
-      if (!(await this.#delete(item, stat.version))) return { kind: 'gone' };
-      this.#scope.onDeleted?.(item.name);
+      if (retryAt !== undefined || this.#isClosed)
+        return { kind: 'postponed', forMs: (retryAt ?? 0) - client.clock.wallTime() };
+      if (!(await this.#delete(item, stat.version))) return DELETED;
       const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, attempts);
-      return { kind: 'taken', path, items, held: undefined, settle };
+      return { kind: 'taken', path, items, lock: undefined, settle };
     } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return { kind: 'gone' };
+      if (hasCode(error, 'NO_NODE')) return DELETED;
       // Somebody has written to it in between.
       if (hasCode(error, 'BAD_VERSION')) return this.take(item);
       throw error;
@@ -104,7 +100,7 @@ export class AtMostOnce<T> implements ItemTaker<T> {
   async #delete({ name }: ItemName, version: number): Promise<boolean> {
     const { client, view } = this.#scope;
     const path = joinPath(this.#scope.path, name);
-    const isFutile = () => view?.isTaken(name) === true;
+    const isFutile = () => view.isTaken(name);
     const outcome = await this.#deleting.transaction([client.op.delete(path, { version })], { isFutile });
     if (outcome.kind !== 'refused') return outcome.kind === 'applied';
     if (outcome.code !== 'NO_NODE') throw outcome.error;

@@ -1,11 +1,11 @@
-/** The interface between `QueueConsumer` and the two delivery modes. */
+/** The interface between `ItemSupply` and the two delivery modes. */
 import { type CuratorFramework, joinPath, type SessionId, type TransactionOp } from 'zookeeper-client-ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import { encodeItems } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import type { ReadItem, Settlement } from '../item/message.ts';
-import type { QueueView } from '../item/view.ts';
+import type { ClaimEnd } from '../view/claims.ts';
 
 /**
  * - `at-least-once`: an item is locked, delivered, and deleted when it is acknowledged. If the consumer crashes or
@@ -15,11 +15,16 @@ import type { QueueView } from '../item/view.ts';
  */
 export type Delivery = 'at-least-once' | 'at-most-once';
 
-/** One consumer, in one session. */
-export interface DeliveryScope<T> {
-  /** For `at-least-once`, bound to the session. */
+/** What is known of other consumers. It saves requests for items that they get. */
+export interface Competition {
+  readonly isContended: boolean;
+  readonly isLive: boolean;
+  isTaken(name: string): boolean;
+}
+
+/** A queue in Curator's layout, as its consumers know it. */
+export interface ConsumedQueue<T> {
   readonly client: CuratorFramework;
-  readonly sessionId: SessionId;
   readonly path: string;
   readonly lockPath: string;
   readonly errorPath: string | undefined;
@@ -29,49 +34,47 @@ export interface DeliveryScope<T> {
   readonly requeue: (label: string, data: Uint8Array) => Promise<void>;
   /** @param item the path of the item that the error is about */
   readonly report: (error: unknown, item?: string) => void;
-  /** How often items are tried, if there is a limit. */
-  readonly limit?: AttemptLimit | undefined;
-  /**
-   * Called when the consumer no longer holds the item. With `retryAt`, the item exists and must not be tried earlier.
-   */
-  readonly onLeft: (name: string, retryAt?: number) => void;
-  /** The consumer has deleted the item. Called before `onLeft`. */
-  readonly onDeleted?: (name: string) => void;
-  /** What is known of other consumers. It saves requests for items that they get. */
-  readonly view?: Pick<QueueView, 'isContended' | 'isLive' | 'isTaken'>;
 }
 
-/** An item that this consumer has taken. */
-export interface TakenItem<T> {
+/** One consumer, in one session. For `at-least-once`, the client is bound to the session. */
+export interface TakerScope<T> extends ConsumedQueue<T> {
+  readonly sessionId: SessionId;
+  /** How often items are tried, if there is a limit. */
+  readonly limit: AttemptLimit | undefined;
+  readonly view: Competition;
+}
+
+/** An item that the server has given to this consumer. */
+export interface WonItem<T> {
   readonly kind: 'taken';
   readonly path: string;
   readonly items: readonly ReadItem<T>[];
-  readonly held: Ownership | undefined;
+  /** Undefined if the znode is deleted. */
+  readonly lock: HeldLock | undefined;
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
 
-/** The result of an attempt to take an item. */
-export type Taken<T> =
-  | TakenItem<T>
-  /** The item is deleted, or `onLeft` has received the time of its next attempt. */
-  | { readonly kind: 'gone' }
-  /** Another consumer holds the item. `onFreed` calls back once that may have changed, perhaps at once. */
-  | { readonly kind: 'locked'; readonly onFreed: (run: () => void) => void }
-  /** The item is unreadable. It has been reported, and stays in the queue. */
-  | { readonly kind: 'unusable' };
+/** Our lock on an item. */
+export interface HeldLock {
+  readonly held: Ownership;
+  /** Resolves when the lock is no longer ours. */
+  readonly ended: Promise<ClaimEnd>;
+  /** Called when `held` is released. Returns what has been settled so far, if anything. */
+  onRelease: (() => Settlement | undefined) | undefined;
+}
 
 /** Takes and settles items in one delivery mode. */
-export interface ItemTaker<T> {
+export interface Taker<T> {
   /** May reject with a retryable error or with SessionFailedError. */
-  take(item: ItemName): Promise<Taken<T>>;
+  take(item: ItemName): Promise<WonItem<T> | ClaimEnd>;
   /** Reads items that will probably be taken next. They stay in the queue. */
   readAhead?(items: readonly ItemName[]): void;
-  close(): void;
+  close?(): void;
 }
 
 /** Returns the operations that store the requeued and rejected messages of a settlement. */
 export function storeAgain(
-  { client, path, errorPath }: Pick<DeliveryScope<unknown>, 'client' | 'path' | 'errorPath'>,
+  { client, path, errorPath }: Pick<ConsumedQueue<unknown>, 'client' | 'path' | 'errorPath'>,
   { label }: ItemName,
   { requeued, rejected }: Settlement,
 ): TransactionOp[] {

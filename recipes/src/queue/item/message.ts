@@ -19,8 +19,8 @@ export interface QueueMessage<T> {
   readonly trace?: TraceHeaders | undefined;
   /**
    * With `at-least-once`, the item's ephemeral lock. Its signal fires before another consumer can get the item, and its
-   * token grows with each delivery. `release()` returns the item to the queue unchanged. Undefined with `at-most-once`,
-   * where the znode is already deleted.
+   * token grows with each delivery. `release()` returns the item's unsettled messages to their place. Undefined with
+   * `at-most-once`, where the znode is already deleted.
    */
   readonly held: Ownership | undefined;
   /**
@@ -54,6 +54,8 @@ export interface Settlement {
   readonly rejected: readonly Uint8Array[];
   /** The messages were never delivered, so no attempt is counted. */
   readonly isUntried?: boolean | undefined;
+  /** The payloads of unsettled messages. They stay in the znode. */
+  readonly kept?: readonly Uint8Array[] | undefined;
 }
 
 /** One item of a znode, with its payload and its deserialized value. */
@@ -81,10 +83,13 @@ export class ZnodeInHand<T> {
   /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
   #settling: Promise<void> | undefined;
+  /** How many verdicts settle the znode. */
+  #expected: number;
 
   constructor(options: ZnodeInHandOptions<T>) {
     const { items, path, held } = options;
     this.#options = options;
+    this.#expected = items.length;
     this.messages = items.map(({ value, trace }, index) => ({
       value,
       path,
@@ -96,21 +101,33 @@ export class ZnodeInHand<T> {
     }));
   }
 
+  /** The verdicts so far, if only some of the messages have one. */
+  get progress(): Settlement | undefined {
+    const { size } = this.#verdicts;
+    return size > 0 && size < this.#options.items.length ? this.#settlement() : undefined;
+  }
+
+  /** Only the first `count` messages were delivered. Returns whether some of those are still to be settled. */
+  expectOnly(count: number): boolean {
+    this.#expected = count;
+    return this.#verdicts.size < count;
+  }
+
   #limit(limit: CallLimit | undefined, index: number, verdict: Verdict): Promise<void> {
     const deciding = this.#decide(index, verdict);
     return this.#options.calls?.close(limit, deciding, verdict) ?? deciding;
   }
 
   async #decide(index: number, verdict: Verdict): Promise<void> {
-    const { items, path, hasErrorPath, settle } = this.#options;
+    const { path, hasErrorPath, settle } = this.#options;
     const earlier = this.#verdicts.get(index) ?? verdict;
     if (earlier !== verdict)
       throw new RecipeStateError(`the message was settled by ${earlier} before: ${path}`, { path });
     if (verdict === 'reject' && !hasErrorPath)
       throw new RecipeStateError(`the queue has no errorPath for what is rejected: ${path}`, { path });
     this.#verdicts.set(index, verdict);
-    if (this.#verdicts.size < items.length) return;
-    this.#settling ??= settle({ requeued: this.#payloads('requeue'), rejected: this.#payloads('reject') });
+    if (this.#verdicts.size < this.#expected) return;
+    this.#settling ??= settle(this.#settlement());
     try {
       await this.#settling;
     } catch (error) {
@@ -119,7 +136,13 @@ export class ZnodeInHand<T> {
     }
   }
 
-  #payloads(verdict: Verdict): Uint8Array[] {
+  #settlement(): Settlement {
+    const settlement = { requeued: this.#payloads('requeue'), rejected: this.#payloads('reject') };
+    const isWhole = this.#verdicts.size === this.#options.items.length;
+    return isWhole ? settlement : { ...settlement, kept: this.#payloads(undefined) };
+  }
+
+  #payloads(verdict: Verdict | undefined): Uint8Array[] {
     const { items } = this.#options;
     return items.filter((_item, index) => this.#verdicts.get(index) === verdict).map(({ payload }) => payload);
   }

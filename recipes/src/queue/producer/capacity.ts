@@ -14,7 +14,7 @@ import { removeChildWatch } from '../item/child-watch.ts';
 import { marksFolderOf } from '../item/exactly-once.ts';
 import { bySequence } from '../item/item-names.ts';
 import { UnreadableItems } from '../item/unreadable-items.ts';
-import { QueueView, type ViewUser } from '../item/view.ts';
+import { QueueView, type ViewUser } from '../view/view.ts';
 
 /** The most items in one transaction. Larger ones would delay other clients. */
 export const BATCH_ITEMS_MAX = 512;

@@ -11,7 +11,7 @@ import { shareClasses } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
 import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
-import { QueueView, type ViewUser } from '../item/view.ts';
+import { QueueView, type ViewUser } from '../view/view.ts';
 
 /** An item with that id is in the queue: it waits, or a consumer holds it. Nothing was stored. */
 export class DuplicateIdError extends ZooKeeperError {

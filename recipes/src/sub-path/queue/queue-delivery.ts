@@ -1,15 +1,17 @@
 export {
   type Delivery,
   /** @deprecated Not meant for programs. */
-  type DeliveryScope,
-  /** @deprecated Not meant for programs. */
-  type ItemTaker,
-  /** @deprecated Not meant for programs. */
   storeAgain,
   /** @deprecated Not meant for programs. */
   storeItem,
-  /** @deprecated Not meant for programs. */
-  type Taken,
-  /** @deprecated Not meant for programs. */
-  type TakenItem,
 } from '../../queue/consumer/delivery.ts';
+export type {
+  /** @deprecated Not meant for programs. */
+  DeliveryScope,
+  /** @deprecated Not meant for programs. */
+  ItemTaker,
+  /** @deprecated Not meant for programs. */
+  Taken,
+  /** @deprecated Not meant for programs. */
+  TakenItem,
+} from '../../queue/consumer/former-delivery.ts';

@@ -4,4 +4,4 @@ export {
   MessageLoop,
   /** @deprecated Not meant for programs. */
   type MessageLoopOptions,
-} from '../../queue/consumer/message-loop.ts';
+} from '../../queue/consumer/error-modes.ts';

@@ -1,5 +1,6 @@
 /**
- * What one client knows of a queue. Its consumers share the view: they list the queue once, and claim different items.
+ * What one client knows of a queue. Its consumers share the view: they list the queue once, and choose their
+ * items through `Claims`.
  *
  * A view starts with a list and a one-shot watch, which is cheapest for one client that works through a queue. It
  * becomes live when lists get expensive: another client competes for the items, or a long queue has to be known
@@ -19,12 +20,12 @@ import {
   parentOf,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
-import { WakeUp } from '../../waiting/wake-up.ts';
-import { removeWatcher } from './child-watch.ts';
-import { MARK_PREFIX } from './exactly-once.ts';
+import { pause } from '../../waiting/pause.ts';
+import { removeWatcher } from '../item/child-watch.ts';
+import { MARK_PREFIX } from '../item/exactly-once.ts';
+import { type ItemName, type QueueOrder, readItemName, readListing } from '../item/item-names.ts';
+import { ANY_LENGTH, namesIn } from '../item/listing.ts';
 import { QueueIndex } from './item-index.ts';
-import { type ItemName, type QueueOrder, readItemName, readListing } from './item-names.ts';
-import { ANY_LENGTH, namesIn } from './listing.ts';
 import { Turns } from './turns.ts';
 
 /** Users that agree on all of this share a view. */
@@ -54,10 +55,11 @@ const views = new WeakMap<CuratorFramework, Map<string, QueueView[]>>();
 
 export class QueueView {
   readonly items = new QueueIndex();
+  /** For `Claims` alone. */
+  readonly turns: Turns;
   readonly #client: CuratorFramework;
   readonly #queue: ViewedQueue;
   readonly #users = new Set<ViewUser>();
-  readonly #turns: Turns;
   readonly #stopListening: readonly (() => void)[];
   /** Each connection starts at `listing`. In all modes but `live`, the view uses lists. */
   #mode: 'listing' | 'probing' | 'supported' | 'live' | 'refused' = 'listing';
@@ -73,7 +75,7 @@ export class QueueView {
   private constructor(client: CuratorFramework, queue: ViewedQueue) {
     this.#client = client;
     this.#queue = queue;
-    this.#turns = new Turns(client, () => this.items.freeCount);
+    this.turns = new Turns(client, () => this.items.freeCount);
     this.#stopListening = [client.on('state', this.#onState), client.on('lifecycle', this.#onOutage)];
   }
 
@@ -127,9 +129,9 @@ export class QueueView {
     return this.#mode === 'live';
   }
 
-  /** Whether a recent attempt has lost its item to another client. */
-  get hasJustCollided(): boolean {
-    return this.#turns.hasJustCollided && this.isLive;
+  /** Whether the view is live, or may be in a moment. */
+  get followsOthers(): boolean {
+    return this.#mode === 'live' || this.#mode === 'probing';
   }
 
   /** Whether no other consumer is known, in this client or in another one. */
@@ -161,39 +163,20 @@ export class QueueView {
     this.#notify();
   }
 
-  /** How long to wait before trying the next free item: until it is due, then for our turn. Infinite without one. */
-  waitMsFor(item: ItemName | undefined): number {
-    const dueInMs = (item?.dueAt ?? Number.POSITIVE_INFINITY) - this.#client.clock.wallTime();
-    // A pause helps only if the view learns meanwhile what others take.
-    if (dueInMs <= 0) return this.#mode === 'live' || this.#mode === 'probing' ? this.#turns.remainingMs() : 0;
-    this.#turns.onIdle();
-    return dueInMs;
-  }
-
-  /** An attempt has got its item. @param startedAt by the monotonic clock */
-  onSuccess(startedAt: number): void {
-    this.#turns.onSuccess(startedAt);
-  }
-
   /** An attempt has found its item locked or gone. */
   onCollision(startedAt: number): void {
     this.#isContended = true;
-    this.#turns.onCollision(startedAt);
+    this.turns.onCollision(startedAt);
   }
 
   /**
-   * The program has finished a message.
-   * @param startedAt when it received the message, by the monotonic clock
-   * @param options.takesBatches whether its consumer locks several items together
+   * Ends a claim. Unless the item is gone, it returns to its place.
+   * @param end.resumeAt when it returns, by the monotonic clock. At once by default.
    */
-  onWorked(startedAt: number, { takesBatches = false } = {}): void {
-    this.#turns.onWorked(this.#client.clock.now() - startedAt, { takesBatches });
-  }
-
-  /** Ends a claim. Unless the item is gone, it returns to its place. */
-  release(item: ItemName, owner: object, { isGone = false } = {}): void {
+  release(item: ItemName, owner: object, end: { isGone?: boolean; resumeAt?: number | undefined } = {}): void {
     if (!this.items.release(item, owner)) return;
-    if (isGone) {
+    if (end.resumeAt !== undefined) this.items.postpone(item, end.resumeAt);
+    if (end.isGone) {
       // No event has removed it. By now there may be another item of this name.
       this.items.remove(item.name);
       this.#isOutdated = true;
@@ -234,15 +217,15 @@ export class QueueView {
     const { zookeeper, clock } = this.#client;
     const outages = this.#outages;
     this.#mode = 'probing';
-    const answered = new WakeUp(clock);
+    const answered = new AbortController();
     void zookeeper.supportsPersistentWatches().then((isSupported) => {
-      answered.call();
+      answered.abort();
       if (outages !== this.#outages) return;
       this.#mode = isSupported ? 'supported' : 'listing';
       if (!isSupported) this.#nextProbeAt = clock.now() + PROBE_AGAIN_MS;
       this.#notify();
     });
-    await answered.sleep({ timeoutMs: PROBE_WAIT_MS });
+    await pause(clock, PROBE_WAIT_MS, answered.signal);
   }
 
   async #becomeLive(): Promise<void> {
@@ -331,7 +314,7 @@ export class QueueView {
     this.#apply(event);
     // Our own consumers claim an item before they take it, so it is not free then. A locked item counts twice:
     // its acknowledgement frees it and then deletes it.
-    if (this.items.freeCount < freeCount) this.#turns.onTakenByOther();
+    if (this.items.freeCount < freeCount) this.turns.onTakenByOther();
     this.#notify();
   };
 

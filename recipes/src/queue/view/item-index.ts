@@ -1,9 +1,9 @@
 /**
- * The known items of a queue, in memory. An item is free unless it is locked on the server or claimed by a consumer
- * of this client. An item keeps its `ItemName` object until it is removed: a queue whose path was deleted uses the
+ * The known items of a queue, in memory. An item is free unless it is locked on the server, postponed, or claimed by a
+ * consumer of this client. An item keeps its `ItemName` object until it is removed: a queue whose path was deleted uses the
  * same names again, and those are other items.
  */
-import { compareItems, type ItemName } from './item-names.ts';
+import { compareItems, type ItemName } from '../item/item-names.ts';
 
 export class QueueIndex {
   readonly #items = new Map<string, ItemName>();
@@ -11,6 +11,8 @@ export class QueueIndex {
   #locks = new Set<string>();
   /** Item → its owner. */
   readonly #claims = new Map<ItemName, object>();
+  /** The claims that wait for a retry. The array is their owner. Sorted, the next one last. */
+  readonly #postponed: { readonly item: ItemName; readonly resumeAt: number }[] = [];
   /** Sorted, the next one last. */
   #free: ItemName[] = [];
 
@@ -84,6 +86,25 @@ export class QueueIndex {
 
   releaseAll(owner: object): void {
     for (const item of this.#claims.keys()) this.release(item, owner);
+  }
+
+  /** Keeps the item from being free until {@link resume} is called with this time. */
+  postpone(item: ItemName, resumeAt: number): void {
+    this.claim(item, this.#postponed);
+    const index = this.#postponed.findIndex((other) => other.resumeAt <= resumeAt);
+    this.#postponed.splice(index < 0 ? this.#postponed.length : index, 0, { item, resumeAt });
+  }
+
+  /** Infinite if no item is postponed. */
+  get nextResumeAt(): number {
+    return this.#postponed.at(-1)?.resumeAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  resume(now: number): void {
+    for (let next = this.#postponed.at(-1); next !== undefined && next.resumeAt <= now; next = this.#postponed.at(-1)) {
+      this.#postponed.pop();
+      this.release(next.item, this.#postponed);
+    }
   }
 
   /** Returns whether the item is new. */

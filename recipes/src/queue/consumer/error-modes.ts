@@ -1,0 +1,84 @@
+/** The callbacks of Curator's queues (its `QueueConsumer`): the outcome of a call settles its message. */
+import type { Clock, CuratorFramework } from 'zookeeper-client-ts';
+import { isInterruption } from '../../ownership/ownership.ts';
+import { isCalledFrom, runCallback } from '../../ownership/reentrancy.ts';
+import type { QueueMessage, Verdict } from '../item/message.ts';
+import type { StartSpan } from '../item/trace.ts';
+import type { QueueConsumer } from './consumer.ts';
+import { CallbackLoop, type Handled } from './message-loop.ts';
+
+/** Processes one message. Returning acknowledges it; throwing settles it by `errorMode`. */
+export type CallbackConsumer<T> = (value: T, message: Pick<QueueMessage<T>, 'path' | 'held' | 'trace'>) => unknown;
+
+export interface MessageLoopOptions<T> {
+  readonly errorMode: 'requeue' | 'delete' | 'reject';
+  /** How many calls may run at the same time. 1 by default. */
+  readonly concurrency?: number | undefined;
+  /** Whether the consumer has a limit of attempts, and so a pause for each message that has failed. */
+  readonly hasLimit?: boolean | undefined;
+  readonly clock: Clock;
+  /** Without the client, closing waits for a connection. */
+  readonly client?: CuratorFramework | undefined;
+  /** @param item the path of the item that the error is about */
+  readonly report: (error: unknown, item?: string) => void;
+  readonly startSpan?: StartSpan | undefined;
+  readonly newConsumer: () => QueueConsumer<QueueMessage<T>>;
+  readonly onEnd: () => void;
+}
+
+const verdictOf: Readonly<Record<MessageLoopOptions<unknown>['errorMode'], Verdict>> = {
+  requeue: 'requeue',
+  delete: 'ack',
+  reject: 'reject',
+};
+
+export class MessageLoop<T> extends CallbackLoop<QueueMessage<T>> {
+  readonly #consume: CallbackConsumer<T>;
+  readonly #options: MessageLoopOptions<T>;
+
+  constructor(consume: CallbackConsumer<T>, options: MessageLoopOptions<T>) {
+    super({ ...options, handle: (message) => this.#handle(message), isInCall: () => isCalledFrom(this) });
+    this.#consume = consume;
+    this.#options = options;
+  }
+
+  /** Never rejects. */
+  async #handle(message: QueueMessage<T>): Promise<Handled> {
+    const { value, path, held, trace } = message;
+    let verdict: Verdict | 'release' = 'ack';
+    let isDone = true;
+    const span = this.#options.startSpan?.(message);
+    const work = async () => await this.#consume(value, { path, held, ...(trace && { trace }) });
+    try {
+      await runCallback(this, () => span?.run(work) ?? work());
+    } catch (error) {
+      isDone = false;
+      if (held === undefined || !isInterruption(held.signal, error)) {
+        span?.end({ error });
+        this.#options.report(error, path);
+      }
+      // An interrupted call does not count as failed: its message is delivered again.
+      verdict = held?.signal.aborted ? 'release' : verdictOf[this.#options.errorMode];
+    }
+    span?.end();
+    const settling = this.#settle(message, verdict);
+    // The message has a pause of its own, so the lane needs none.
+    if (verdict === 'requeue' && this.#options.hasLimit) return { settling, goesOn: settling };
+    // The znode is deleted, so a requeued message exists only in memory until it is stored.
+    return { settling, goesOn: held === undefined ? settling.then(() => isDone) : isDone };
+  }
+
+  /** Never rejects. Returns false if the message could not be settled. */
+  async #settle(message: QueueMessage<T>, verdict: Verdict | 'release'): Promise<boolean> {
+    try {
+      if (verdict === 'release') await message.held?.release();
+      else await message[verdict]();
+      return true;
+    } catch (error) {
+      this.#options.report(error, message.path);
+      // Otherwise the item might stay locked with no call processing it.
+      await message.held?.release();
+      return false;
+    }
+  }
+}

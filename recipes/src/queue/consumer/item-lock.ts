@@ -1,0 +1,244 @@
+/**
+ * The lock on one item, from the attempt to create it until it is deleted.
+ *
+ * What must always hold:
+ * - One transaction deletes both lock and item (CURATOR-605). It is sent only in the lock's session. While that session
+ *   lives, no other consumer can have created a lock of the same name.
+ * - A retried item keeps its name, and others may lock it as soon as our lock is gone. From then on, we delete a lock
+ *   only if it has our czxid.
+ * - An unneeded lock is deleted in its session or expires with it. In a later session the name may belong to another
+ *   consumer.
+ * - A release stores the verdicts on the item's settled messages, so that those are not delivered again.
+ */
+import {
+  EventType,
+  hasCode,
+  joinPath,
+  type TransactionOp,
+  type WatchedEvent,
+  type ZnodeData,
+} from 'zookeeper-client-ts';
+import { bookkeeping, tryTransaction } from 'zookeeper-client-ts/internal';
+import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
+import { type Attempts, countAttempt, NO_ATTEMPTS } from '../item/attempts.ts';
+import { encodeItems } from '../item/item-format.ts';
+import type { ItemName } from '../item/item-names.ts';
+import type { Settlement } from '../item/message.ts';
+import { type ClaimEnd, REMOVED, RETURNED } from '../view/claims.ts';
+import { deleteLock } from './delete-lock.ts';
+import { type HeldLock, storeAgain, type TakerScope } from './delivery.ts';
+import type { TransactionBatches } from './transaction-batches.ts';
+
+/** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
+const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED']);
+
+const isSessionOver = (error: unknown): boolean => hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED');
+
+/** An item as it was when it was read. */
+interface ReadState {
+  readonly attempts: Attempts;
+  readonly version: number;
+}
+
+/** The update of an item that keeps its place for another attempt. */
+interface Retry {
+  readonly data: Uint8Array;
+  /** The item's version before the update. */
+  readonly version: number;
+  /** When the item may be tried again, by the monotonic clock. */
+  readonly resumeAt: number;
+}
+
+export class ItemLock implements HeldLock {
+  readonly path: string;
+  readonly itemPath: string;
+  readonly item: ItemName;
+  readonly ended: Promise<ClaimEnd>;
+  onRelease: HeldLock['onRelease'];
+  readonly #onEnded: (end: ClaimEnd) => void;
+  readonly #scope: TakerScope<unknown>;
+  readonly #batches: TransactionBatches;
+  #held: Ownership | undefined;
+  /** Set when another consumer holds the lock. */
+  #onFreed: (() => void) | undefined;
+  /** The event that fired the lock's watch. */
+  #fired: EventType | undefined;
+  /** We are about to delete the lock. */
+  #isEnding = false;
+  /** Present while lock and item are being deleted. */
+  #underWay: Promise<void> | undefined;
+  /** Lock and item are gone. */
+  #isOver = false;
+  #read: ReadState = { attempts: NO_ATTEMPTS, version: -1 };
+  /** We may have deleted our lock already, so a lock of this name may belong to another consumer. */
+  #mayBeOthers = false;
+
+  constructor(scope: TakerScope<unknown>, item: ItemName, batches: TransactionBatches) {
+    this.#scope = scope;
+    this.#batches = batches;
+    this.item = item;
+    this.path = joinPath(scope.lockPath, item.name);
+    this.itemPath = joinPath(scope.path, item.name);
+    let onEnded!: (end: ClaimEnd) => void;
+    this.ended = new Promise((resolve) => (onEnded = resolve));
+    this.#onEnded = onEnded;
+  }
+
+  /** Present after {@link hold}. */
+  get held(): Ownership {
+    return this.#held as Ownership;
+  }
+
+  readonly onEvent = ({ type }: WatchedEvent): void => {
+    if (type === EventType.None) return;
+    this.#fired = type;
+    this.#onFired();
+  };
+
+  /** Discards the events of an earlier lock of the same name. */
+  forgetEvents(): void {
+    this.#fired = undefined;
+  }
+
+  /** Calls `run` when another consumer's lock changes or is deleted. */
+  awaitFreed(run: () => void): void {
+    this.#onFreed = run;
+    this.#onFired();
+  }
+
+  /** Takes ownership of a lock that the server has shown to be ours. */
+  hold({ stat }: ZnodeData): void {
+    const { client, sessionId } = this.#scope;
+    this.#held = new Ownership({
+      client,
+      path: this.path,
+      token: stat.czxid,
+      sessionId,
+      id: '',
+      release: () => this.#release(),
+    });
+    this.#onFired();
+  }
+
+  #onFired(): void {
+    if (this.#fired === undefined) return;
+    // A write also uses up the watch. The next attempt finds out whether the lock still exists.
+    if (this.#onFreed !== undefined) return this.#onFreed();
+    if (this.#isEnding || this.#held === undefined) return;
+    const isDeleted = this.#fired === EventType.NodeDeleted;
+    this.#held.end(isDeleted ? 'NODE_DELETED' : 'UNVERIFIED');
+    if (isDeleted) this.#onEnded(RETURNED);
+  }
+
+  onRead(read: ReadState): void {
+    this.#read = read;
+  }
+
+  settle(settlement: Settlement): Promise<void> {
+    return this.end(...this.#changesFor(settlement));
+  }
+
+  #changesFor(settlement: Settlement): [storing: TransactionOp[], retry?: Retry] {
+    const { client, limit } = this.#scope;
+    const { attempts: before, version } = this.#read;
+    const now = client.clock.wallTime();
+    const counted = countAttempt(settlement, { before, limit, now });
+    const isRetried = counted.attempts.failed > 0;
+    const staying = [...(isRetried ? counted.requeued : []), ...(settlement.kept ?? [])];
+    const storing = storeAgain(this.#scope, this.item, isRetried ? { ...counted, requeued: [] } : counted);
+    if (staying.length === 0) return [storing];
+    const data = encodeItems(staying, isRetried ? counted.attempts : before);
+    return [
+      storing,
+      { data, version, resumeAt: client.clock.now() + (isRetried ? counted.attempts.retryAt - now : 0) },
+    ];
+  }
+
+  /** In one transaction: deletes the lock, deletes the item (or updates it for a retry), and applies `storing`. */
+  async end(storing: readonly TransactionOp[], retry?: Retry): Promise<void> {
+    const reason: unknown = this.#held?.isHeld() ? undefined : this.#held?.signal.reason;
+    if (hasCode<OwnershipLostError>(reason, 'OWNERSHIP_LOST') && !doubts.has(reason.reason)) throw reason;
+    this.#isEnding = true;
+    this.#mayBeOthers ||= retry !== undefined;
+    this.#underWay = this.#end(storing, retry);
+    try {
+      await this.#underWay;
+    } catch (error) {
+      this.#isEnding = false;
+      this.#onFired();
+      throw error;
+    } finally {
+      this.#underWay = undefined;
+    }
+    this.#isOver = true;
+    this.#held?.end('RELEASED');
+    this.#onEnded(retry ? { kind: 'postponed', forMs: retry.resumeAt - this.#scope.client.clock.now() } : REMOVED);
+  }
+
+  async #end(storing: readonly TransactionOp[], retry: Retry | undefined): Promise<void> {
+    const { errorPath } = this.#scope;
+    const client = bookkeeping(this.#scope.client);
+    const { op } = client;
+    const unlock = op.delete(this.path);
+    const change = retry ? op.setData(this.itemPath, retry.data, { version: retry.version }) : op.delete(this.itemPath);
+    const ops = [unlock, change, ...storing];
+    // A transaction with data is not batched: it may be as large as the request limit.
+    const hasData = storing.length > 0 || retry !== undefined;
+    for (;;) {
+      const outcome = await (hasData ? tryTransaction(client, ops) : this.#batches.transaction(ops));
+      if (outcome.kind !== 'refused') return;
+      // Either our write succeeded and its reply was lost, or another client wrote new data, which is still untried.
+      if (outcome.code === 'BAD_VERSION') return await this.#deleteOurs();
+      if (outcome.code !== 'NO_NODE') throw outcome.error;
+      if (outcome.op === unlock) {
+        // Either our transaction succeeded and its reply was lost, or another client deleted our lock.
+        const stat = await client.checkExists(this.itemPath);
+        if (stat === undefined || (retry !== undefined && stat.version !== retry.version)) return;
+        throw new OwnershipLostError(this.path, 'NODE_DELETED');
+      }
+      // A client that ignores locks has deleted the item. Only the lock is left to delete.
+      if (outcome.op === change) return await client.delete(this.path, { quietly: true });
+      await client.createContainers(errorPath ?? this.#scope.path);
+    }
+  }
+
+  async #release(): Promise<void> {
+    this.#isEnding = true;
+    const released = this.#releaseUnlessOver(this.onRelease?.())
+      // The lock has expired with its session, or stays until it does. We can only report the error.
+      .catch((error: unknown) => this.#report(error))
+      .then(() => this.#onEnded(RETURNED));
+    await doneUnlessOffline(this.#scope.client, released);
+  }
+
+  async #releaseUnlessOver(progress: Settlement | undefined): Promise<void> {
+    // The caller that settled the message receives this error.
+    await this.#underWay?.catch(() => undefined);
+    // Once our lock is gone, a lock of that name may belong to another consumer.
+    if (this.#isOver || this.#fired === EventType.NodeDeleted) return;
+    if (progress !== undefined) {
+      const [storing, retry] = this.#changesFor(progress);
+      this.#mayBeOthers = true;
+      try {
+        return await this.#end(storing, retry);
+      } catch (error) {
+        this.#report(error);
+      }
+    }
+    await this.#deleteOurs();
+  }
+
+  #report(error: unknown): void {
+    if (!isSessionOver(error)) this.#scope.report(error, this.itemPath);
+  }
+
+  #deleteOurs(): Promise<void> {
+    const client = bookkeeping(this.#scope.client);
+    return deleteLock(client, this.path, async () => {
+      const mayBeOthers = this.#mayBeOthers;
+      this.#mayBeOthers = true;
+      return !mayBeOthers || (await client.checkExists(this.path))?.czxid === this.#held?.token;
+    });
+  }
+}

@@ -1,0 +1,159 @@
+/** The supply of Curator's queues: claims an item in the view, and takes it in one of the two delivery modes. */
+import { type CuratorFramework, hasCode, joinPath, type SessionScope } from 'zookeeper-client-ts';
+import { LimitedCalls } from '../../limited-call.ts';
+import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import type { AttemptLimit } from '../item/attempts.ts';
+import type { ItemName, QueueOrder } from '../item/item-names.ts';
+import type { QueueMessage } from '../item/message.ts';
+import { UnreadableItems } from '../item/unreadable-items.ts';
+import { type Claim, type ClaimEnd, type ClaimOptions, Claims, REMOVED, RETURNED } from '../view/claims.ts';
+import { QueueView, type ViewUser } from '../view/view.ts';
+import { AtLeastOnce } from './at-least-once.ts';
+import { AtMostOnce } from './at-most-once.ts';
+import type { ConsumedQueue, Delivery, Taker, WonItem } from './delivery.ts';
+import type { NotTaken, Place, Supply, Take } from './supply.ts';
+import { DeletedItem, LockedItem, type TakenScope } from './taken-items.ts';
+
+export interface SuppliedQueue<T>
+  extends ConsumedQueue<T>,
+    Pick<ClaimOptions, 'itemsBeforeRefresh' | 'msBeforeRefresh'> {
+  readonly order: QueueOrder;
+  readonly reportUnknownChildren: (names: readonly string[]) => void;
+}
+
+export interface SourceOptions {
+  readonly delivery: Delivery;
+  readonly prefetch: number;
+  readonly limit: AttemptLimit | undefined;
+}
+
+/** Opens the supplies of one consumer, and keeps what outlasts a session. */
+export class ItemSource<T> {
+  readonly #queue: SuppliedQueue<T>;
+  readonly #options: SourceOptions;
+  readonly #user: ViewUser;
+  /** Items that this consumer can't read, and has reported. */
+  readonly #unusable = new WeakSet<ItemName>();
+  #view: QueueView | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(queue: SuppliedQueue<T>, options: SourceOptions) {
+    this.#queue = queue;
+    this.#options = options;
+    this.#user = {
+      needsEveryChange: queue.itemsBeforeRefresh !== undefined || queue.msBeforeRefresh !== undefined,
+      onChange: () => this.#wake?.(),
+      onUnknownChildren: queue.reportUnknownChildren,
+    };
+  }
+
+  open(session: SessionScope<CuratorFramework>, wake: () => void): Supply<QueueMessage<T>> {
+    const queue = this.#queue;
+    const { client, path, order, itemsBeforeRefresh, msBeforeRefresh } = queue;
+    const { delivery, prefetch, limit } = this.#options;
+    const locks = delivery === 'at-least-once';
+    this.#wake = wake;
+    this.#view ??= QueueView.enter(client, { path, order, lockPath: locks ? queue.lockPath : undefined }, this.#user);
+    const claims = new Claims(this.#view, client.clock, {
+      itemsBeforeRefresh,
+      msBeforeRefresh,
+      prefetch,
+      takesBatches: locks && prefetch > 1,
+      unusable: this.#unusable,
+    });
+    const scope = { ...queue, limit, sessionId: session.sessionId, view: this.#view };
+    const taker = locks ? new AtLeastOnce({ ...scope, client: session.client }) : new AtMostOnce(scope);
+    return new ItemSupply(queue, claims, taker);
+  }
+
+  /** Removes the watches. Never rejects. */
+  async close(): Promise<void> {
+    await this.#view?.exit(this.#user, this.#queue.report);
+  }
+}
+
+class ItemSupply<T> implements Supply<QueueMessage<T>> {
+  readonly #queue: ConsumedQueue<T>;
+  readonly #claims: Claims;
+  readonly #taker: Taker<T>;
+  readonly #scope: TakenScope;
+
+  constructor(queue: ConsumedQueue<T>, claims: Claims, taker: Taker<T>) {
+    const { client, path, errorPath, report } = queue;
+    this.#queue = queue;
+    this.#claims = claims;
+    this.#taker = taker;
+    const calls = new LimitedCalls(client, path);
+    this.#scope = { claims, calls, report, clock: client.clock, hasErrorPath: errorPath !== undefined };
+  }
+
+  prepare(): Promise<void> | undefined {
+    return this.#claims.prepare();
+  }
+
+  takeNext(place: Place): Promise<Take<QueueMessage<T>>> | Next<never> {
+    const claim = this.#claims.claimNext();
+    if (typeof claim === 'number') return Number.isFinite(claim) ? sleepFor(claim) : SLEEP;
+    return this.#taker.take(claim.item).then(
+      (won) => (won.kind === 'taken' ? this.#onWon(claim, won, place) : this.#onMissed(claim, won)),
+      (error: unknown) => this.#onFailed(claim, error),
+    );
+  }
+
+  onFull(): void {
+    this.#taker.readAhead?.(this.#claims.upcoming());
+  }
+
+  async close(): Promise<void> {
+    this.#taker.close?.();
+    this.#claims.close();
+  }
+
+  #onWon(claim: Claim, won: WonItem<T>, place: Place): Take<QueueMessage<T>> | Promise<NotTaken> {
+    this.#claims.onWon(claim);
+    if (won.items.length === 0) return this.#removeEmpty(claim, won);
+    if (won.lock === undefined) return new DeletedItem(this.#scope, claim, won);
+    return new LockedItem(this.#scope, { claim, place, lock: won.lock }, won);
+  }
+
+  /** The znode holds no messages, so no caller would settle it. */
+  async #removeEmpty(claim: Claim, { path, lock, settle }: WonItem<T>): Promise<NotTaken> {
+    try {
+      await settle({ requeued: [], rejected: [] });
+    } catch (error) {
+      await lock?.held.release();
+      if (hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED')) return this.#release(claim, RETURNED);
+      this.#queue.report(error, path);
+      return this.#release(claim, { kind: 'unusable' });
+    }
+    return this.#release(claim, REMOVED);
+  }
+
+  #onMissed(claim: Claim, end: ClaimEnd): NotTaken | Promise<NotTaken> {
+    const missed = this.#release(claim, end);
+    if (end.kind !== 'unusable') return missed;
+    const { client, path } = this.#queue;
+    return new UnreadableItems(client, path)
+      .note(claim.item.name)
+      .catch((error: unknown) => this.#report(error, claim))
+      .then(() => missed);
+  }
+
+  #onFailed(claim: Claim, error: unknown): NotTaken {
+    // Any other error would occur for every item.
+    const isItsOwn = hasCode(error, 'DATA_INCONSISTENCY', 'FRAME_TOO_LARGE');
+    const missed = this.#release(claim, isItsOwn ? { kind: 'unusable' } : RETURNED);
+    if (!isItsOwn) throw error;
+    this.#report(error, claim);
+    return missed;
+  }
+
+  #release(claim: Claim, end: ClaimEnd): NotTaken {
+    this.#claims.release(claim, end);
+    return end.kind === 'removed' ? { kind: 'deleted' } : end;
+  }
+
+  #report(error: unknown, { item }: Claim): void {
+    this.#queue.report(error, joinPath(this.#queue.path, item.name));
+  }
+}

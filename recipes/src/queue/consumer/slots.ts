@@ -1,0 +1,107 @@
+/**
+ * The items of one consumer and their states. The table answers "is there room?" and "who is next?".
+ *
+ *     taking → ready → delivered ⇄ settling      each of them → returning, and each of them → ended
+ *
+ * What must always hold:
+ * - Items are handed out in the order in which their takes began.
+ * - At most `prefetch` items are unsettled. Then no others are taken until half of them are handed out, because those
+ *   that are taken in one turn share a transaction.
+ * - There is no room while an item returns to the queue: a later item would overtake it.
+ */
+
+export type SlotState<Item> =
+  /** An item that is no longer wanted returns when it arrives. */
+  | { readonly kind: 'taking'; readonly isWanted: boolean }
+  | { readonly kind: 'ready'; readonly item: Item; readonly handedOut: number }
+  | { readonly kind: 'delivered' | 'settling' | 'returning'; readonly item: Item }
+  /** Not in the table. */
+  | { readonly kind: 'ended' };
+
+export const TAKING: SlotState<never> = { kind: 'taking', isWanted: true };
+export const UNWANTED: SlotState<never> = { kind: 'taking', isWanted: false };
+export const ENDED: SlotState<never> = { kind: 'ended' };
+
+/** Only {@link Slots.set} changes the state. */
+export interface Slot<Item> {
+  state: SlotState<Item>;
+}
+
+export interface SlotLimits {
+  readonly prefetch: number;
+  /** Whether an item is taken only for a caller that waits for it. */
+  readonly takesOnDemand?: boolean | undefined;
+}
+
+export class Slots<Item> {
+  readonly #limits: SlotLimits;
+  readonly #all = new Set<Slot<Item>>();
+  /** The slots that have messages to hand out, or will have, the next one first. */
+  readonly #line: Slot<Item>[] = [];
+  #settling = 0;
+  #returning = 0;
+  /** True from when half of `prefetch` is handed out until `prefetch` is reached again. */
+  #isFilling = true;
+
+  constructor(limits: SlotLimits) {
+    this.#limits = limits;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** The slot whose message is handed out next. */
+  get next(): Slot<Item> | undefined {
+    return this.#line[0];
+  }
+
+  all(): Slot<Item>[] {
+    return [...this.#all];
+  }
+
+  /** This slot and those that are handed out after it. None if it has nothing to hand out. */
+  lineFrom(slot: Slot<Item> | undefined): Slot<Item>[] {
+    const index = slot === undefined ? -1 : this.#line.indexOf(slot);
+    return index < 0 ? [] : this.#line.slice(index);
+  }
+
+  /** @param callers how many wait for a message */
+  hasRoom(callers: number): boolean {
+    const { prefetch, takesOnDemand } = this.#limits;
+    if (this.#returning > 0 || this.#isFull) return false;
+    if (takesOnDemand) return this.#line.length < callers;
+    this.#isFilling ||= this.#line.length <= prefetch / 2;
+    return this.#isFilling;
+  }
+
+  /** Adds a slot, changes its state, or removes it. */
+  set(slot: Slot<Item>, state: SlotState<Item>): void {
+    const before = slot.state;
+    slot.state = state;
+    this.#count(before, -1);
+    this.#count(state, 1);
+    if (state.kind === 'ended') this.#all.delete(slot);
+    else if (before.kind === 'ended') this.#all.add(slot);
+    if (isInLine(state) && !isInLine(before)) this.#line.push(slot);
+    else if (isInLine(before) && !isInLine(state)) this.#leaveLine(slot);
+    if (this.#isFull) this.#isFilling = false;
+  }
+
+  get #isFull(): boolean {
+    return this.#all.size - this.#settling >= this.#limits.prefetch;
+  }
+
+  #count({ kind }: SlotState<Item>, change: number): void {
+    if (kind === 'settling') this.#settling += change;
+    else if (kind === 'returning') this.#returning += change;
+  }
+
+  #leaveLine(slot: Slot<Item>): void {
+    if (this.#line[0] === slot) this.#line.shift();
+    else this.#line.splice(this.#line.indexOf(slot), 1);
+  }
+}
+
+const isInLine = (state: SlotState<unknown>): boolean =>
+  state.kind === 'ready' || (state.kind === 'taking' && state.isWanted);

@@ -1,0 +1,113 @@
+/** An item of Curator's queues, from when the server has given it to us until its claim ends. */
+import type { Clock } from 'zookeeper-client-ts';
+import type { LimitedCalls } from '../../limited-call.ts';
+import type { Ownership } from '../../ownership/ownership.ts';
+import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
+import { type Claim, type Claims, REMOVED } from '../view/claims.ts';
+import type { HeldLock, WonItem } from './delivery.ts';
+import type { Place, Taken } from './supply.ts';
+
+export interface TakenScope {
+  readonly claims: Claims;
+  readonly clock: Clock;
+  readonly calls: LimitedCalls;
+  readonly hasErrorPath: boolean;
+  readonly report: (error: unknown, item: string) => void;
+}
+
+/** `at-least-once`: the messages of a znode share its lock, and are settled together. */
+export class LockedItem<T> implements Taken<QueueMessage<T>> {
+  readonly kind = 'taken';
+  readonly messages: readonly QueueMessage<T>[];
+  readonly held: Ownership;
+  readonly ended: Promise<void>;
+  readonly #scope: TakenScope;
+  readonly #znode: ZnodeInHand<T>;
+  #handedOutAt = 0;
+
+  constructor(
+    scope: TakenScope,
+    { claim, place, lock }: { claim: Claim; place: Place; lock: HeldLock },
+    won: WonItem<T>,
+  ) {
+    const { claims, calls, hasErrorPath } = scope;
+    const { held } = lock;
+    const settle = (settlement: Settlement): Promise<void> => {
+      claims.onWorked(this.#handedOutAt);
+      const settling = won.settle(settlement);
+      // A message that is stored again may have to come next.
+      const isStored = settlement.requeued.length + settlement.rejected.length > 0;
+      if (isStored || !held.isHeld()) return settling;
+      place.mark('settling');
+      settling.catch(() => place.mark('delivered'));
+      return settling;
+    };
+    this.#scope = scope;
+    this.#znode = new ZnodeInHand({ path: won.path, items: won.items, held, settle, hasErrorPath, calls });
+    this.messages = this.#znode.messages;
+    this.held = held;
+    this.ended = lock.ended.then((end) => claims.release(claim, end));
+    lock.onRelease = () => {
+      place.mark('returning');
+      return this.#znode.progress;
+    };
+  }
+
+  onHandOut(index: number): void {
+    if (index === 0) this.#handedOutAt = this.#scope.clock.now();
+  }
+
+  giveBack(from: number): void {
+    // Otherwise the last verdict on the delivered messages returns the others.
+    if (from === 0 || !this.#znode.expectOnly(from)) void this.held.release();
+  }
+}
+
+/** `at-most-once`: the znode is deleted, so its messages are settled independently. It ends when all are handed out. */
+export class DeletedItem<T> implements Taken<QueueMessage<T>> {
+  readonly kind = 'taken';
+  readonly messages: readonly QueueMessage<T>[];
+  readonly held = undefined;
+  readonly ended: Promise<void>;
+  readonly #scope: TakenScope;
+  readonly #won: WonItem<T>;
+  readonly #end: () => void;
+  #handedOutAt = 0;
+
+  constructor(scope: TakenScope, claim: Claim, won: WonItem<T>) {
+    const { claims, calls, hasErrorPath } = scope;
+    const settle = (settlement: Settlement): Promise<void> => {
+      claims.onWorked(this.#handedOutAt);
+      return won.settle(settlement);
+    };
+    this.#scope = scope;
+    this.#won = won;
+    this.messages = won.items.flatMap(
+      (item) =>
+        new ZnodeInHand({ path: won.path, items: [item], held: undefined, settle, hasErrorPath, calls }).messages,
+    );
+    let onEnded: () => void;
+    this.ended = new Promise((resolve) => (onEnded = resolve));
+    this.#end = () => {
+      claims.release(claim, REMOVED);
+      onEnded();
+    };
+  }
+
+  onHandOut(index: number): void {
+    if (index === 0) this.#handedOutAt = this.#scope.clock.now();
+    if (index === this.messages.length - 1) this.#end();
+  }
+
+  giveBack(from: number): void {
+    const { path, items, settle } = this.#won;
+    const storing = items
+      .slice(from)
+      .map(({ payload }) =>
+        settle({ requeued: [payload], rejected: [], isUntried: true }).catch((error: unknown) =>
+          this.#scope.report(error, path),
+        ),
+      );
+    void Promise.all(storing).then(this.#end);
+  }
+}

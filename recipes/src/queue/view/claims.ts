@@ -1,0 +1,191 @@
+/**
+ * Chooses the items that one consumer tries. All pacing is here and in `Turns`: when to list, which item, and when.
+ *
+ * What must always hold:
+ * - The consumers of one client try different items, each the first that is free.
+ * - An outdated view is listed again when its items are used up. Where new items may come first, it is also listed
+ *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
+ * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Claims.close}.
+ */
+import type { Clock } from 'zookeeper-client-ts';
+import type { ItemName } from '../item/item-names.ts';
+import type { QueueView } from './view.ts';
+
+/** An item that no other consumer of this client tries. */
+export interface Claim {
+  readonly item: ItemName;
+  /** By the monotonic clock. */
+  readonly startedAt: number;
+  /** Whether the server has given the item to us. */
+  isWon: boolean;
+}
+
+/** How a claim ends. */
+export type ClaimEnd =
+  /** We have deleted the item, or skip it until the next list. */
+  | { readonly kind: 'removed' }
+  /** Another client has deleted it. */
+  | { readonly kind: 'deleted' }
+  /** It stays in the queue, and is not tried for this long. */
+  | { readonly kind: 'postponed'; readonly forMs: number }
+  /** Another consumer holds it. `onFreed` calls back once that may have changed, perhaps at once. */
+  | { readonly kind: 'locked'; readonly onFreed: (run: () => void) => void }
+  /** This consumer can't read it, and does not try it again. */
+  | { readonly kind: 'unusable' };
+
+export const REMOVED = { kind: 'removed' } as const;
+export const DELETED = { kind: 'deleted' } as const;
+export const RETURNED = { kind: 'postponed', forMs: 0 } as const;
+
+export interface ClaimOptions {
+  /** The consumer lists a changed queue again after this many items. Never by default. */
+  readonly itemsBeforeRefresh?: number | undefined;
+  /** The consumer also lists a changed queue this long after the last list, in ms. Never by default. */
+  readonly msBeforeRefresh?: number | undefined;
+  /** How many items the consumer holds at most. 1 by default. */
+  readonly prefetch?: number | undefined;
+  /** Whether it locks several items together. */
+  readonly takesBatches?: boolean | undefined;
+  /** Unusable items. The set may outlast these claims. */
+  readonly unusable?: WeakSet<ItemName> | undefined;
+}
+
+/** Timers follow the monotonic clock. So a wait for a due time looks this often whether the wall clock has stepped. */
+const WALL_CLOCK_CHECK_MS = 1_000;
+
+export class Claims {
+  readonly #view: QueueView;
+  readonly #clock: Clock;
+  readonly #options: ClaimOptions;
+  /** By name. A queue whose path was deleted uses the same names again. */
+  readonly #open = new Map<string, Claim>();
+  /** Open claims that the server has not decided yet. */
+  #undecided = 0;
+  #claimedSinceList = 0;
+  /** By the monotonic clock. */
+  #listedAt = 0;
+
+  constructor(view: QueueView, clock: Clock, options: ClaimOptions = {}) {
+    this.#view = view;
+    this.#clock = clock;
+    this.#options = options;
+  }
+
+  /** The items that are claimed. */
+  get items(): ItemName[] {
+    return Array.from(this.#open.values(), ({ item }) => item);
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Lists the queue, if that has to come before the next claim. */
+  prepare(): Promise<void> | undefined {
+    if (this.#isFull || !this.#isRefreshDue()) return undefined;
+    this.#claimedSinceList = 0;
+    return this.#view.refresh().then(() => {
+      this.#listedAt = this.#clock.now();
+    });
+  }
+
+  /**
+   * Claims the next item, or returns how many ms to wait unless the view changes. That may be infinite.
+   * @param options.isUrgent whether to skip the pause that lets other clients have their turn
+   */
+  claimNext({ isUrgent = false } = {}): Claim | number {
+    const view = this.#view;
+    // The acknowledgement that has made room would outdate a new list.
+    if (this.#isFull && this.#isRefreshDue()) return Number.POSITIVE_INFINITY;
+    const item = this.#next();
+    if (item === undefined || !this.#isDue(item)) {
+      view.turns.onIdle();
+      const dueInMs = item && Math.min(item.dueAt - this.#clock.wallTime(), WALL_CLOCK_CHECK_MS);
+      return Math.min(dueInMs ?? Number.POSITIVE_INFINITY, view.items.nextResumeAt - this.#clock.now());
+    }
+    // A pause helps only if the view learns meanwhile what others take.
+    const pauseMs = view.followsOthers ? view.turns.remainingMs() : 0;
+    // After a collision attempts go one at a time: a whole batch would probably collide again.
+    if (this.#undecided > 0 && view.isLive && view.turns.hasJustCollided) return Number.POSITIVE_INFINITY;
+    if (pauseMs > 0 && !isUrgent) return pauseMs;
+    const claim = { item, startedAt: this.#clock.now(), isWon: false };
+    view.items.claim(item, this);
+    this.#open.set(item.name, claim);
+    this.#undecided++;
+    this.#claimedSinceList++;
+    return claim;
+  }
+
+  /** The items that will probably be claimed next. None if other consumers would take most of them. */
+  upcoming(): ItemName[] {
+    const { prefetch = 1 } = this.#options;
+    if (!this.#view.isForOne || this.size === 0) return [];
+    const items: ItemName[] = [];
+    for (const item of this.#view.items.free()) {
+      if (items.length >= prefetch - this.size || !this.#isDue(item)) break;
+      if (this.#mayTry(item)) items.push(item);
+    }
+    return items;
+  }
+
+  /** The server has given us the item. */
+  onWon(claim: Claim): void {
+    claim.isWon = true;
+    this.#undecided--;
+    this.#view.turns.onSuccess(claim.startedAt);
+  }
+
+  /** The program has finished a message. @param startedAt when it received the message, by the monotonic clock */
+  onWorked(startedAt: number): void {
+    const { takesBatches = false } = this.#options;
+    this.#view.turns.onWorked(this.#clock.now() - startedAt, { takesBatches });
+  }
+
+  release(claim: Claim, end: ClaimEnd): void {
+    const { item } = claim;
+    const view = this.#view;
+    if (end.kind === 'unusable') this.#options.unusable?.add(item);
+    if (this.#open.get(item.name) !== claim) return;
+    this.#open.delete(item.name);
+    if (!claim.isWon) this.#undecided--;
+    if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked')) view.onCollision(claim.startedAt);
+    if (end.kind === 'locked') return end.onFreed(() => view.release(item, this));
+    const resumeAt = end.kind === 'postponed' && end.forMs > 0 ? this.#clock.now() + end.forMs : undefined;
+    view.release(item, this, { isGone: end.kind === 'removed' || end.kind === 'deleted', resumeAt });
+  }
+
+  close(): void {
+    this.#open.clear();
+    this.#view.releaseAll(this);
+  }
+
+  get #isFull(): boolean {
+    return this.#open.size >= (this.#options.prefetch ?? 1);
+  }
+
+  #isRefreshDue(): boolean {
+    const view = this.#view;
+    if (view.needsRefresh) return true;
+    if (!view.isOutdated) return false;
+    const { itemsBeforeRefresh = Number.POSITIVE_INFINITY, msBeforeRefresh = Number.POSITIVE_INFINITY } = this.#options;
+    if (this.#claimedSinceList >= itemsBeforeRefresh || this.#clock.now() - this.#listedAt >= msBeforeRefresh)
+      return true;
+    const next = this.#next();
+    return next === undefined || !this.#isDue(next);
+  }
+
+  #next(): ItemName | undefined {
+    const { items } = this.#view;
+    items.resume(this.#clock.now());
+    for (const item of items.free()) if (this.#mayTry(item)) return item;
+    return undefined;
+  }
+
+  #mayTry(item: ItemName): boolean {
+    return !this.#open.has(item.name) && !this.#options.unusable?.has(item);
+  }
+
+  #isDue({ dueAt }: ItemName): boolean {
+    return dueAt === 0 || dueAt <= this.#clock.wallTime();
+  }
+}
