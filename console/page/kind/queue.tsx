@@ -2,7 +2,7 @@ import type { QueueContents, QueueDetails, QueueItem } from '../../src/kind/queu
 import { duration, number } from '../format.ts';
 import type { Look } from '../look.ts';
 import { Trend } from '../part/chart.tsx';
-import { Contents, Marks, Moment, PayloadText } from '../part/contents.tsx';
+import { Contents, Marks, Moment, PayloadText, Trace } from '../part/contents.tsx';
 import { Facts, PathLink } from '../part/controls.tsx';
 import { hrefTo, nameOf } from '../route.ts';
 
@@ -39,6 +39,7 @@ export const look: Look<QueueDetails> = {
       {...props}
       noun="item"
       findBy="id or name"
+      nothing="The queue is empty"
       columns={['Item', 'Data', 'Time']}
       rowsOf={({ items }) =>
         items.map((item) => <Row key={item.path} item={item} now={props.now} isAlone={props.route.id !== ''} />)
@@ -86,7 +87,7 @@ function Row({ item, now, isAlone }: { item: QueueItem; now: number; isAlone: bo
         {values.map(({ data, trace }) => (
           <>
             <PayloadText payload={data} more={isAlone ? undefined : href} />
-            {trace && <PayloadText label="Trace" payload={trace} more={isAlone ? undefined : href} />}
+            <Trace trace={trace} />
           </>
         ))}
         {valueCount > values.length && <small>and {number(valueCount - values.length)} more</small>}

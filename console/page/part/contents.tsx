@@ -20,6 +20,8 @@ export const contentsQueryOf = (route: Route): ContentsQuery => ({
 interface Props<Value> extends ViewProps {
   readonly noun: string;
   readonly findBy: string;
+  /** The title for an empty list. */
+  readonly nothing: string;
   readonly columns: readonly string[];
   /** Tabs and buttons, before the search field. */
   readonly children?: ComponentChildren;
@@ -27,7 +29,7 @@ interface Props<Value> extends ViewProps {
 }
 
 export function Contents<Value extends { total: number }>(props: Props<Value>) {
-  const { route, report, ensemble, state, update, noun, findBy, columns, rowsOf, children } = props;
+  const { route, report, ensemble, state, update, noun, findBy, nothing, columns, rowsOf, children } = props;
   const reported = report.selected?.contents;
   const isCurrent = JSON.stringify(reported?.query) === JSON.stringify(contentsQueryOf(route));
   const contents = isCurrent ? reported : undefined;
@@ -61,9 +63,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
         </div>
       )}
       {rows === undefined && !problem && <Empty title="Loading…" />}
-      {rows?.length === 0 && (
-        <Empty title={route.id ? `No ${noun} has the ${findBy} “${route.id}”` : `No ${noun}s here`} />
-      )}
+      {rows?.length === 0 && <Empty title={route.id ? `No ${noun} has the ${findBy} “${route.id}”` : nothing} />}
       {rows !== undefined && rows.length > 0 && (
         <table class={`entries ${route.id && 'alone'}`} aria-label={`The ${noun}s`}>
           <thead>
@@ -142,8 +142,15 @@ export function Moment({
   );
 }
 
-/** @param more in a list, the link to the entry's own page, which shows more */
-export function PayloadText({ payload, label, more }: { payload: Payload; label?: string; more: string | undefined }) {
+interface PayloadProps {
+  readonly payload: Payload;
+  readonly label?: string;
+  /** In a list, the link to the entry's own page, which shows more. */
+  readonly more: string | undefined;
+  readonly isFault?: boolean;
+}
+
+export function PayloadText({ payload, label, more, isFault }: PayloadProps) {
   const { form, text, bytes, isCut, isUnzipped } = payload;
   const shown = useMemo(() => (more === undefined && indentJson(text)) || text, [text, more]);
   const isPartial = isCut || form === 'large';
@@ -156,7 +163,7 @@ export function PayloadText({ payload, label, more }: { payload: Payload; label?
     isUnzipped && text !== '' && 'Unzipped.',
   ].filter(Boolean);
   return (
-    <div class="payload">
+    <div class={isFault ? 'payload fault' : 'payload'}>
       {label && <small>{label}</small>}
       {text !== '' && <code>{shown}</code>}
       {note.length > 0 && (
@@ -167,3 +174,6 @@ export function PayloadText({ payload, label, more }: { payload: Payload; label?
     </div>
   );
 }
+
+export const Trace = ({ trace }: { trace: Payload | undefined }) =>
+  trace?.text ? <small class="mark">Trace {trace.text}</small> : null;

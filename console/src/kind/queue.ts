@@ -41,7 +41,7 @@ export const queue: Kind<QueueDetails, QueueContents> = {
   wholeOf(path, lookUp) {
     if (/^(entries|taken)$/.test(nameOf(path)))
       return isBeside(path, 'entries', lookUp) && isBeside(path, 'taken', lookUp) ? parentOf(path) : undefined;
-    const main = siblingWithout(path, /-(locks|producers|unreadable|last-run)$/, lookUp);
+    const main = siblingWithout(path, /-(locks|producers|unreadable)$/, lookUp);
     const { contenders, others } = groupNames(main === undefined ? undefined : lookUp(path)?.children);
     return contenders.length + others.length === 0 ? main : undefined;
   },

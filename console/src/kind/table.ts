@@ -5,11 +5,12 @@ import { counter } from './counter.ts';
 import { election } from './election.ts';
 import { lock } from './lock.ts';
 import { queue } from './queue.ts';
+import { schedule } from './schedule.ts';
 import { semaphore } from './semaphore.ts';
 import { service } from './service.ts';
 
 /** A path is of the first kind that recognizes it. The page shows the cards in this order too. */
-export const KINDS: readonly Kind[] = [election, lock, semaphore, queue, service, counter, barrier];
+export const KINDS: readonly Kind[] = [schedule, election, lock, semaphore, queue, service, counter, barrier];
 
 export function kindOf({ kind }: Recipe): Kind {
   const found = KINDS.find(({ name }) => name === kind);

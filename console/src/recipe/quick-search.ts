@@ -5,7 +5,7 @@
 import { joinPath, type ZooKeeper } from 'zookeeper-client-ts';
 import { type LookUp, readSummary, type Summary, withSummaries } from '../znode/summary.ts';
 import { inBatches } from '../znode/walk.ts';
-import { foldersIn, isSystemPath, recognize } from './recognize.ts';
+import { foldersIn, isSystemPath, recognizeOrWhole } from './recognize.ts';
 
 const ZNODES_MAX = 2000;
 /** Items and contenders are listed, but not examined. So they have a budget of their own. */
@@ -45,11 +45,12 @@ export async function quickSearch(zk: ZooKeeper, skipped: readonly string[], sig
     if (stat === undefined || problem !== undefined) return;
     if (children.length < stat.numChildren) return void findings.left.push(path);
     const look = (lookUp: LookUp) => {
-      const recipe = recognize(path, lookUp, { membersMax: 0 });
+      const recipe = recognizeOrWhole(path, lookUp);
       return { recipe, ...foldersIn(path, recipe, lookUp) };
     };
     const { recipe, count, first } = await withSummaries(zk, look, known, read);
-    if (recipe !== undefined || (stat.numChildren === 0 && stat.cversion > 0)) findings.paths.push(path);
+    if (recipe !== undefined || (stat.numChildren === 0 && stat.cversion > 0))
+      findings.paths.push(recipe?.path ?? path);
     if (count > 0) folders.push({ path, names: first(count) });
     else findings.entered.add(path);
   };

@@ -67,6 +67,22 @@ it.each<[string, Tree, object[]]>([
     { '/q': '', [`/q-producers/${'a'.repeat(32)}`]: '@' },
     [{ kind: 'queue', waiting: 0 }],
   ],
+  [
+    'a schedule, and no election',
+    { '/master/lock-0000000001': '@x', '/master-schedule-state': '{}', '/master-last-run': '' },
+    [{ kind: 'schedule', path: '/master', members: [{ label: '@x' }] }],
+  ],
+  [
+    'a schedule without instances',
+    { '/s-schedule-state': '{}', '/s-last-run': '' },
+    [{ kind: 'schedule', path: '/s', active: 0 }],
+  ],
+  [
+    'an earlier oncePerPeriod',
+    { '/s/lock-0000000001': '@x', '/s-last-run': '' },
+    [{ kind: 'schedule', isGuess: true }],
+  ],
+  ['no schedule in a name alone', { '/s': '', '/s-last-run': '', '/t-last-run': '', '/..-schedule-state': '' }, []],
   ['a negative counter', { '/n': Buffer.of(255, 255, 255, 254) }, [{ value: '-2' }]],
   ['no counter in 3, 5 or 9 bytes', { '/a': Buffer.alloc(3), '/b': Buffer.alloc(5), '/c': Buffer.alloc(9) }, []],
   ['no counter in settings', { '/port': '8080', '/flag': 'true', '/accounts/limit': '5' }, []],

@@ -1,7 +1,7 @@
 import { joinPath } from 'zookeeper-client-ts';
 import type { Recipe } from '../api.ts';
 import type { LookUp } from '../znode/summary.ts';
-import { foldersIn, isBelow, isSealed, isSystemPath, recognize } from './recognize.ts';
+import { foldersIn, isBelow, isSealed, isSystemPath, recipePathOf, recognize } from './recognize.ts';
 
 /** Each examined znode costs two watches. */
 export const ZNODES_MAX = 10_000;
@@ -53,6 +53,7 @@ export function survey(
     const recipe = recognize(path, lookUpPart, { membersMax, before: before.get(path) });
     if (recipe !== undefined) result.recipes.set(path, recipe);
     if (recipe !== undefined && isSealed(recipe) && !before.has(path)) sealed.push(recipe);
+    paths.add(recipePathOf(path, lookUp));
     const { count, first } = foldersIn(path, recipe, lookUp);
     if (!isOpened(path)) {
       if (count > 0 && recipe === undefined) result.unopened.push(path);

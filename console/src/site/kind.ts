@@ -13,7 +13,9 @@ export interface Kind<Details = unknown, Contents = unknown> {
   readonly name: string;
   /** A function of the summaries. It sends no requests. */
   recognize(site: Site): Found<Details> | undefined;
-  /** If the folder at `path` is a part of such a recipe, as a semaphore's `locks` is, the recipe's path. */
+  /** For a recipe that outlives the znode at its path. `wholeOf` leads here from the znodes that remain. */
+  recognizeAbsent?(path: string, lookUp: LookUp): Found<Details> | undefined;
+  /** If the znode at `path` is a part of such a recipe, as a semaphore's `locks` is, the recipe's path. */
   wholeOf?(path: string, lookUp: LookUp): string | undefined;
   /** Every child is a member, so no other recipe is below. */
   readonly hasOnlyMembers?: boolean;

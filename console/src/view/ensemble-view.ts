@@ -185,7 +185,7 @@ export class EnsembleView {
     const absence = znode && !stat ? 'This znode does not exist. It appears here when it is created.' : undefined;
     const known = this.#recipes.get(path);
     // A recipe with a list of its own needs its members only for the card.
-    const recipe = stat && known && this.#detail(path, MEMBERS_MAX[kindOf(known).readContents ? 'card' : 'selected']);
+    const recipe = known && this.#detail(path, MEMBERS_MAX[kindOf(known).readContents ? 'card' : 'selected']);
     return {
       path,
       problem: invalid ?? znode?.problem ?? absence ?? this.#value?.problem,

@@ -49,10 +49,14 @@ export class RecipeTracker {
   }
 
   sample(recipes: Iterable<Recipe>): void {
-    for (const { path, totals, waiting, value = waiting } of recipes) {
+    for (const { path, totals, details, waiting, value = waiting } of recipes) {
       const samples = this.#tracks.get(path)?.samples;
-      if (totals === undefined || samples === undefined) continue;
-      if (samples.push({ at: performance.now(), value: Number(value) || 0, ...totals }) > SAMPLES_MAX) samples.shift();
+      if ((totals ?? details) === undefined || samples === undefined) continue;
+      if (
+        samples.push({ at: performance.now(), value: Number(value) || 0, added: 0, removed: 0, ...totals }) >
+        SAMPLES_MAX
+      )
+        samples.shift();
     }
   }
 

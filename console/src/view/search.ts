@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CuratorFramework, isRetryable, joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
 import type { SearchStatus } from '../api.ts';
-import { isSealed, recognize } from '../recipe/recognize.ts';
+import { isSealed, recognizeOrWhole } from '../recipe/recognize.ts';
 import { toContent } from '../znode/content.ts';
 import { readSummary, type Summary, withSummaries } from '../znode/summary.ts';
 import { walk } from '../znode/walk.ts';
@@ -30,6 +30,8 @@ export class Search {
   readonly #counts = { visited: 0, unreadable: 0, recipes: 0, sealed: 0, matching: 0 };
   /** Folders with unvisited children. Recognizing a recipe needs its parent, which must not be listed once for each child. */
   readonly #parents = new Map<string, { readonly znode: Summary; unvisited: number }>();
+  /** Recipes without a znode of their own. Each of their parts leads to them. */
+  readonly #absent = new Set<string>();
   #bytesOfBatch = 0;
   #total: number | undefined;
   #state: SearchStatus['state'] = 'running';
@@ -94,7 +96,7 @@ export class Search {
     const parent = path === '/' ? undefined : this.#parents.get(parentOf(path));
     const known = new Map([[path, znode]]);
     if (parent !== undefined) known.set(parentOf(path), parent.znode);
-    const recipe = await withSummaries(zk, (lookUp) => recognize(path, lookUp, { membersMax: 0 }), known);
+    const recipe = await withSummaries(zk, (lookUp) => recognizeOrWhole(path, lookUp), known);
     const staysOut = recipe !== undefined && isSealed(recipe);
     const children = staysOut ? [] : znode.children;
     const leftOut = staysOut ? ((await this.#count(path).catch(() => undefined)) ?? 1) - 1 : 0;
@@ -105,9 +107,10 @@ export class Search {
     if (znode.problem !== undefined) this.#counts.unreadable++;
     if (staysOut) this.#counts.sealed++;
     if (this.#total !== undefined) this.#total -= leftOut;
-    if (recipe !== undefined) {
+    if (recipe !== undefined && !this.#absent.has(recipe.path)) {
+      if (recipe.path !== path) this.#absent.add(recipe.path);
       this.#counts.recipes++;
-      this.#onRecipe(path);
+      this.#onRecipe(recipe.path);
     }
     if (parent !== undefined && --parent.unvisited === 0) this.#parents.delete(parentOf(path));
     if (children.length > 0) this.#parents.set(path, { znode, unvisited: children.length });

@@ -4,8 +4,8 @@ import { looksSecret, maskSecrets } from './secrets.ts';
 
 /** Masking takes time, and in `zkserver` that is the server's time. So a list leaves large values to the entry's page. */
 const LIMITS = {
-  list: { bytes: 65_536, characters: 400, hexBytes: 32 },
-  entry: { bytes: UNZIPPED_BYTES_MAX, characters: 200_000, hexBytes: 4096 },
+  list: { bytes: 65_536, characters: 400, textCharacters: 4000, hexBytes: 32 },
+  entry: { bytes: UNZIPPED_BYTES_MAX, characters: 200_000, textCharacters: 200_000, hexBytes: 4096 },
 };
 
 /** Turns the data of one list into what the page gets. Hidden secrets stay in the back end. */
@@ -31,19 +31,23 @@ export class Display {
     // Unzipping has cost this much, even though it gave up.
     if (isTooLarge) this.#bytesLeft -= bytesMax;
     const plain = unzipped ?? data;
-    const payload = isTooLarge ? without('large') : this.#show(plain, textOf);
+    const payload = isTooLarge ? without('large') : this.#show(plain, textOf, this.#limits.characters);
     return { ...payload, bytes: data.length, isUnzipped: unzipped !== undefined };
   }
 
   /** For text that may have control characters, such as an error with colours. */
   text(text: string): Payload {
     const data = Buffer.from(text);
-    return { ...this.#show(data, () => text), bytes: data.length, isUnzipped: false };
+    return { ...this.#show(data, () => text, this.#limits.textCharacters), bytes: data.length, isUnzipped: false };
   }
 
   /** Masks before it cuts: JSON without its end would not be recognized. */
-  #show(data: Buffer, toText: (data: Buffer) => string | undefined): Pick<Payload, 'form' | 'text' | 'isCut'> {
-    const { bytes, characters, hexBytes } = this.#limits;
+  #show(
+    data: Buffer,
+    toText: (data: Buffer) => string | undefined,
+    characters: number,
+  ): Pick<Payload, 'form' | 'text' | 'isCut'> {
+    const { bytes, hexBytes } = this.#limits;
     if (data.length > Math.min(bytes, this.#bytesLeft)) return without('large');
     this.#bytesLeft -= data.length;
     const text = toText(data);

@@ -1,45 +1,14 @@
 /** Every view, with real recipes. `CONSOLE_SCREENSHOTS=FOLDER` also lets the charts fill, and keeps the pictures there. */
 // @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
-import axe from 'axe-core';
-import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { startConsole } from 'zookeeper-console-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingCluster } from 'zookeeper-server-ts/testing';
+import { checkAccessibility, folder, shoot } from '../../support/console/appearance.fixture.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
 import { kept, startAll } from '../../support/console/console.fixture.ts';
-
-const folder = process.env.CONSOLE_SCREENSHOTS;
-
-const shoot = (page: Page, name: string) =>
-  page.screenshot({ path: `${folder ?? 'node_modules/.cache/screenshots'}/console-${name}.png`, caret: 'initial' });
-
-async function checkAccessibility(page: Page, name: string): Promise<void> {
-  for (const width of [400, 2000]) {
-    await page.setViewportSize({ width, height: 900 });
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme });
-      const found = await page.evaluate(async () => {
-        const checking = window.axe.run({ preload: false, resultTypes: ['violations'] });
-        // The check takes many turns. Updates wait for it, because it misjudges elements that are removed meanwhile.
-        const { json } = Response.prototype;
-        Response.prototype.json = function () {
-          return checking.then(() => json.call(this));
-        };
-        const { violations } = await checking;
-        Response.prototype.json = json;
-        const faults = violations.flatMap(({ id, nodes }) =>
-          nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`),
-        );
-        return { faults, scrollsSideways: document.documentElement.scrollWidth > innerWidth };
-      });
-      expect.soft(found, `${name}, ${colorScheme}, ${width} px`).toEqual({ faults: [], scrollsSideways: false });
-    }
-  }
-  await page.setViewportSize({ width: 1280, height: 800 });
-}
 
 async function startShop(connectString: string) {
   const names = ['web-1:4121', 'web-2:3877', 'worker-1:912', 'worker-2:1045'];
@@ -98,7 +67,6 @@ describe.skipIf(hasNoBrowser)('the console', () => {
     const { url } = kept(await startConsole({ ensembles, roots: ['/shop'], allowsWrites: true, password: 'sesame' }));
     const page = await openPage(url, { reducedMotion: 'reduce' });
     const [main, dialog] = [page.locator('main'), page.locator('dialog')];
-    await page.evaluate(axe.source);
     await page.getByLabel('Console password').fill('wrong');
     await press(page, 'Sign in');
     await shows(main, 'The console password is wrong.');
