@@ -52,6 +52,19 @@ export {
 } from './election/leader-latch.ts';
 export { LeaderSelector, type LeaderSelectorListener, type LeaderSelectorOptions } from './election/leader-selector.ts';
 export type { Participant } from './election/participant.ts';
+export type { JobInfo, JobState } from './jobs/job-inspector.ts';
+export { type AddedJob, JobQueue } from './jobs/job-queue.ts';
+export type { JobQueueOptions, WorkOptions } from './jobs/options.ts';
+export {
+  JobFailedError,
+  type JobFailure,
+  JobNotFoundError,
+  JobQueueFullError,
+  UnrecoverableError,
+} from './jobs/store/errors.ts';
+export type { JobCounts } from './jobs/store/listing.ts';
+export type { JobOptions } from './jobs/store/new-job.ts';
+export type { HeldJob, Job } from './jobs/worker/job.ts';
 // Former names. They stay for the programs that use them.
 export type {
   FairLock,

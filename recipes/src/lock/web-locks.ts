@@ -10,9 +10,9 @@ import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { childrenOf, lineNameOf, lineUp } from '../ownership/contender-names.ts';
 import type { Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
+import { fromZnodeName, toZnodeName } from '../znode-names.ts';
 import { FairLock } from './fair-lock.ts';
 import { runAndRelease } from './lock.ts';
-import { fromZnodeName, toZnodeName } from './lock-names.ts';
 
 type LockMode = 'exclusive' | 'shared';
 

@@ -16,9 +16,10 @@ export interface QueueBacklog {
   readonly oldestAt: Date | undefined;
 }
 
-async function readBacklog(
+/** For the queues with Curator's znodes. */
+export async function readBacklog(
   client: CuratorFramework,
-  { path, lockPath, prefix }: Pick<MeasuredQueue, 'path' | 'lockPath' | 'prefix'>,
+  { path, lockPath, prefix }: { readonly path: string; readonly lockPath?: string; readonly prefix: string },
 ): Promise<QueueBacklog> {
   // Locks first: an item that is acknowledged in between is not among the children any more.
   const [locked, unreadable, children] = await Promise.all([
@@ -39,8 +40,7 @@ async function readBacklog(
 interface MeasuredQueue {
   readonly recipe: string;
   readonly path: string;
-  readonly lockPath?: string;
-  readonly prefix: string;
+  readonly read: () => Promise<QueueBacklog>;
   readonly hasConsumers: () => boolean;
 }
 
@@ -78,7 +78,7 @@ export class BacklogGauge {
 
   /** Reads the backlog, and publishes it if the gauge runs. */
   async measure(): Promise<QueueBacklog> {
-    const backlog = await readBacklog(this.#client, this.#queue);
+    const backlog = await this.#queue.read();
     const { recipe, path } = this.#queue;
     if (this.#stopListening !== undefined)
       publishQueueDepth(() => ({ recipe, path, depth: backlog.waiting, oldestAt: backlog.oldestAt }));

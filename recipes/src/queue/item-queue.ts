@@ -35,7 +35,7 @@ import { reportUnknownChildren } from '../unknown-children.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
-import { BacklogGauge, type QueueBacklog } from './backlog.ts';
+import { BacklogGauge, type QueueBacklog, readBacklog } from './backlog.ts';
 import { QueueConsumer } from './consumer/consumer.ts';
 import type { Delivery } from './consumer/delivery.ts';
 import { type CallbackConsumer, MessageLoop } from './consumer/error-modes.ts';
@@ -223,7 +223,8 @@ export class ItemQueue<T> implements AsyncDisposable {
     const { hasUniqueIds, recipe = 'DistributedQueue' } = kind;
     this.#recipe = recipe;
     const hasConsumers = () => this.#consumers.size > 0;
-    this.#gauge = new BacklogGauge(client, { recipe, path, lockPath, prefix: ITEM_PREFIX, hasConsumers });
+    const read = () => readBacklog(client, { path, lockPath, prefix: ITEM_PREFIX });
+    this.#gauge = new BacklogGauge(client, { recipe, path, read, hasConsumers });
     this.#producer = new QueueProducer(client, path, { maxItems, report: this.#report, hasUniqueIds });
     this.#returns = new QueueProducer(bookkeeping(client), path, {
       maxItems: Number.POSITIVE_INFINITY,

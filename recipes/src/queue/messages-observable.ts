@@ -16,17 +16,28 @@ export interface ConsumableQueue<T> {
  * With `at-least-once` it pauses while `prefetch` messages are unsettled. With `at-most-once` there is no backpressure:
  * unprocessed messages accumulate in the subscriber's memory.
  */
-export function messages$<T>(queue: ConsumableQueue<T>, options: ConsumeOptions = {}): Observable<QueueMessage<T>> {
+export function messages$<T>(queue: ConsumableQueue<T>, options?: ConsumeOptions): Observable<QueueMessage<T>>;
+/** The jobs of a `JobQueue`. It pauses while `concurrency` of them are unsettled. */
+export function messages$<Message, Options extends object>(
+  queue: { consume(options?: Options): AsyncIterable<Message, undefined> },
+  options?: Options,
+): Observable<Message>;
+export function messages$<Message>(
+  queue: { consume(options: object): AsyncIterable<Message, undefined> },
+  options: object = {},
+): Observable<Message> {
   return new Observable((subscriber) => {
     const messages = queue.consume(options)[Symbol.asyncIterator]();
+    let isClosed = false;
     const run = async (): Promise<void> => {
       for (let next = await messages.next(); !next.done; next = await messages.next()) subscriber.next(next.value);
+      isClosed = true;
       subscriber.complete();
     };
     outsideLocks(() => run().catch((error: unknown) => subscriber.error(error)));
     return () => {
-      // Never rejects; nobody can wait for it.
-      void messages.return?.();
+      // A queue that closes decides what becomes of unsettled messages. `return` never rejects; nobody can wait for it.
+      if (!isClosed) void messages.return?.();
     };
   });
 }

@@ -20,7 +20,7 @@ import { doneUnlessOffline } from '../waiting/closing.ts';
 import { isOutage } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
-import { BacklogGauge } from './backlog.ts';
+import { BacklogGauge, readBacklog } from './backlog.ts';
 import { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence } from './item/item-names.ts';
 import { type PutOptions, QueueProducer } from './producer/producer.ts';
@@ -80,7 +80,7 @@ export class SimpleDistributedQueue implements AsyncDisposable {
     this.#gauge = new BacklogGauge(client, {
       recipe: 'SimpleDistributedQueue',
       path,
-      prefix: ITEM_PREFIX,
+      read: () => readBacklog(client, { path, prefix: ITEM_PREFIX }),
       hasConsumers,
     });
     this.#producer = new QueueProducer(client, path, { maxItems: Number.POSITIVE_INFINITY, report });

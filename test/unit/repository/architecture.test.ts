@@ -100,11 +100,11 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   recipes: [
     'waiting',
-    'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children',
+    'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children znode-names',
     'limited-call',
     'flag-znode forgotten-start ownership',
     'barrier cache election lock queue',
-    'rx schedule telemetry value znode',
+    'jobs rx schedule telemetry value znode',
     'discovery',
     'index opentelemetry prom-client sub-path',
   ],

@@ -19,6 +19,7 @@ const OWN_MEANS: Record<string, RegExp> = {
 const EXCEPTIONS: Record<string, string> = {
   'acquire-timeout.ts': 'the time limit of all calls',
   'forgotten-start.ts': 'a delayed warning',
+  'jobs/worker/running-job.ts': 'the time limit of a job',
   'ownership/wait-notice.ts': 'a delayed log line',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',
   'queue/backlog.ts': 'takes samples at intervals',

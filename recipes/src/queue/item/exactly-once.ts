@@ -30,14 +30,41 @@ export const MARK_PREFIX = 'producer-';
 /** The parent of the marks. */
 export const marksFolderOf = (queuePath: string): string => `${queuePath}-producers`;
 
-interface Mark {
+export interface Mark {
   readonly path: string;
   readonly sessionId: SessionId;
+  /** What each transaction writes to it. */
+  readonly data: Uint8Array | string;
   version: number;
 }
 
 /** The outcome of a transaction that was applied, and whose reply was lost. It has no results. */
 export const APPLIED_UNSEEN: TransactionOutcome = { kind: 'applied', results: [], resultOf: () => undefined };
+
+/** Another client has deleted the mark, or written to it. It was the only evidence of an attempt without a reply. */
+export interface MarkLost {
+  readonly kind: 'lost';
+  readonly wasResent: boolean;
+  readonly error: unknown;
+}
+
+/** One transaction under a mark. The first of its results is the mark's stat. Rejects as `tryTransaction` does. */
+export async function applyOnce(
+  client: CuratorFramework,
+  mark: Mark,
+  ops: readonly TransactionOp[],
+): Promise<TransactionOutcome | MarkLost> {
+  const { version } = mark;
+  const count = client.op.setData(mark.path, mark.data, { version, compressed: false });
+  const outcome = await tryTransaction(client, [count, ...ops]);
+  if (outcome.kind === 'refused' && outcome.op !== count) return outcome;
+  if (outcome.kind === 'applied' || (outcome.code === 'BAD_VERSION' && outcome.wasResent)) {
+    mark.version = version + 1;
+    return outcome.kind === 'applied' ? outcome : APPLIED_UNSEEN;
+  }
+  if (outcome.code !== 'NO_NODE' && outcome.code !== 'BAD_VERSION') throw outcome.error;
+  return { kind: 'lost', wasResent: outcome.wasResent, error: outcome.error };
+}
 
 export class ExactlyOnce {
   readonly #client: CuratorFramework;
@@ -120,29 +147,21 @@ export class ExactlyOnce {
       // The name is ours alone: the answer to our first attempt was lost.
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
     }
-    this.#mark = { path, sessionId, version: 0 };
+    this.#mark = { path, sessionId, data: '', version: 0 };
     return this.#mark;
   }
 
   async #apply(client: CuratorFramework, mark: Mark, ops: readonly TransactionOp[]): Promise<TransactionOutcome> {
-    const { version } = mark;
-    const count = client.op.setData(mark.path, '', { version, compressed: false });
-    let outcome: TransactionOutcome;
+    let outcome: TransactionOutcome | MarkLost;
     try {
-      outcome = await tryTransaction(client, [count, ...ops]);
+      outcome = await applyOnce(client, mark, ops);
     } catch (error) {
       // Delete the mark, so that this transaction cannot be applied after the next one.
       if (isRetryable(error)) await this.close();
       throw error;
     }
-    if (outcome.kind === 'refused' && outcome.op !== count) return outcome;
-    if (outcome.kind === 'applied' || outcome.code === 'BAD_VERSION') {
-      mark.version = version + 1;
-      return outcome.kind === 'applied' ? outcome : APPLIED_UNSEEN;
-    }
-    if (outcome.code !== 'NO_NODE') throw outcome.error;
-    this.#mark = undefined;
-    // Another client deleted the mark, which was the only evidence of an attempt whose reply was lost.
+    if (outcome.kind !== 'lost') return outcome;
+    await this.close();
     if (outcome.wasResent) throw this.#unknown(outcome.error);
     return this.#apply(client, await this.#markIn(client, mark.sessionId), ops);
   }

@@ -1,5 +1,5 @@
 /**
- * The znode of a lock whose name may hold any character. Readable names stay as they are:
+ * The znode of a lock, job or key whose name may hold any character. Readable names stay as they are:
  *
  *     znode-name = "%"                              ; the empty name
  *                / *( character / "%" 2HEX / "%u" 4HEX )
@@ -18,7 +18,7 @@ export function toZnodeName(name: string): string {
   });
 }
 
-/** Undefined if no lock has a znode of this name. */
+/** Undefined if no name has such a znode. */
 export function fromZnodeName(znodeName: string): string | undefined {
   const toUnit = (_escape: string, long?: string, short?: string) =>
     String.fromCharCode(Number.parseInt(long ?? short ?? '', 16));

@@ -1,0 +1,373 @@
+/** A queue of jobs with ids, delays, priorities, keys, retries and results. `store/layout.ts` has its znodes. */
+import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
+import {
+  checkOptions,
+  type EventName,
+  EventSource,
+  type ListenerOf,
+  nameOfKind,
+  optionNames,
+} from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { BacklogGauge } from '../queue/backlog.ts';
+import { QueueConsumer } from '../queue/consumer/consumer.ts';
+import { CallbackLoop } from '../queue/consumer/message-loop.ts';
+import type { CloseQueueOptions, QueueEvents } from '../queue/item-queue.ts';
+import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
+import { RecipeStateError } from '../recipe-state.ts';
+import { json, toSerializer } from '../serializer.ts';
+import { doneUnlessOffline } from '../waiting/closing.ts';
+import { unlessAborted } from '../waiting/pause.ts';
+import { JOB_STATES, type JobInfo, JobInspector, type JobState } from './job-inspector.ts';
+import { JobProducer } from './job-producer.ts';
+import {
+  CONSUME_JOBS_OPTIONS,
+  type ConsumeJobsOptions,
+  checkCount,
+  type JobQueueOptions,
+  QUEUE_OPTIONS,
+  toKeep,
+  toWorkSettings,
+  WORK_OPTIONS,
+  type WorkOptions,
+} from './options.ts';
+import { stopWithin } from './stop-within.ts';
+import { toFailure } from './store/errors.ts';
+import { JobStore, storesOfQueues } from './store/job-store.ts';
+import { PARTITIONS_MAX } from './store/layout.ts';
+import type { JobCounts } from './store/listing.ts';
+import { type AddOutcome, checkName, JOB_OPTIONS, type JobOptions, NewJob } from './store/new-job.ts';
+import type { HeldJob } from './worker/job.ts';
+import { JobWorker, type WorkerOptions } from './worker/job-worker.ts';
+import type { RunningJob } from './worker/running-job.ts';
+import { type JobHandler, workOn } from './worker/work-on.ts';
+
+/** What `add` resolves to. */
+export interface AddedJob<Result> {
+  readonly id: string;
+  readonly outcome: AddOutcome;
+  /** See {@link JobQueue.result}. */
+  result(options?: CallLimit): Promise<Result>;
+}
+
+/** Which page of jobs to read. */
+export interface GetJobsOptions extends CallLimit {
+  /** 0 by default, 100,000 at most. */
+  readonly offset?: number | undefined;
+  /** 100 by default, 10,000 at most. */
+  readonly limit?: number | undefined;
+}
+
+const ADD_OPTIONS = optionNames<keyof (JobOptions & CallLimit)>({ ...JOB_OPTIONS, signal: true, timeoutMs: true });
+const BULK_OPTIONS = optionNames<keyof JobOptions | 'data'>({ ...JOB_OPTIONS, data: true });
+const GET_JOBS_OPTIONS = optionNames<keyof GetJobsOptions>({
+  offset: true,
+  limit: true,
+  signal: true,
+  timeoutMs: true,
+});
+const FOREVER = Number.POSITIVE_INFINITY;
+
+/**
+ * A job queue for Node programs. It needs ZooKeeper 3.6 or later. Java's Curator can't read it.
+ *
+ *     const mails = new JobQueue<Mail>(client, '/jobs/mail');
+ *     mails.work((job) => send(job.data, job.signal), { concurrency: 8, attempts: 5 });
+ *     const job = await mails.add(mail, { id: 'welcome-17', delayMs: 60_000 });
+ *     console.log(await job.result());
+ */
+export class JobQueue<T = unknown, Result = unknown> implements AsyncDisposable {
+  readonly path: string;
+  readonly #client: CuratorFramework;
+  readonly #store: JobStore<T>;
+  readonly #producer: JobProducer<T>;
+  readonly #keep: WorkerOptions<T>['keep'];
+  readonly #calls: LimitedCalls;
+  readonly #gauge: BacklogGauge;
+  readonly #events: EventSource<QueueEvents>;
+  /** Each with a promise of its end. */
+  readonly #consumers = new Map<QueueConsumer<RunningJob<T, Result>>, Promise<void>>();
+  readonly #loops = new Set<CallbackLoop<RunningJob<T, Result>>>();
+  /** Fires when the workers have ended. Until then, their jobs may still use the queue. */
+  readonly #ended = new AbortController();
+  #closed: Promise<void> | undefined;
+
+  constructor(client: CuratorFramework, path: string, options: JobQueueOptions<T> = {}) {
+    checkRecipe(client, path);
+    checkOptions('the options of a job queue', options, QUEUE_OPTIONS);
+    const { maxBacklog = 1_000_000, partitions = 256 } = options;
+    checkWhole('partitions', partitions, { min: 1, max: PARTITIONS_MAX });
+    const serializer = toSerializer(options.serializer ?? json<T>());
+    this.path = path;
+    this.#client = client;
+    this.#keep = {
+      done: toKeep('keepDone', options.keepDone, { count: 10_000, ageMs: 86_400_000 }),
+      failed: toKeep('keepFailed', options.keepFailed, { count: FOREVER, ageMs: FOREVER }),
+    };
+    this.#store = new JobStore(client, path, { serializer, partitions, report: this.#report });
+    this.#producer = new JobProducer(this.#store, checkCount('maxBacklog', maxBacklog, 1));
+    this.#calls = new LimitedCalls(client, path);
+    this.#events = new EventSource(undefined, (error) => client.reportError(error), optionNames({ error: true }));
+    this.#gauge = new BacklogGauge(client, {
+      recipe: 'JobQueue',
+      path,
+      read: () => new JobInspector(this.#store).backlog(),
+      hasConsumers: () => this.#consumers.size > 0,
+    });
+    storesOfQueues.set(this, this.#store as JobStore<never>);
+  }
+
+  /**
+   * `error`: an error that no caller receives, such as a failed attempt. The second argument has the job's id as `item`.
+   * Without a listener it goes to the client's `error` listeners. Returns a function that removes the listener.
+   */
+  on<Name extends PropertyKey>(
+    name: EventName<QueueEvents, Name>,
+    listener: ListenerOf<QueueEvents, Name>,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  // Adding.
+
+  /**
+   * Resolves when the job is stored. A lost reply does not store it twice.
+   * @throws InvalidArgumentError if its data has more than 1,000,000 bytes; JobQueueFullError; ConnectionLossError if the
+   *   outcome is unknown. With an `id`, it is safe to call again.
+   */
+  async add(data: T, options: JobOptions & CallLimit = {}): Promise<AddedJob<Result>> {
+    const call = 'add(data, options)';
+    checkOptions(call, options, ADD_OPTIONS);
+    const job = NewJob.of(this.#store, data, options);
+    const limit = { signal: options.signal, timeoutMs: options.timeoutMs };
+    return this.#toAdded(job, await this.#run(call, limit, (signal) => this.#producer.add(job, signal)));
+  }
+
+  /**
+   * Adds jobs in their order, in few transactions. If one is invalid, none is added. After any other error, the first
+   * jobs may have been added.
+   */
+  async addBulk(
+    jobs: readonly ({ readonly data: T } & JobOptions)[],
+    options: CallLimit = {},
+  ): Promise<AddedJob<Result>[]> {
+    if (!Array.isArray(jobs)) throw new InvalidArgumentError('jobs', `a list is needed, not ${nameOfKind(jobs)}`);
+    const newJobs = Array.from(jobs, (job, index) => {
+      if (typeof job !== 'object' || job === null || !('data' in job))
+        throw new InvalidArgumentError(`jobs[${index}]`, 'an object with data is needed: { data, id, … }');
+      checkOptions('addBulk(jobs)', job, BULK_OPTIONS);
+      return NewJob.of(this.#store, job.data, job);
+    });
+    const outcomes = await this.#run('addBulk(jobs, options)', options, (signal) =>
+      this.#producer.addAll(newJobs, signal),
+    );
+    return newJobs.map((job, index) => this.#toAdded(job, outcomes[index] as AddOutcome));
+  }
+
+  // Working.
+
+  /**
+   * Calls `handler` for each job until the queue closes. Returns a function that stops this worker as {@link close} does.
+   */
+  work(handler: JobHandler<T, Result>, options: WorkOptions = {}): (options?: CloseQueueOptions) => Promise<void> {
+    if (typeof handler !== 'function')
+      throw new InvalidArgumentError('handler', `a function is needed, not ${nameOfKind(handler)}`);
+    checkOptions('work(handler, options)', options, WORK_OPTIONS);
+    const settings = toWorkSettings(options);
+    const loop = new CallbackLoop<RunningJob<T, Result>>({
+      handle: (running) => workOn(running, handler, this.#report),
+      concurrency: settings.concurrency,
+      clock: this.#client.clock,
+      client: this.#client,
+      report: this.#report,
+      newConsumer: () => this.#newConsumer(settings),
+      onEnd: () => void this.#loops.delete(loop),
+    });
+    this.#loops.add(loop.start());
+    return (limit) =>
+      stopWithin(this.#client, this.path, limit, { stop: () => loop.end(), interrupt: () => loop.interruptAfter(0) });
+  }
+
+  /**
+   * Yields jobs, and waits when there is none. At most `concurrency` of them are unsettled. Each loop is a worker, which
+   * starts with the first iteration. Leaving the loop gives its unsettled jobs back. Closing the queue ends it normally.
+   */
+  consume(options: ConsumeJobsOptions = {}): AsyncIterable<HeldJob<T, Result>, undefined> {
+    checkOptions('consume(options)', options, CONSUME_JOBS_OPTIONS);
+    const settings = toWorkSettings(options);
+    return {
+      [Symbol.asyncIterator]: () => {
+        const consumer = this.#newConsumer(settings, options.signal);
+        return {
+          next: () => consumer.next().then((next) => (next.done ? next : { done: false, value: next.value.job })),
+          return: () => consumer.return(),
+        };
+      },
+    };
+  }
+
+  // Afterwards.
+
+  /**
+   * Waits until the job has ended, and resolves to its result. Any process may ask, while the job is kept.
+   * @throws JobFailedError; JobNotFoundError; OperationTimeoutError after `timeoutMs`
+   */
+  async result(id: string, options: CallLimit = {}): Promise<Result> {
+    checkName('id', id);
+    return await this.#run('result(id, options)', options, (signal) =>
+      this.#inspector(signal).result(id, this.#ended.signal),
+    );
+  }
+
+  /** Undefined if the queue has no job of this id. */
+  async getJob(id: string, options: CallLimit = {}): Promise<JobInfo<T, Result> | undefined> {
+    checkName('id', id);
+    return await this.#run('getJob(id, options)', options, (signal) => this.#inspector(signal).job(id));
+  }
+
+  /**
+   * A page of the jobs in one state: finished ones newest first, the others in the order in which they would run. It
+   * lists the names of all jobs in that state.
+   */
+  async getJobs(state: JobState, options: GetJobsOptions = {}): Promise<JobInfo<T, Result>[]> {
+    const call = 'getJobs(state, options)';
+    if (!JOB_STATES.includes(state))
+      throw new InvalidArgumentError('state', `${String(state)} is not one of ${JOB_STATES.join(', ')}`);
+    checkOptions(call, options, GET_JOBS_OPTIONS);
+    const { offset = 0, limit = 100, signal, timeoutMs } = options;
+    checkWhole('offset', offset, { min: 0, max: 100_000 });
+    checkWhole('limit', limit, { min: 1, max: 10_000 });
+    return await this.#run(call, { signal, timeoutMs }, (signal) =>
+      this.#inspector(signal).jobs(state, { offset, limit }),
+    );
+  }
+
+  /** Adds a failed job again, with all its attempts, and last among those of its key. False if no such job has failed. */
+  retry(id: string, options: CallLimit = {}): Promise<boolean> {
+    return this.#edit('retry', id, options);
+  }
+
+  /** Ends the delay or the pause of a job. False if no such job is delayed. */
+  promote(id: string, options: CallLimit = {}): Promise<boolean> {
+    return this.#edit('promote', id, options);
+  }
+
+  /** Removes a job in any state but `running`. False if it is running, or if there is none. */
+  remove(id: string, options: CallLimit = {}): Promise<boolean> {
+    return this.#edit('remove', id, options);
+  }
+
+  // Control.
+
+  /** How many jobs are in each state. It lists nothing, so it costs the same for any queue. */
+  counts(options: CallLimit = {}): Promise<JobCounts> {
+    return this.#run('counts(options)', options, (signal) => this.#inspector(signal).counts());
+  }
+
+  /** When it resolves, no worker of any process takes another job. Running jobs go on, and jobs can be added. */
+  pause(options: CallLimit = {}): Promise<void> {
+    return this.#run('pause(options)', options, (signal) => this.#producer.setPaused(true, signal));
+  }
+
+  resume(options: CallLimit = {}): Promise<void> {
+    return this.#run('resume(options)', options, (signal) => this.#producer.setPaused(false, signal));
+  }
+
+  isPaused(options: CallLimit = {}): Promise<boolean> {
+    return this.#run('isPaused(options)', options, (signal) => this.#inspector(signal).isPaused());
+  }
+
+  /**
+   * Takes no more jobs, waits for the running ones, and stores the jobs that were being added. After `timeoutMs`, 25,000 by
+   * default, the signals of running jobs fire, and the jobs go back to the queue. While disconnected, it does not wait for
+   * steps that need the server. A job that awaits it waits for itself, until that limit.
+   */
+  close(options: CloseQueueOptions = {}): Promise<void> {
+    return stopWithin(this.#client, this.path, options, {
+      stop: () => (this.#closed ??= this.#close()),
+      interrupt: () => {
+        for (const loop of this.#loops) loop.interruptAfter(0);
+        for (const consumer of this.#consumers.keys()) void consumer.return();
+      },
+    });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#gauge.close();
+    for (const consumer of this.#consumers.keys()) consumer.stop();
+    await Promise.all([...this.#loops].map((loop) => loop.end()));
+    await Promise.all([...this.#consumers.values()].map((ended) => doneUnlessOffline(this.#client, ended)));
+    this.#ended.abort(this.#closedError());
+    await doneUnlessOffline(this.#client, this.#producer.close());
+  }
+
+  async #edit(method: 'retry' | 'promote' | 'remove', id: string, options: CallLimit): Promise<boolean> {
+    checkName('id', id);
+    return await this.#run(`${method}(id, options)`, options, (signal) => this.#producer[method](id, signal));
+  }
+
+  #run<Value>(call: string, options: CallLimit, work: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
+    return this.#calls.run(call, options, (signal) => {
+      if (this.#ended.signal.aborted) throw this.#closedError();
+      this.#gauge.onUse();
+      return unlessAborted(work(signal), signal);
+    });
+  }
+
+  #inspector(signal: AbortSignal): JobInspector<T, Result> {
+    return new JobInspector(this.#store, signal);
+  }
+
+  #toAdded({ id }: NewJob, outcome: AddOutcome): AddedJob<Result> {
+    return { id, outcome, result: (options) => this.result(id, options) };
+  }
+
+  #newConsumer(
+    settings: ReturnType<typeof toWorkSettings>,
+    signal?: AbortSignal,
+  ): QueueConsumer<RunningJob<T, Result>> {
+    if (this.#closed !== undefined) throw this.#closedError();
+    const options = { ...settings, store: this.#store, keep: this.#keep };
+    let onEnded: (() => void) | undefined;
+    const ended = new Promise<void>((resolve) => (onEnded = resolve));
+    const consumer = new QueueConsumer<RunningJob<T, Result>>(this.#client, {
+      path: this.path,
+      prefetch: settings.concurrency,
+      takesOnDemand: true,
+      open: (scope, wake) => new JobWorker(scope, wake, options),
+      signal,
+      onEnd: () => {
+        this.#consumers.delete(consumer);
+        onEnded?.();
+      },
+    });
+    this.#consumers.set(consumer, ended);
+    this.#gauge.onUse();
+    return consumer;
+  }
+
+  #closedError(): RecipeStateError {
+    return new RecipeStateError(`the job queue ${this.path} is closed`, { path: this.path });
+  }
+
+  readonly #report = (error: unknown, id?: string): void => {
+    const client = this.#client;
+    const { path } = this;
+    if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
+    if (id !== undefined) {
+      const { name, message } = toFailure(error);
+      client.log('warn', () => ({
+        line: `job ${id} of ${path} failed: ${name}: ${message}`,
+        recipe: 'JobQueue',
+        path,
+        item: id,
+      }));
+    }
+    if (this.#events.has('error')) this.#events.emit('error', error, { queue: path, item: id });
+    else client.reportError(error);
+  };
+}

@@ -1,0 +1,84 @@
+/** The options of a job queue and of its workers, with their defaults. */
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkTimeout } from '../acquire-timeout.ts';
+import { checkWhole } from '../recipe-arguments.ts';
+import type { Serializer } from '../serializer.ts';
+import type { Keep } from './worker/retention.ts';
+import { type FailurePolicy, RETRY_PAUSE_MS_MAX } from './worker/running-job.ts';
+
+/** Which finished jobs stay. A job goes when either limit says so. Each may be `Infinity`. */
+export interface KeepOptions {
+  readonly count?: number | undefined;
+  readonly ageMs?: number | undefined;
+}
+
+export interface JobQueueOptions<T> {
+  /** Converts a job's data to and from bytes. `json()` by default. Results are always JSON. */
+  readonly serializer?: Serializer<T> | undefined;
+  /** `add` refuses a job if the queue has so many unfinished ones. 1,000,000 by default. */
+  readonly maxBacklog?: number | undefined;
+  /** By default the last 10,000, for a day. The workers apply it, so give them all the same. */
+  readonly keepDone?: KeepOptions | undefined;
+  /** By default all, until they are retried or removed. */
+  readonly keepFailed?: KeepOptions | undefined;
+  /** Used when the queue is created: 256 by default, 1,024 at most. Have several for each worker. */
+  readonly partitions?: number | undefined;
+}
+
+export const QUEUE_OPTIONS: ReadonlySet<string> = optionNames<keyof JobQueueOptions<unknown>>({
+  serializer: true,
+  maxBacklog: true,
+  keepDone: true,
+  keepFailed: true,
+  partitions: true,
+});
+
+/** How to work on jobs. */
+export interface WorkOptions {
+  /** How many jobs run at the same time. 1 by default, 10,000 at most. */
+  readonly concurrency?: number | undefined;
+  /** How often a job is tried before it fails for good. 3 by default. */
+  readonly attempts?: number | undefined;
+  /** The pause after the first failed attempt: 1,000 by default. It doubles each time, up to an hour. */
+  readonly retryPauseMs?: number | undefined;
+  /** After this time an attempt has failed, and its signal fires. By default there is no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** A job fails for good when so many workers have died or lost their session while they ran it. 3 by default. */
+  readonly maxCrashes?: number | undefined;
+}
+
+export interface ConsumeJobsOptions extends WorkOptions {
+  /** Aborting ends the loop with the signal's reason. Its unsettled jobs stay with the caller. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const WORK = { concurrency: true, attempts: true, retryPauseMs: true, timeoutMs: true, maxCrashes: true } as const;
+export const WORK_OPTIONS: ReadonlySet<string> = optionNames<keyof WorkOptions>(WORK);
+export const CONSUME_JOBS_OPTIONS: ReadonlySet<string> = optionNames<keyof ConsumeJobsOptions>({
+  ...WORK,
+  signal: true,
+});
+const KEEP_OPTIONS = optionNames<keyof KeepOptions>({ count: true, ageMs: true });
+
+/** @throws InvalidArgumentError unless it is a whole number from `min` on, or infinite */
+export function checkCount(argument: string, value: number, min: number): number {
+  if (value !== Number.POSITIVE_INFINITY) checkWhole(argument, value, { min, max: Number.MAX_SAFE_INTEGER });
+  return value;
+}
+
+export function toKeep(argument: string, given: KeepOptions | undefined, defaults: Keep): Keep {
+  if (given !== undefined) checkOptions(argument, given, KEEP_OPTIONS);
+  return {
+    count: checkCount(`${argument}.count`, given?.count ?? defaults.count, 0),
+    ageMs: checkTimeout(given?.ageMs ?? defaults.ageMs, `${argument}.ageMs`),
+  };
+}
+
+export function toWorkSettings(options: WorkOptions): { readonly concurrency: number; readonly policy: FailurePolicy } {
+  const { concurrency = 1, attempts = 3, retryPauseMs = 1_000, maxCrashes = 3 } = options;
+  checkWhole('concurrency', concurrency, { min: 1, max: 10_000 });
+  checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
+  checkCount('attempts', attempts, 1);
+  checkCount('maxCrashes', maxCrashes, 1);
+  return { concurrency, policy: { attempts, retryPauseMs, maxCrashes, timeoutMs: checkTimeout(options.timeoutMs) } };
+}

@@ -1,0 +1,187 @@
+/**
+ * One transaction while it is planned. It knows the jobs that it touches as they will be after its operations so far,
+ * and it is the only code that moves a job between states by its id.
+ *
+ * What must always hold: whatever a plan relies on, one of its operations checks. A plan that was made from outdated
+ * reads is therefore refused, and made again.
+ */
+import type { TransactionOp } from 'zookeeper-client-ts';
+import { KeyLine, type LineScope } from './key-line.ts';
+import { createOp, type JobLayout, writeOp } from './layout.ts';
+import { type Claim, type FoundJob, Locator, NO_JOB, type Place } from './locate.ts';
+import type { Reader } from './reader.ts';
+import { encodeRecord, type JobRecord } from './record.ts';
+import type { ServerTime } from './server-time.ts';
+import type { Ticket } from './ticket.ts';
+
+/** A job in a draft. Only the draft changes it. */
+export interface DraftJob {
+  readonly layout: JobLayout;
+  readonly path: string;
+  /** Its claim or ticket on the server. */
+  origin: string | undefined;
+  version: number | undefined;
+  record: JobRecord | undefined;
+  /** `joining`: the job's key decides where its ticket goes, when the draft is finished. */
+  place: Place | 'joining' | undefined;
+  claim: Claim | undefined;
+}
+
+export class Draft implements LineScope {
+  readonly ops: TransactionOp[] = [];
+  readonly reader: Reader;
+  readonly time: ServerTime;
+  readonly tidy: LineScope['tidy'];
+  /** By the path of the record. */
+  readonly #jobs = new Map<string, DraftJob>();
+  /** By the path of the key. */
+  readonly #lines = new Map<string, KeyLine>();
+  readonly #locators = new Map<JobLayout, Locator>();
+
+  constructor(reader: Reader, time: ServerTime, tidy: LineScope['tidy']) {
+    this.reader = reader;
+    this.time = time;
+    this.tidy = tidy;
+  }
+
+  // Before the first operation.
+
+  /** Reads a job from the server. */
+  async load(layout: JobLayout, id: string): Promise<void> {
+    const path = layout.recordOf(id);
+    const locator = this.#locators.get(layout) ?? new Locator(this.reader, layout);
+    this.#locators.set(layout, locator);
+    this.#jobs.set(path, toDraftJob(layout, path, await locator.find(id)));
+  }
+
+  /** The job as it is by now. If it was not loaded, `assumed` says what the server probably has. */
+  job(layout: JobLayout, id: string, assumed: FoundJob = NO_JOB): DraftJob {
+    const path = layout.recordOf(id);
+    let job = this.#jobs.get(path);
+    if (job === undefined) {
+      job = toDraftJob(layout, path, assumed);
+      this.#jobs.set(path, job);
+    }
+    return job;
+  }
+
+  // Operations.
+
+  /** Makes the transaction depend on the record's version. */
+  relyOn({ path, version }: DraftJob): void {
+    if (version !== undefined) this.ops.push({ kind: 'check', path, version });
+  }
+
+  /** Stores the job anew, last in the line of its key. It runs after a run that is under way. */
+  enqueue(job: DraftJob, record: JobRecord): void {
+    this.#takeOut(job);
+    this.#write(job, record);
+    this.#enter(job, record.ticket);
+  }
+
+  /** Moves a job that holds its key, or has none, and lets it keep its turn. */
+  requeue(job: DraftJob, record: JobRecord): void {
+    if (typeof job.place === 'object') this.ops.push({ kind: 'delete', path: job.place.path });
+    if (record === job.record) this.relyOn(job);
+    else this.#write(job, record);
+    job.place = this.place(job.layout, record.ticket);
+  }
+
+  /** For a job that has no claim. */
+  remove(job: DraftJob): void {
+    this.#takeOut(job);
+    this.ops.push({ kind: 'delete', path: job.path, version: job.version });
+    job.version = undefined;
+    job.record = undefined;
+  }
+
+  /**
+   * Ends a run. `next` is the record from now on: with an `end`, or for another attempt. It is dropped if the job was
+   * replaced meanwhile, and the new job then takes over.
+   */
+  endRun(job: DraftJob, claim: Claim, next: JobRecord | undefined): void {
+    const { layout, record } = job;
+    const { key } = claim.ticket;
+    this.ops.push({ kind: 'delete', path: claim.path });
+    job.claim = undefined;
+    job.origin = claim.path;
+    const isReplaced = job.place !== undefined;
+    if (isReplaced || job.version === undefined || next === undefined) {
+      this.relyOn(job);
+      this.#endTurn(job, key);
+      const isHeldBack = typeof job.place === 'object' && job.place.shelf === 'blocked';
+      if (record === undefined || !isHeldBack || (key !== undefined && record.ticket.key === key)) return;
+      this.#takeOut(job);
+      this.#enter(job, record.ticket);
+    } else if (next.end === undefined) this.requeue(job, next);
+    else {
+      this.#write(job, next);
+      job.place = { shelf: next.end.state, path: layout.endedTicketOf(next.ticket, next.end) };
+      this.ops.push(createOp(job.place.path));
+      this.#endTurn(job, key);
+    }
+  }
+
+  place(layout: JobLayout, ticket: Ticket): Place {
+    const shelf = ticket.isDelayed && ticket.dueAt > this.time.earliest ? 'delayed' : 'waiting';
+    const path = layout.ticketOf(shelf, ticket);
+    this.ops.push(createOp(path));
+    return { shelf, path };
+  }
+
+  /** Adds the operations of the keys. Undefined if there are none, so that plain jobs wait for nothing. */
+  finish(): Promise<unknown> | undefined {
+    if (this.#lines.size === 0) return undefined;
+    return Promise.all([...this.#lines.values()].map((line) => line.plan(this)));
+  }
+
+  #write(job: DraftJob, record: JobRecord): void {
+    const { path, version } = job;
+    const data = encodeRecord(record);
+    this.ops.push(version === undefined ? createOp(path, data) : writeOp(path, data, version));
+    job.version = version === undefined ? 0 : version + 1;
+    job.record = record;
+  }
+
+  #enter(job: DraftJob, ticket: Ticket): void {
+    const { layout, claim } = job;
+    const { key } = ticket;
+    if (claim !== undefined) this.ops.push({ kind: 'check', path: claim.path });
+    if (key !== undefined && (claim === undefined || claim.ticket.key === key)) {
+      this.#lineOf(layout, key).joining.add(ticket);
+      job.place = 'joining';
+    } else if (claim === undefined) job.place = this.place(layout, ticket);
+    else {
+      // No key keeps it behind the running job, so `endRun` lets it in.
+      job.place = { shelf: 'blocked', path: layout.ticketOf('blocked', ticket) };
+      this.ops.push(createOp(job.place.path));
+    }
+  }
+
+  #takeOut(job: DraftJob): void {
+    const { layout, place, record } = job;
+    job.place = undefined;
+    if (place === undefined || record === undefined) return;
+    const { ticket } = record;
+    if (place !== 'joining') this.ops.push({ kind: 'delete', path: place.path });
+    if (ticket.key === undefined || record.end !== undefined) return;
+    if (place === 'joining') this.#lineOf(layout, ticket.key).joining.delete(ticket);
+    else if (place.shelf === 'blocked') this.#lineOf(layout, ticket.key).leaving.add(ticket.name);
+    else this.#endTurn(job, ticket.key);
+  }
+
+  #endTurn({ layout, origin }: DraftJob, key: string | undefined): void {
+    if (key !== undefined) this.#lineOf(layout, key).endingHolder = origin;
+  }
+
+  #lineOf(layout: JobLayout, key: string): KeyLine {
+    const path = layout.keyOf(key);
+    const line = this.#lines.get(path) ?? new KeyLine(layout, key);
+    this.#lines.set(path, line);
+    return line;
+  }
+}
+
+function toDraftJob(layout: JobLayout, path: string, { version, record, place, claim }: FoundJob): DraftJob {
+  return { layout, path, origin: claim?.path ?? place?.path, version, record, place, claim };
+}

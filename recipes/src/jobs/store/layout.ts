@@ -1,0 +1,161 @@
+/**
+ * The znodes of a job queue, version 1. All are persistent, unless the line says otherwise.
+ *
+ *     <path>                              {"jobQueue":1,"partitions":256}
+ *       active                            absent while the queue is paused
+ *       jobs/<id>                         the job's record (`record.ts`)
+ *       waiting/<partition>/<ticket>      may run now (`ticket.ts`)
+ *       delayed/<n>/<due time>-<ticket>
+ *       blocked/<n>/<ticket>              waits for an earlier job of its key, or for the run of the job that it replaced
+ *       running/<worker>-<ticket>         a claim
+ *       done/<n>/<end time>-<ticket>
+ *       failed/<n>/<end time>-<ticket>
+ *       keys/<key>/<number>               the line of a key (`key-line.ts`)
+ *       workers/<worker>                  ephemeral: `host:pid`
+ *     <path>-producers/<uuid>             ephemeral: see `queue/item/exactly-once.ts`
+ *
+ * What must always hold:
+ * - A job has one record and one ticket or claim. A transaction moves it from one folder to the next. Only a job that
+ *   was replaced while it ran has two: the claim of the old run, and a blocked ticket.
+ * - A claim is deleted only by its worker, or after that worker's znode is gone. No worker's name is used twice.
+ */
+import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
+import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../../recipe-state.ts';
+import { toZnodeName } from '../../znode-names.ts';
+import type { Reader } from './reader.ts';
+import type { JobRecord } from './record.ts';
+import { folderNumberOf, type Ticket, withTime } from './ticket.ts';
+
+const LAYOUT_VERSION = 1;
+export const PARTITIONS_MAX = 1_024;
+/** The other states have so many folders, or as many as there are partitions. No list then has all jobs. */
+const FOLDERS_MAX = 16;
+
+/** The states whose tickets are spread over numbered folders. */
+export type Shelf = 'waiting' | 'delayed' | 'blocked' | 'done' | 'failed';
+const SHELVES: readonly Shelf[] = ['waiting', 'delayed', 'blocked', 'done', 'failed'];
+const NO_DATA = new Uint8Array();
+
+/** Our znodes are never compressed, and never get a client's default data: all clients must read them alike. */
+export const createOp = (path: string, data: Uint8Array | string = NO_DATA): TransactionOp => ({
+  kind: 'create',
+  path,
+  data,
+  compressed: false,
+});
+
+export const writeOp = (path: string, data: Uint8Array | string = NO_DATA, version?: number): TransactionOp => ({
+  kind: 'setData',
+  path,
+  data,
+  version,
+  compressed: false,
+});
+
+export class JobLayout {
+  readonly path: string;
+  readonly partitions: number;
+  readonly active: string;
+  readonly jobs: string;
+  readonly running: string;
+  readonly keys: string;
+  readonly workers: string;
+  readonly #prefix: string;
+
+  constructor(path: string, partitions: number) {
+    this.path = path;
+    this.partitions = partitions;
+    this.#prefix = path === '/' ? path : `${path}/`;
+    this.active = `${this.#prefix}active`;
+    this.jobs = `${this.#prefix}jobs`;
+    this.running = `${this.#prefix}running`;
+    this.keys = `${this.#prefix}keys`;
+    this.workers = `${this.#prefix}workers`;
+  }
+
+  /** Undefined if there is no queue yet. @throws RecipeStateError if the znode is something else */
+  static async read(reader: Reader, path: string): Promise<JobLayout | undefined> {
+    const text = (await reader.data(path))?.data.toString() ?? '';
+    if (text === '') return undefined;
+    const { jobQueue, partitions } = parseHead(text);
+    if (jobQueue === LAYOUT_VERSION && Number.isInteger(partitions) && partitions >= 1 && partitions <= PARTITIONS_MAX)
+      return new JobLayout(path, partitions);
+    if (!(jobQueue > LAYOUT_VERSION)) throw inUse(path);
+    const problem = `has layout ${jobQueue}, and this version reads only ${LAYOUT_VERSION}: upgrade curator-ts`;
+    throw new RecipeStateError(`the job queue ${path} ${problem}`, { path });
+  }
+
+  /** Creates all folders in one transaction, unless another client has done so. */
+  static async open(client: CuratorFramework, reader: Reader, path: string, partitions: number): Promise<JobLayout> {
+    for (;;) {
+      const found = await JobLayout.read(reader, path);
+      if (found !== undefined) return found;
+      const layout = new JobLayout(path, partitions);
+      // The server removes a container only when it is empty, so the queue stays even in one.
+      await client.ensurePath(path);
+      const root = await client.getData(path, { decompressed: false });
+      if (root.data.length > 0) continue;
+      if ((await reader.children(path)).some((name) => name.startsWith('queue-'))) throw inUse(path);
+      const head = writeOp(path, JSON.stringify({ jobQueue: LAYOUT_VERSION, partitions }), root.stat.version);
+      const outcome = await tryTransaction(client, [head, ...layout.#folders.map((folder) => createOp(folder))]);
+      if (outcome.kind === 'applied') return layout;
+      if (outcome.code === 'NODE_EXISTS') throw inUse(path);
+      if (outcome.code !== 'BAD_VERSION' && outcome.code !== 'NO_NODE') throw outcome.error;
+    }
+  }
+
+  parentOf(shelf: Shelf): string {
+    return this.#prefix + shelf;
+  }
+
+  foldersOf(shelf: Shelf): string[] {
+    return Array.from({ length: this.#countOf(shelf) }, (_, number) => `${this.#prefix}${shelf}/${number}`);
+  }
+
+  recordOf(id: string): string {
+    return `${this.jobs}/${toZnodeName(id)}`;
+  }
+
+  keyOf(key: string): string {
+    return `${this.keys}/${toZnodeName(key)}`;
+  }
+
+  claimOf(worker: string, { name }: Ticket): string {
+    return `${this.running}/${worker}-${name}`;
+  }
+
+  /** The ticket of a job that has not ended. */
+  ticketOf(shelf: 'waiting' | 'delayed' | 'blocked', ticket: Ticket): string {
+    return this.#pathIn(shelf, ticket, shelf === 'delayed' ? withTime(ticket.dueAt, ticket) : ticket.name);
+  }
+
+  endedTicketOf(ticket: Ticket, { state, at }: NonNullable<JobRecord['end']>): string {
+    return this.#pathIn(state, ticket, withTime(at, ticket));
+  }
+
+  #pathIn(shelf: Shelf, ticket: Ticket, name: string): string {
+    return `${this.#prefix}${shelf}/${folderNumberOf(ticket, this.#countOf(shelf))}/${name}`;
+  }
+
+  #countOf(shelf: Shelf): number {
+    return shelf === 'waiting' ? this.partitions : Math.min(this.partitions, FOLDERS_MAX);
+  }
+
+  get #folders(): string[] {
+    const plain = [this.active, this.jobs, this.running, this.keys, this.workers];
+    return [...plain, ...SHELVES.flatMap((shelf) => [this.parentOf(shelf), ...this.foldersOf(shelf)])];
+  }
+}
+
+function parseHead(text: string): { readonly jobQueue: number; readonly partitions: number } {
+  try {
+    const { jobQueue, partitions } = JSON.parse(text);
+    return { jobQueue: Number(jobQueue), partitions };
+  } catch {
+    return { jobQueue: Number.NaN, partitions: Number.NaN };
+  }
+}
+
+const inUse = (path: string): RecipeStateError =>
+  new RecipeStateError(`${path} holds something that is no JobQueue: give the queue a path of its own`, { path });

@@ -1,0 +1,87 @@
+/** Finds a job by its id: its record, and the ticket or claim that says what state it is in. */
+import type { JobLayout, Shelf } from './layout.ts';
+import type { Reader } from './reader.ts';
+import { decodeRecord, type JobRecord } from './record.ts';
+import { readPrefixed, type Ticket } from './ticket.ts';
+
+/** A worker's claim on one run of a job. */
+export interface Claim {
+  readonly path: string;
+  readonly worker: string;
+  readonly ticket: Ticket;
+}
+
+/** Where a job's ticket is. */
+export interface Place {
+  readonly shelf: Shelf;
+  readonly path: string;
+}
+
+export interface FoundJob {
+  /** The version of the record's znode. Undefined if there is none. */
+  readonly version: number | undefined;
+  /** Undefined if there is none, or if it is damaged. */
+  readonly record: JobRecord | undefined;
+  readonly place: Place | undefined;
+  readonly claim: Claim | undefined;
+}
+
+export const NO_JOB: FoundJob = { version: undefined, record: undefined, place: undefined, claim: undefined };
+
+/** A job may move between two reads. One that is nowhere so often was damaged by hand. */
+const SEARCHES_MAX = 8;
+
+export class Locator {
+  readonly #reader: Reader;
+  readonly #layout: JobLayout;
+  /** Searches that run at the same time share one list. */
+  #claims: Promise<Map<string, Claim>> | undefined;
+
+  constructor(reader: Reader, layout: JobLayout) {
+    this.#reader = reader;
+    this.#layout = layout;
+  }
+
+  async find(id: string): Promise<FoundJob> {
+    for (let searches = 1; ; searches++) {
+      const znode = await this.#reader.data(this.#layout.recordOf(id));
+      if (znode === undefined) return NO_JOB;
+      const record = decodeRecord(znode.data);
+      const place = record && (await this.#placeOf(record));
+      const mayRun = place === undefined || place.shelf === 'blocked';
+      const claim = mayRun ? (await this.claims()).get(id) : undefined;
+      if (place !== undefined || claim !== undefined || record === undefined || searches === SEARCHES_MAX)
+        return { version: znode.stat.version, record, place, claim };
+    }
+  }
+
+  /** By the job's id. */
+  claims(): Promise<Map<string, Claim>> {
+    this.#claims ??= this.#listClaims();
+    return this.#claims;
+  }
+
+  async #listClaims(): Promise<Map<string, Claim>> {
+    const { running } = this.#layout;
+    const claims = new Map<string, Claim>();
+    try {
+      for (const name of await this.#reader.children(running)) {
+        const ticket = readPrefixed(name);
+        const worker = name.slice(0, name.indexOf('-'));
+        if (ticket !== undefined) claims.set(ticket.id, { path: `${running}/${name}`, worker, ticket });
+      }
+      return claims;
+    } finally {
+      this.#claims = undefined;
+    }
+  }
+
+  async #placeOf({ ticket, end }: JobRecord): Promise<Place | undefined> {
+    const layout = this.#layout;
+    const places: Place[] = end
+      ? [{ shelf: end.state, path: layout.endedTicketOf(ticket, end) }]
+      : (['blocked', 'delayed', 'waiting'] as const).map((shelf) => ({ shelf, path: layout.ticketOf(shelf, ticket) }));
+    const areThere = await Promise.all(places.map(({ path }) => this.#reader.has(path)));
+    return places[areThere.indexOf(true)];
+  }
+}

@@ -1,0 +1,135 @@
+/** A job on its way into a queue: from `add`, or as the follow-up of another job. */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { nameOfKind } from 'zookeeper-client-ts/internal';
+import { checkWhole } from '../../recipe-arguments.ts';
+import type { Draft } from './draft.ts';
+import type { JobStore } from './job-store.ts';
+import type { JobLayout } from './layout.ts';
+import { JOB_BYTES_MAX } from './record.ts';
+import { PRIORITY_MAX, toTicket } from './ticket.ts';
+
+/** How to add a job. The options work in any combination. */
+export interface JobOptions {
+  /** Names the job, with 1 to 256 characters. By default it gets an id of its own. */
+  readonly id?: string | undefined;
+  /**
+   * What happens if the queue has a job of this id, in any state. `ignore`, the default, changes nothing. `replace`
+   * removes that job and adds this one. If that job is running, it goes on, and this one runs after it.
+   */
+  readonly ifKnown?: 'ignore' | 'replace' | undefined;
+  /** The job starts no earlier than this, by the servers' clock. */
+  readonly delayMs?: number | undefined;
+  /** Lower numbers run first. A whole number from -2,097,152 to 2,097,152; 0 by default. */
+  readonly priority?: number | undefined;
+  /**
+   * Jobs with one key run one after the other, in the order in which they were added, whatever their delays and
+   * priorities. 1 to 256 characters.
+   */
+  readonly key?: string | undefined;
+}
+
+export const JOB_OPTIONS = { id: true, ifKnown: true, delayMs: true, priority: true, key: true } as const;
+
+/** What `add` has done. */
+export type AddOutcome = 'added' | 'ignored' | 'replaced';
+
+const NAME_LENGTH_MAX = 256;
+/** A thousand years. */
+const DELAY_MS_MAX = 1_000 * 365 * 86_400_000;
+
+/** @throws InvalidArgumentError */
+export function checkName(argument: 'id' | 'key', name: string): void {
+  if (typeof name !== 'string') throw new InvalidArgumentError(argument, `a string is needed, not ${nameOfKind(name)}`);
+  if (name.length === 0 || name.length > NAME_LENGTH_MAX)
+    throw new InvalidArgumentError(argument, `it has ${name.length} characters, and needs 1 to ${NAME_LENGTH_MAX}`);
+}
+
+export class NewJob {
+  readonly id: string;
+  readonly bytes: number;
+  readonly needsTime: boolean;
+  readonly #store: Pick<JobStore<unknown>, 'layout' | 'open'>;
+  readonly #serial: string;
+  readonly #data: Uint8Array;
+  readonly #options: JobOptions;
+  #layout: JobLayout | undefined;
+
+  private constructor(store: JobStore<never>, data: Uint8Array, options: JobOptions) {
+    this.#store = store;
+    this.#data = data;
+    this.#options = options;
+    this.#serial = store.serials.next();
+    this.id = options.id ?? this.#serial;
+    this.bytes = data.length;
+    // The job that it replaces may pass a key on to a delayed job.
+    this.needsTime = Boolean(options.delayMs) || options.ifKnown === 'replace';
+  }
+
+  /** @throws InvalidArgumentError, and the serializer's errors */
+  static of<T>(store: JobStore<T>, value: T, { id, ifKnown, delayMs, priority, key }: JobOptions): NewJob {
+    if (id !== undefined) checkName('id', id);
+    if (key !== undefined) checkName('key', key);
+    if (priority !== undefined) checkWhole('priority', priority, { min: -PRIORITY_MAX, max: PRIORITY_MAX });
+    if (ifKnown !== undefined && ifKnown !== 'ignore' && ifKnown !== 'replace')
+      throw new InvalidArgumentError('ifKnown', `${String(ifKnown)} is not ignore or replace`);
+    // A delay is often the time until some date, which may have passed.
+    if (delayMs !== undefined && !(typeof delayMs === 'number' && delayMs <= DELAY_MS_MAX))
+      throw new InvalidArgumentError('delayMs', `${String(delayMs)} is not a number of ms up to a thousand years`);
+    const data = store.serializer.serialize(value);
+    if (!(data instanceof Uint8Array))
+      throw new InvalidArgumentError('serializer', `serialize must return bytes, not ${nameOfKind(data)}`);
+    if (data.length > JOB_BYTES_MAX) {
+      const problem = `it has ${data.length} bytes, and a job holds ${JOB_BYTES_MAX}`;
+      throw new InvalidArgumentError('data', `${problem}: store it elsewhere, and add a reference`);
+    }
+    const options = { id, ifKnown, priority, key, delayMs: Math.ceil(Math.max(delayMs ?? 0, 0)) };
+    // The caller may reuse the bytes that the serializer has passed through.
+    return new NewJob(store as JobStore<never>, data === value ? Uint8Array.from(data) : data, options);
+  }
+
+  load(draft: Draft, hadConflict: boolean): Promise<void> | undefined {
+    this.#layout = hadConflict ? undefined : this.#store.layout;
+    return this.#layout !== undefined && this.#options.id === undefined ? undefined : this.#load(draft);
+  }
+
+  get layout(): JobLayout {
+    // `load` comes first.
+    return this.#layout as JobLayout;
+  }
+
+  /** Whether {@link apply} would add an unfinished job. */
+  growsBacklog(draft: Draft): boolean {
+    const { version, record } = draft.job(this.layout, this.id);
+    return version === undefined || (this.#options.ifKnown === 'replace' && record?.end !== undefined);
+  }
+
+  apply(draft: Draft): AddOutcome {
+    const { ifKnown, delayMs = 0, priority = 0, key } = this.#options;
+    const job = draft.job(this.layout, this.id);
+    const isKnown = job.version !== undefined;
+    if (isKnown && ifKnown !== 'replace') {
+      draft.relyOn(job);
+      return 'ignored';
+    }
+    const { time } = draft;
+    const addedAt = time.steady;
+    const ticket = toTicket({
+      id: this.id,
+      serial: this.#serial,
+      priority,
+      dueAt: delayMs > 0 ? time.latest + delayMs : addedAt,
+      isDelayed: delayMs > 0,
+      attempts: 0,
+      crashes: 0,
+      kib: this.bytes >> 10,
+      key,
+    });
+    draft.enqueue(job, { ticket, addedAt, data: this.#data });
+    return isKnown ? 'replaced' : 'added';
+  }
+
+  async #load(draft: Draft): Promise<void> {
+    this.#layout ??= await this.#store.open();
+    if (this.#options.id !== undefined) await draft.load(this.#layout, this.id);
+  }
+}

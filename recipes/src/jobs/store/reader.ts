@@ -1,0 +1,125 @@
+/** Joins the reads of one turn of the event loop into few requests, each below the limits of requests and replies. */
+import {
+  type CuratorFramework,
+  hasCode,
+  type MultiReadOperation,
+  type MultiReadResult,
+  UnimplementedError,
+  type ZnodeData,
+} from 'zookeeper-client-ts';
+import { namesIn } from '../../queue/item/listing.ts';
+
+interface Read extends MultiReadOperation {
+  /** About how long the reply will be. */
+  readonly bytes: number;
+  readonly resolve: (result: MultiReadResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const REQUEST_BYTES_MAX = 512 * 1024;
+/** A stat, and the header of a record. */
+const ZNODE_BYTES = 300;
+
+/** By connection. ZooKeeper 3.5 hangs up when it refuses a multiRead, which disturbs all recipes: we ask it once. */
+const refusals = new WeakMap<object, UnimplementedError>();
+
+export class Reader {
+  readonly #client: CuratorFramework;
+  readonly #signal: AbortSignal | undefined;
+  #waiting: Read[] = [];
+
+  constructor(client: CuratorFramework, signal?: AbortSignal) {
+    this.#client = client;
+    this.#signal = signal;
+  }
+
+  /** Undefined if there is no such znode. */
+  data(path: string, bytes = 0): Promise<ZnodeData | undefined> {
+    return this.#read('getData', path, bytes).then(toData);
+  }
+
+  /** None if there is no such znode. */
+  async children(path: string, bytes = 0): Promise<string[]> {
+    const result = await this.#read('getChildren', path, bytes);
+    return isThere(result) && result.kind === 'getChildren' ? result.children : [];
+  }
+
+  /** For a znode without children. Its data is not sent. */
+  has(path: string): Promise<boolean> {
+    return this.#read('getChildren', path, 0).then(isThere);
+  }
+
+  /** How many children each folder has. */
+  sizes(folders: readonly string[]): Promise<number[]> {
+    return Promise.all(folders.map(async (folder) => (await this.data(folder))?.stat.numChildren ?? 0));
+  }
+
+  /** Sends the waiting reads now, instead of at the end of the turn. */
+  readonly flush = (): void => {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (let from = 0, to = 0; from < waiting.length; from = to) {
+      let bytes = 0;
+      for (let read = waiting[to]; read !== undefined; read = waiting[++to]) {
+        bytes += read.bytes;
+        if (bytes > REQUEST_BYTES_MAX && to > from) break;
+      }
+      void this.#send(waiting.slice(from, to));
+    }
+  };
+
+  #read(kind: Read['kind'], path: string, bytes: number): Promise<MultiReadResult> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ kind, path, bytes: bytes + path.length + ZNODE_BYTES, resolve, reject });
+      if (this.#waiting.length === 1) this.#client.clock.soon(this.flush);
+    });
+  }
+
+  /** Never rejects. */
+  async #send(reads: readonly Read[]): Promise<void> {
+    try {
+      const results = await this.#request(reads);
+      for (const [index, result] of results.entries()) reads[index]?.resolve(result);
+    } catch (error) {
+      if (reads.length === 1 || !hasCode(error, 'FRAME_TOO_LARGE')) for (const { reject } of reads) reject(error);
+      else for (const read of reads) void this.#send([read]);
+    }
+  }
+
+  async #request(reads: readonly Read[]): Promise<MultiReadResult[]> {
+    const client = this.#client;
+    const { connection, namespace } = client.watchScope;
+    const [first] = reads;
+    // Only a plain list may be longer than the limit of replies.
+    if (reads.length === 1 && first?.kind === 'getChildren' && first.bytes > REQUEST_BYTES_MAX)
+      return this.#list(first);
+    if (refusals.has(connection)) throw refusals.get(connection);
+    const operations = reads.map(({ kind, path }) => ({ kind, path: namespace.toServer(path) }));
+    try {
+      return await client.retry((zk) => zk.multiRead(operations), { signal: this.#signal });
+    } catch (cause) {
+      if (reads.length === 1 && first?.kind === 'getChildren' && hasCode(cause, 'FRAME_TOO_LARGE'))
+        return this.#list(first);
+      if (!hasCode(cause, 'UNIMPLEMENTED')) throw cause;
+      const refusal = new UnimplementedError(
+        'a JobQueue needs ZooKeeper 3.6 or later: upgrade the servers, or use DistributedQueue',
+        { path: first?.path, cause },
+      );
+      refusals.set(connection, refusal);
+      throw refusal;
+    }
+  }
+
+  async #list({ path }: Read): Promise<MultiReadResult[]> {
+    return [{ kind: 'getChildren', children: await namesIn(this.#client, path) }];
+  }
+}
+
+function isThere(result: MultiReadResult): boolean {
+  if (result.kind !== 'error') return true;
+  if (hasCode(result.error, 'NO_NODE')) return false;
+  throw result.error;
+}
+
+const toData = (result: MultiReadResult): ZnodeData | undefined =>
+  isThere(result) && result.kind === 'getData' ? result : undefined;

@@ -1,0 +1,56 @@
+/** The servers' clock, as the mtime of our last write has shown it. A client's own wall clock is never read. */
+import type { Clock } from 'zookeeper-client-ts';
+
+/** Clocks drift and step, so an older reading is taken again before it decides anything. */
+export const READING_AGE_MS_MAX = 5_000;
+
+export class ServerTime {
+  readonly #clock: Clock;
+  #mtime = 0;
+  #steady = 0;
+  /** By the monotonic clock. The servers stamped the write between these two. */
+  #sentAt = Number.NEGATIVE_INFINITY;
+  #answeredAt = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Call it when the reply arrives. */
+  note(mtime: number, sentAt: number): void {
+    this.#mtime = mtime;
+    this.#sentAt = sentAt;
+    this.#answeredAt = this.#clock.now();
+  }
+
+  get isKnown(): boolean {
+    return this.#sentAt > Number.NEGATIVE_INFINITY;
+  }
+
+  get isFresh(): boolean {
+    return this.#clock.now() - this.#sentAt < READING_AGE_MS_MAX;
+  }
+
+  /** How long the last write took. */
+  get roundTripMs(): number {
+    return this.#answeredAt - this.#sentAt;
+  }
+
+  /** It is at least so late. This decides whether something is due. */
+  get earliest(): number {
+    return Math.floor(this.#mtime + this.#clock.now() - this.#answeredAt);
+  }
+
+  /** {@link earliest}, but the small errors of readings don't make it go back. So it keeps jobs in their order. */
+  get steady(): number {
+    const { earliest } = this;
+    const hasSteppedBack = earliest < this.#steady - READING_AGE_MS_MAX;
+    if (earliest > this.#steady || hasSteppedBack) this.#steady = earliest;
+    return this.#steady;
+  }
+
+  /** It is at most so late. A delay counts from here, so it is never too short. */
+  get latest(): number {
+    return Math.ceil(this.#mtime + 1 + this.#clock.now() - this.#sentAt);
+  }
+}

@@ -1,0 +1,110 @@
+/** The transaction that ends a run: the claim goes, and with it come the job's next state, its follow-ups and its writes. */
+import type { TransactionOp } from 'zookeeper-client-ts';
+import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
+import { OwnershipLostError } from '../../ownership/ownership.ts';
+import type { Change } from '../store/commits.ts';
+import type { Draft } from '../store/draft.ts';
+import type { JobFailure } from '../store/errors.ts';
+import type { JobLayout } from '../store/layout.ts';
+import type { Claim } from '../store/locate.ts';
+import type { NewJob } from '../store/new-job.ts';
+import type { JobRecord } from '../store/record.ts';
+import type { ServerTime } from '../store/server-time.ts';
+import { toTicket } from '../store/ticket.ts';
+
+/** A claimed job, as it was read. */
+export interface Run {
+  readonly layout: JobLayout;
+  readonly claim: Claim;
+  /** Undefined if the job was replaced before it was read. */
+  readonly record: JobRecord | undefined;
+  readonly version: number | undefined;
+  /** The worker's `host:pid`. */
+  readonly worker: string;
+}
+
+export type Ending =
+  | {
+      readonly kind: 'done';
+      readonly result: string | undefined;
+      /** Why there is no result. */
+      readonly error: JobFailure | undefined;
+      readonly followUps: readonly NewJob[];
+      readonly writes: readonly TransactionOp[];
+    }
+  | { readonly kind: 'retry'; readonly error: JobFailure; readonly pauseMs: number }
+  | { readonly kind: 'failed'; readonly error: JobFailure; readonly wasTried: boolean }
+  | { readonly kind: 'released' };
+
+/** Servers hold all data in memory, and a job that is done needs its own no more. */
+const KEPT_DATA_BYTES_MAX = 16 * 1024;
+const NONE: readonly never[] = [];
+
+export class RunEnd implements Change<void> {
+  readonly bytes: number;
+  readonly needsTime: boolean;
+  readonly #run: Run;
+  readonly #ending: Ending;
+  readonly #followUps: readonly NewJob[];
+  readonly #writes: readonly TransactionOp[];
+  #isClaimed = true;
+
+  constructor(run: Run, ending: Ending) {
+    this.#run = run;
+    this.#ending = ending;
+    const done = ending.kind === 'done' ? ending : undefined;
+    this.#followUps = done?.followUps ?? NONE;
+    this.#writes = done?.writes ?? NONE;
+    this.bytes = (run.record?.data?.length ?? 0) + (done?.result?.length ?? 0);
+    this.needsTime = ending.kind === 'retry' || run.claim.ticket.key !== undefined;
+    for (const { bytes, needsTime } of this.#followUps) {
+      this.bytes += bytes;
+      this.needsTime ||= needsTime;
+    }
+  }
+
+  load(draft: Draft, hadConflict: boolean): Promise<unknown> | undefined {
+    const mustRead = hadConflict || this.#run.record === undefined;
+    if (!mustRead && this.#followUps.length === 0) return undefined;
+    const loads = this.#followUps.map((job) => job.load(draft, hadConflict));
+    return Promise.all([mustRead && this.#read(draft), ...loads]);
+  }
+
+  apply(draft: Draft): void {
+    const { layout, claim, record, version } = this.#run;
+    if (!this.#isClaimed) throw new OwnershipLostError(claim.path, 'NODE_DELETED');
+    const job = draft.job(layout, claim.ticket.id, { version, record, claim, place: undefined });
+    draft.endRun(job, claim, record && this.#next(record, draft.time));
+    for (const followUp of this.#followUps) followUp.apply(draft);
+    for (const op of this.#writes) draft.ops.push(op);
+  }
+
+  onRefused({ op, error }: RefusedTransaction): boolean {
+    if (this.#writes.includes(op)) throw error;
+    return false;
+  }
+
+  async #read(draft: Draft): Promise<void> {
+    const { layout, claim } = this.#run;
+    [this.#isClaimed] = await Promise.all([draft.reader.has(claim.path), draft.load(layout, claim.ticket.id)]);
+  }
+
+  #next(record: JobRecord, time: ServerTime): JobRecord {
+    const ending = this.#ending;
+    if (ending.kind === 'released') return record;
+    const { worker } = this.#run;
+    const { addedAt, data } = record;
+    const { error } = ending;
+    const attempts = record.ticket.attempts + (ending.kind === 'failed' && !ending.wasTried ? 0 : 1);
+    if (ending.kind === 'retry') {
+      const { pauseMs } = ending;
+      const ticket = toTicket({ ...record.ticket, attempts, dueAt: time.latest + pauseMs, isDelayed: pauseMs > 0 });
+      return { ticket, addedAt, data, worker, error };
+    }
+    const ticket = toTicket({ ...record.ticket, attempts });
+    const end = { state: ending.kind, at: time.steady };
+    if (ending.kind === 'failed') return { ticket, addedAt, data, worker, error, end };
+    const kept = data !== undefined && data.length <= KEPT_DATA_BYTES_MAX ? data : undefined;
+    return { ticket, addedAt, data: kept, worker, error, end, result: ending.result };
+  }
+}

@@ -1,0 +1,305 @@
+/**
+ * One attempt at a job, from its claim to the transaction that ends it.
+ *
+ * What must always hold:
+ * - An attempt has one ending. Only a completion that the server has refused may be followed by another.
+ * - Work that returns counts as done, also after its signal has reported a lost connection: the server decides whether
+ *   the claim is still ours. Work that throws after such a signal has not failed.
+ */
+import {
+  type CuratorFramework,
+  hasCode,
+  InvalidArgumentError,
+  OperationTimeoutError,
+  type SessionId,
+  type Timer,
+  type TransactionOp,
+} from 'zookeeper-client-ts';
+import { checkOptions, nameOfKind, optionNames, outsideLocks, startLimit } from 'zookeeper-client-ts/internal';
+import { type QueueItemMessage, type Span, startQueueItem } from '../../diagnostics.ts';
+import { type CallLimit, LimitedCalls } from '../../limited-call.ts';
+import {
+  askFirst,
+  Ownership,
+  type OwnershipLostError,
+  type OwnershipLostReason,
+  toEndError,
+} from '../../ownership/ownership.ts';
+import type { Place } from '../../queue/consumer/supply.ts';
+import type { TraceHeaders } from '../../queue/item/message.ts';
+import { RecipeStateError } from '../../recipe-state.ts';
+import { type JobFailure, toFailure } from '../store/errors.ts';
+import { type JobStore, storesOfQueues } from '../store/job-store.ts';
+import { JOB_OPTIONS, type JobOptions, NewJob } from '../store/new-job.ts';
+import { JOB_BYTES_MAX } from '../store/record.ts';
+import type { FollowUpQueue, HeldJob } from './job.ts';
+import type { Ending, Run } from './run-end.ts';
+
+/** How a worker treats failures. */
+export interface FailurePolicy {
+  readonly attempts: number;
+  readonly retryPauseMs: number;
+  readonly timeoutMs: number;
+  readonly maxCrashes: number;
+}
+
+export const RETRY_PAUSE_MS_MAX = 3_600_000;
+
+/** What an attempt needs of its worker. */
+export interface AttemptScope<T> {
+  /** Bound to the worker's session. */
+  readonly client: CuratorFramework;
+  readonly sessionId: SessionId;
+  readonly store: JobStore<T>;
+  readonly policy: FailurePolicy;
+  end(run: Run, ending: Ending): Promise<void>;
+  /** The claim could not be ended, so the worker must give way to a new one. */
+  giveUp(): void;
+}
+
+type Phase =
+  | { readonly kind: 'running' }
+  | { readonly kind: 'ending'; readonly by: Ending['kind']; readonly settled: Promise<void> }
+  /** The attempt was ended without its program: by the time limit, or by `close`. */
+  | { readonly kind: 'takenAway'; readonly reason: unknown; readonly settled: Promise<void> };
+
+const RUNNING: Phase = { kind: 'running' };
+const FOLLOW_UP_OPTIONS = optionNames<keyof JobOptions>(JOB_OPTIONS);
+
+export class RunningJob<T, Result> {
+  readonly job: HeldJob<T, Result>;
+  readonly held: Ownership;
+  readonly span: Span<QueueItemMessage> | undefined;
+  /** Resolves when the claim is gone, or is no longer ours to end. */
+  readonly ended: Promise<void>;
+  /** Called when the program's work no longer matters. */
+  onTakenAway: (() => void) | undefined;
+  readonly #scope: AttemptScope<T>;
+  readonly #run: Run;
+  readonly #place: Place;
+  #onEnded: (() => void) | undefined;
+  readonly #timer: Timer | undefined;
+  #phase: Phase = RUNNING;
+  #controller: AbortController | undefined;
+  #followUps: NewJob[] = [];
+  #writes: TransactionOp[] = [];
+
+  constructor(
+    scope: AttemptScope<T>,
+    run: Run,
+    {
+      data,
+      token,
+      trace,
+    }: { readonly data: T; readonly token: Ownership['token']; readonly trace: TraceHeaders | undefined },
+    place: Place,
+  ) {
+    const { client, sessionId, store, policy } = scope;
+    const { path, ticket } = run.claim;
+    this.#scope = scope;
+    this.#run = run;
+    this.#place = place;
+    this.ended = new Promise((onEnded) => (this.#onEnded = onEnded));
+    this.held = new Ownership({ client, path, token, sessionId, id: run.worker, release: () => this.#giveBack() });
+    this.job = toHeldJob(this, { id: ticket.id, data, key: ticket.key, attempt: ticket.attempts + 1, token, trace });
+    this.span = startQueueItem(() => ({ recipe: 'JobQueue', path: store.path, item: ticket.id, trace }));
+    if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
+      this.#timer = startLimit(client.clock, policy.timeoutMs, () => this.#onTimeout());
+  }
+
+  /** Made when it is first read: it costs more than the rest of a job. */
+  get signal(): AbortSignal {
+    if (this.#controller !== undefined) return this.#controller.signal;
+    const controller = new AbortController();
+    this.#controller = controller;
+    askFirst(controller.signal, () => this.held.isHeld());
+    this.held.onEnd((reason) => outsideLocks(() => controller.abort(this.#reasonFor(reason))));
+    return controller.signal;
+  }
+
+  /** Whether the attempt still needs an ending. */
+  get isOpen(): boolean {
+    return this.#phase.kind === 'running';
+  }
+
+  followUp(queue: FollowUpQueue, data: unknown, options: JobOptions = {}): string {
+    this.#checkRunning('followUp');
+    checkOptions('followUp(queue, data, options)', options, FOLLOW_UP_OPTIONS);
+    const store = storesOfQueues.get(queue);
+    if (store === undefined) throw new InvalidArgumentError('queue', `a JobQueue is needed, not ${nameOfKind(queue)}`);
+    const [theirs, ours] = [store.client, this.#scope.store.client];
+    if (theirs.watchScope.connection !== ours.watchScope.connection || theirs.namespace !== ours.namespace)
+      throw new InvalidArgumentError('queue', `one transaction can't reach ${queue.path}: give both queues one client`);
+    const job = NewJob.of(store, data as never, options);
+    this.#followUps.push(job);
+    return job.id;
+  }
+
+  write(ops: readonly TransactionOp[]): void {
+    this.#checkRunning('write');
+    if (!Array.isArray(ops))
+      throw new InvalidArgumentError('ops', `a list of operations is needed, not ${nameOfKind(ops)}`);
+    // Copies, so that a refusal names this job even if others share the objects.
+    for (const op of ops) this.#writes.push({ ...op });
+  }
+
+  complete(result: Result): Promise<void> {
+    if (this.#phase.kind !== 'running') return this.#repeat('complete', 'done');
+    const [followUps, writes] = [this.#followUps, this.#writes];
+    let json: string | undefined;
+    let error: JobFailure | undefined;
+    try {
+      json = toJson(result);
+    } catch (problem) {
+      // The work is done, and must not run again because of that.
+      error = toFailure(problem);
+      this.#scope.store.report(problem, this.job.id);
+    }
+    return this.#end({ kind: 'done', result: json, error, followUps, writes });
+  }
+
+  fail(error: unknown): Promise<void> {
+    if (this.#phase.kind !== 'running') return this.#repeat('fail', 'retry', 'failed', 'released');
+    if (!this.held.isHeld()) return this.#end({ kind: 'released' });
+    this.span?.end({ error });
+    return this.#end(this.#endingFor(error));
+  }
+
+  release(): Promise<void> {
+    if (this.#phase.kind === 'takenAway') return this.#phase.settled;
+    if (this.#phase.kind === 'ending') return this.#repeat('release', 'released');
+    this.held.end('RELEASED');
+    return this.#end({ kind: 'released' });
+  }
+
+  limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void> {
+    const { client, path } = this.#scope.store;
+    return options === undefined ? settled : new LimitedCalls(client, path).close(options, settled, method);
+  }
+
+  #endingFor(thrown: unknown): Ending {
+    const { attempts, retryPauseMs } = this.#scope.policy;
+    const { attempt } = this.job;
+    const error = toFailure(thrown);
+    // By name, so that BullMQ's class works too.
+    if (attempt >= attempts || error.name === 'UnrecoverableError') return { kind: 'failed', error, wasTried: true };
+    const pauseMs = Math.min(retryPauseMs * 2 ** Math.min(attempt - 1, 32), RETRY_PAUSE_MS_MAX);
+    return { kind: 'retry', error, pauseMs };
+  }
+
+  #end(ending: Ending): Promise<void> {
+    const settled = this.#scope.end(this.#run, ending).then(
+      () => this.#finish(),
+      (error: unknown) => {
+        const isOver =
+          hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED') || hasCode<OwnershipLostError>(error, 'OWNERSHIP_LOST');
+        if (ending.kind === 'done' && !isOver) {
+          this.#phase = RUNNING;
+          this.#place.mark('delivered');
+        } else {
+          if (!isOver) this.#scope.giveUp();
+          this.#finish();
+        }
+        // A job that is no longer ours needs no giving back.
+        if (ending.kind !== 'released' || !isOver) throw error;
+      },
+    );
+    this.#phase = { kind: 'ending', by: ending.kind, settled };
+    this.#timer?.cancel();
+    // The next job may follow in the same transaction.
+    this.#place.mark(ending.kind === 'released' ? 'returning' : 'settling');
+    return settled;
+  }
+
+  #finish(): void {
+    this.held.end('RELEASED');
+    this.span?.end();
+    this.#onEnded?.();
+  }
+
+  /** Never rejects. */
+  async #giveBack(): Promise<void> {
+    // The program that has ended the attempt receives the error.
+    while (this.#phase.kind === 'ending') {
+      const phase = this.#phase;
+      await phase.settled.catch(() => undefined);
+      if (this.#phase === phase) return;
+    }
+    if (this.#phase.kind === 'running') this.#takeAway({ kind: 'released' }, this.#reasonFor('RELEASED'));
+    if (this.#phase.kind === 'takenAway') await this.#phase.settled;
+  }
+
+  #onTimeout(): void {
+    const { store, policy } = this.#scope;
+    const { id } = this.job;
+    const problem = `the job ${id} of ${store.path} did not finish within its timeoutMs of ${policy.timeoutMs}`;
+    const error = new OperationTimeoutError(problem, { path: store.path });
+    this.span?.end({ error });
+    this.#takeAway(this.#endingFor(error), error);
+    store.report(error, id);
+  }
+
+  #takeAway(ending: Ending, reason: unknown): void {
+    const settled = this.#end(ending).catch((error: unknown) => this.#scope.store.report(error, this.job.id));
+    this.#phase = { kind: 'takenAway', reason, settled };
+    this.held.end('INTERRUPTED');
+    this.onTakenAway?.();
+  }
+
+  #reasonFor(reason: OwnershipLostReason): unknown {
+    return this.#phase.kind === 'takenAway' ? this.#phase.reason : toEndError(this.#run.claim.path, reason);
+  }
+
+  /** The same call twice is one call. */
+  #repeat(method: string, ...kinds: Ending['kind'][]): Promise<void> {
+    const phase = this.#phase;
+    if (phase.kind === 'ending' && kinds.includes(phase.by)) return phase.settled;
+    return Promise.reject(this.#tooLate(method));
+  }
+
+  #checkRunning(method: string): void {
+    if (this.#phase.kind !== 'running') throw this.#tooLate(method);
+  }
+
+  #tooLate(method: string): unknown {
+    if (this.#phase.kind === 'takenAway') return this.#phase.reason;
+    const { path } = this.#scope.store;
+    return new RecipeStateError(`${method} comes too late: the job ${this.job.id} of ${path} was settled`, { path });
+  }
+}
+
+function toJson(result: unknown): string | undefined {
+  let json: string | undefined;
+  try {
+    json = JSON.stringify(result);
+  } catch (cause) {
+    const problem = `the job is done, but JSON can't hold what it returned (${toFailure(cause).message})`;
+    throw new InvalidArgumentError('result', `${problem}: return plain data, or nothing`, { cause });
+  }
+  if (json === undefined || Buffer.byteLength(json) <= JOB_BYTES_MAX) return json;
+  const problem = `the job is done, but its result has more than ${JOB_BYTES_MAX} bytes`;
+  throw new InvalidArgumentError('result', `${problem}: store it elsewhere, and return a reference`);
+}
+
+type JobFields<T> = Pick<HeldJob<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace'>;
+
+/** Programs may take a job apart, so its methods need no `this`. */
+function toHeldJob<T, Result>(running: RunningJob<T, Result>, fields: JobFields<T>): HeldJob<T, Result> {
+  const { id, data, key, attempt, token, trace } = fields;
+  return {
+    id,
+    data,
+    key,
+    attempt,
+    token,
+    trace,
+    get signal() {
+      return running.signal;
+    },
+    followUp: (queue, data, options) => running.followUp(queue, data, options),
+    write: (ops) => running.write(ops),
+    complete: (result, options) => running.limit('complete', options, running.complete(result)),
+    fail: (error, options) => running.limit('fail', options, running.fail(error)),
+    release: (options) => running.limit('release', options, running.release()),
+  };
+}

@@ -1,0 +1,79 @@
+/** The operations that turn a waiting ticket into a claim, and the read of the job that follows them. */
+import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
+import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
+import type { Change } from '../store/commits.ts';
+import type { Draft } from '../store/draft.ts';
+import { createOp, type JobLayout } from '../store/layout.ts';
+import type { Claim } from '../store/locate.ts';
+import type { Reader } from '../store/reader.ts';
+import { decodeRecord, type JobRecord } from '../store/record.ts';
+import type { Roster } from './roster.ts';
+import type { Picked } from './ticket-folder.ts';
+
+/** The record's znode. `record` is undefined if it is damaged, or is that of another ticket. */
+export interface ReadJob {
+  readonly znode: ZnodeData | undefined;
+  readonly record: JobRecord | undefined;
+  readonly isDamaged: boolean;
+}
+
+/** The drafts that check that the queue is not paused. One check serves all their takes. */
+const checkedDrafts = new WeakSet<Draft>();
+
+/** Its result says whether the claim was made. */
+export class Take implements Change<boolean> {
+  readonly #layout: JobLayout;
+  readonly #roster: Roster;
+  readonly #picked: Picked;
+  readonly #claim: Claim;
+  readonly #deleteTicket: TransactionOp;
+  #isInDraft = false;
+  #reading: Promise<ZnodeData | undefined> | undefined;
+
+  constructor(layout: JobLayout, roster: Roster, picked: Picked, claim: Claim) {
+    this.#layout = layout;
+    this.#roster = roster;
+    this.#picked = picked;
+    this.#claim = claim;
+    this.#deleteTicket = { kind: 'delete', path: `${picked.folder.path}/${picked.name}` };
+  }
+
+  apply(draft: Draft): boolean {
+    this.#isInDraft = !this.#picked.isGone && !this.#roster.isPaused;
+    if (!this.#isInDraft) return false;
+    if (!checkedDrafts.has(draft)) draft.ops.push({ kind: 'check', path: this.#layout.active });
+    checkedDrafts.add(draft);
+    draft.ops.push(this.#deleteTicket, createOp(this.#claim.path));
+    return true;
+  }
+
+  onSent(reader: Reader): void {
+    // If it fails, `read` tries again.
+    if (this.#isInDraft) this.#reading = this.#read(reader).catch(() => undefined);
+  }
+
+  onRefused({ op, code }: RefusedTransaction): boolean {
+    if (op === this.#deleteTicket) return this.#picked.folder.onRefused(this.#picked, code);
+    if (op.kind !== 'check' || code !== 'NO_NODE') return false;
+    this.#roster.onPaused();
+    return true;
+  }
+
+  /** For a claim that was made. */
+  async read(reader: Reader): Promise<ReadJob> {
+    const early = this.#toJob(await this.#reading);
+    // A transaction that was resent came after that read.
+    return early.record === undefined ? this.#toJob(await this.#read(reader)) : early;
+  }
+
+  #read(reader: Reader): Promise<ZnodeData | undefined> {
+    const { id, kib } = this.#claim.ticket;
+    return reader.data(this.#layout.recordOf(id), (kib + 1) * 1024);
+  }
+
+  #toJob(znode: ZnodeData | undefined): ReadJob {
+    const record = znode && decodeRecord(znode.data);
+    const isOurs = record?.ticket.name === this.#claim.ticket.name;
+    return { znode, record: isOurs ? record : undefined, isDamaged: znode !== undefined && record === undefined };
+  }
+}

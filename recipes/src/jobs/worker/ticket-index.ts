@@ -1,0 +1,132 @@
+/**
+ * Follows some folders of one state with persistent watches. A ticket then costs a follower two events, and no list.
+ *
+ * What must always hold: a folder is watched before it is read, and it is read again after each change of the
+ * connection, because persistent watches don't report what happened meanwhile.
+ */
+import { type CuratorFramework, EventType, type WatchedEvent } from 'zookeeper-client-ts';
+import { removeWatch } from '../../waiting/one-shot-watches.ts';
+import type { JobLayout } from '../store/layout.ts';
+import { firstToList, NAME_BYTES } from '../store/listing.ts';
+import { Reader } from '../store/reader.ts';
+import { readPrefixed, readTicket } from '../store/ticket.ts';
+import { TicketFolder } from './ticket-folder.ts';
+
+/** For all folders together: about 12 MB. */
+const NAMES_MAX = 131_072;
+/** A sorted array of this length is still cheap to change. */
+const FOLDER_NAMES_MAX = 4_096;
+
+export class TicketIndex {
+  readonly folders: readonly TicketFolder[];
+  /** The folders whose tickets are known, or will be. */
+  followed: readonly TicketFolder[] = [];
+  readonly #client: CuratorFramework;
+  readonly #reader: Reader;
+  readonly #parent: string;
+  readonly #onChange: (folder?: TicketFolder) => void;
+  /** The paths of our watches: the parent, or some folders. */
+  readonly #watched = new Set<string>();
+  #stateChanges: number;
+
+  constructor(
+    client: CuratorFramework,
+    layout: JobLayout,
+    shelf: 'waiting' | 'delayed',
+    /** Called when a folder has got a ticket, or without one when anything may have changed. */
+    onChange: (folder?: TicketFolder) => void,
+  ) {
+    const paths = layout.foldersOf(shelf);
+    const namesMax = Math.min(Math.floor(NAMES_MAX / paths.length), FOLDER_NAMES_MAX);
+    const isTicket = (name: string) => (shelf === 'waiting' ? readTicket(name) : readPrefixed(name)) !== undefined;
+    this.folders = paths.map((path, number) => new TicketFolder(number, path, namesMax, isTicket));
+    this.#client = client;
+    this.#reader = new Reader(client);
+    this.#parent = layout.parentOf(shelf);
+    this.#onChange = onChange;
+    this.#stateChanges = client.stateChanges;
+  }
+
+  /** Follows these folders, and no others. Those that it follows already are not read again. */
+  async follow(wanted: readonly TicketFolder[]): Promise<void> {
+    const paths = new Set(wanted.length === this.folders.length ? [this.#parent] : wanted.map(({ path }) => path));
+    const adding = [...paths].filter((path) => !this.#watched.has(path)).map((path) => this.#watch(path));
+    for (const added of await Promise.allSettled(adding)) if (added.status === 'rejected') throw added.reason;
+    const kept = new Set(wanted);
+    for (const folder of this.followed) if (!kept.has(folder)) folder.unfollow();
+    for (const folder of wanted) if (folder.state === 'unfollowed') folder.state = 'outdated';
+    this.followed = wanted;
+    this.#unwatch(paths);
+  }
+
+  /** Reads some of the folders that need it. False if there was none. */
+  async listSome(): Promise<boolean> {
+    if (this.#stateChanges !== this.#client.stateChanges) this.#outdate();
+    this.#stateChanges = this.#client.stateChanges;
+    const due = this.followed.filter(({ needsList }) => needsList);
+    if (due.length === 0) return false;
+    try {
+      // Most folders are empty, and the sizes of the others keep the replies small.
+      const unsized = due.filter(({ size }) => size === 0);
+      await Promise.all(unsized.map((folder) => this.#measure(folder)));
+      const filled = due.filter(({ needsList }) => needsList).sort((a, b) => a.length - b.length);
+      await Promise.all(firstToList(filled).map((folder) => this.#list(folder)));
+    } finally {
+      for (const folder of due) if (folder.state === 'listing') folder.outdate();
+    }
+    this.#onChange();
+    return true;
+  }
+
+  close(): void {
+    for (const folder of this.followed) folder.unfollow();
+    this.followed = [];
+    this.#unwatch(new Set());
+  }
+
+  async #measure(folder: TicketFolder): Promise<void> {
+    folder.beginRead();
+    [folder.size = 0] = await this.#reader.sizes([folder.path]);
+    if (folder.size === 0) folder.endRead([]);
+    else folder.outdate();
+  }
+
+  async #list(folder: TicketFolder): Promise<void> {
+    folder.beginRead();
+    folder.endRead(await this.#reader.children(folder.path, folder.size * NAME_BYTES));
+  }
+
+  async #watch(path: string): Promise<void> {
+    await this.#client.addWatch(path, this.#onEvent, { recursive: true });
+    this.#watched.add(path);
+  }
+
+  #unwatch(kept: ReadonlySet<string>): void {
+    for (const path of this.#watched) {
+      if (kept.has(path)) continue;
+      this.#watched.delete(path);
+      removeWatch(this.#client, path, this.#onEvent);
+    }
+  }
+
+  #outdate(): void {
+    for (const folder of this.followed) folder.outdate();
+  }
+
+  readonly #onEvent = ({ type, path }: WatchedEvent): void => {
+    // The program may remove all watches of a path, and so ours.
+    const isRemoved = type === EventType.PersistentWatchRemoved && this.#watched.delete(path);
+    if (type === EventType.None || isRemoved) {
+      this.#outdate();
+      return this.#onChange();
+    }
+    if (type !== EventType.NodeCreated && type !== EventType.NodeDeleted) return;
+    const nameAt = path.lastIndexOf('/') + 1;
+    const folder = this.folders[Number(path.slice(this.#parent.length + 1, nameAt - 1))];
+    if (folder?.path.length !== nameAt - 1) return;
+    const isCreated = type === EventType.NodeCreated;
+    if (isCreated && folder.length === 0) folder.filledAt = this.#client.clock.now();
+    folder.onEvent(path.slice(nameAt), isCreated);
+    if (isCreated || folder.needsList) this.#onChange(folder);
+  };
+}

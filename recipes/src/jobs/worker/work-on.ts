@@ -1,0 +1,31 @@
+/** Calls a program's function for one job, and ends the attempt by its outcome. */
+import { isInterruption } from '../../ownership/ownership.ts';
+import type { Handled } from '../../queue/consumer/message-loop.ts';
+import type { Job } from './job.ts';
+import type { RunningJob } from './running-job.ts';
+
+/** Does a job. What it returns is the job's result. If it throws, the attempt has failed. */
+export type JobHandler<T, Result> = (job: Job<T>) => Result | PromiseLike<Result>;
+
+/** Resolves when the call is over, or when its job was taken away. Never rejects. */
+export function workOn<T, Result>(
+  running: RunningJob<T, Result>,
+  handler: JobHandler<T, Result>,
+  report: (error: unknown, id: string) => void,
+): Promise<Handled | undefined> {
+  const { job, span, held } = running;
+  const reportOwn = (error: unknown) => report(error, job.id);
+  const fail = (error: unknown): Promise<void> => {
+    if (held.isHeld() || !isInterruption(job.signal, error)) reportOwn(error);
+    return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();
+  };
+  return new Promise((resolve) => {
+    running.onTakenAway = () => resolve(undefined);
+    const call = async () => await handler(job);
+    (span === undefined ? call() : span.run(call)).then(
+      // A completion that the server refuses fails the attempt.
+      (result) => resolve(running.isOpen ? { settling: running.complete(result).catch(fail) } : undefined),
+      (error: unknown) => resolve({ settling: fail(error) }),
+    );
+  });
+}
