@@ -1,0 +1,157 @@
+/**
+ * Checks the promises of a job queue in the server's tree, after each transaction. A job's value is unique, and each
+ * completion appends `value token` to a log in its own transaction. So the log says what was completed, and in which order.
+ */
+import type { RecipeWorld } from '../recipe-faults/recipe-world.fixture.ts';
+
+export const QUEUE = '/jobs';
+export const LOG = '/log';
+const SHELVES = ['waiting', 'delayed', 'blocked', 'done', 'failed'];
+
+export interface Task {
+  readonly value: string;
+  readonly key?: string;
+}
+
+interface Stored extends Task {
+  readonly id: string;
+  readonly ticket: string;
+  readonly hasEnded: boolean;
+}
+
+export const followUpOf = (value: string): string => `${value}+`;
+
+export class JobChecker {
+  /** Value → how it left the queue or ended, as far as the tree has shown. */
+  readonly fates = new Map<string, 'unfinished' | 'completed' | 'failed' | 'gone'>();
+  readonly #run: RecipeWorld;
+  /** Value → the transaction that put it into the line of its key. */
+  readonly #joinedAt = new Map<string, bigint>();
+  readonly #serials = new Map<string, string>();
+  /** The claims before the present transaction: ticket → czxid, if the worker's znode existed. */
+  #claims = new Map<string, bigint | undefined>();
+  #stored: Stored[] = [];
+  #logged = 0;
+  #zxid = 0n;
+
+  constructor(run: RecipeWorld) {
+    this.#run = run;
+    run.afterEachTransaction(() => {
+      // A server that restarts goes through old states again.
+      const { lastZxid } = run.server.database;
+      if (lastZxid <= this.#zxid) return;
+      this.#zxid = lastZxid;
+      this.#observe();
+    });
+  }
+
+  get isDrained(): boolean {
+    return this.#stored.every(({ hasEnded }) => hasEnded) && this.#claims.size === 0;
+  }
+
+  /** @param added the values whose `add` has resolved, but not with `ignored` */
+  checkEnd(added: ReadonlySet<string>, mayBeGone: ReadonlySet<string>, hasFollowUp: (value: string) => boolean): void {
+    const run = this.#run;
+    for (const value of added) if (!this.fates.has(value)) run.violation(`J-LOST: ${value} was never stored`);
+    for (const [value, fate] of this.fates) {
+      if (fate === 'unfinished' || (fate === 'gone' && !mayBeGone.has(value)))
+        run.violation(`J-LOST: ${value} is ${fate}`);
+      if (hasFollowUp(value) && (fate === 'completed') !== this.fates.has(followUpOf(value)))
+        run.violation(`J-FOLLOW: ${value} is ${fate}, and its follow-up ${this.fates.get(followUpOf(value))}`);
+    }
+    for (const folder of ['running', 'keys'])
+      if (run.childrenOf(`${QUEUE}/${folder}`).length > 0) run.violation(`J-STATE: ${folder} is not empty in the end`);
+  }
+
+  #observe(): void {
+    const run = this.#run;
+    const stored = run.childrenOf(`${QUEUE}/jobs`).map((id) => this.#read(id));
+    for (const entry of run.childrenOf(LOG).sort().slice(this.#logged))
+      this.#onCompleted(this.#text(`${LOG}/${entry}`));
+    for (const { value } of this.#stored)
+      if (this.fates.get(value) === 'unfinished' && !stored.some((job) => job.value === value))
+        this.fates.set(value, 'gone');
+    for (const job of stored) this.#note(job, stored);
+    this.#stored = stored;
+    const workers = run.childrenOf(`${QUEUE}/workers`);
+    const { tree } = run.server.database;
+    this.#claims = new Map(
+      run.childrenOf(`${QUEUE}/running`).map((name) => {
+        const [worker = '', ticket = ''] = name.split(/-(.*)/);
+        const czxid = tree.czxid(tree.find(`${QUEUE}/running/${name}`) as never);
+        return [ticket, workers.includes(worker) ? czxid : undefined];
+      }),
+    );
+    this.#checkStates(stored);
+  }
+
+  #note({ value, ticket, hasEnded }: Stored, all: readonly Stored[]): void {
+    const serial = ticket.split('-')[1] ?? '';
+    const before = this.#serials.get(value);
+    if (all.filter((job) => job.value === value).length > 1) this.#run.violation(`J-ONCE: ${value} is stored twice`);
+    if (before !== serial) {
+      if (before !== undefined && this.fates.get(value) !== 'failed')
+        this.#run.violation(`J-ONCE: ${value} is added again`);
+      this.#serials.set(value, serial);
+      this.#joinedAt.set(value, this.#zxid);
+      this.fates.set(value, 'unfinished');
+    }
+    if (hasEnded && this.fates.get(value) === 'unfinished') this.fates.set(value, 'failed');
+  }
+
+  #onCompleted(entry: string): void {
+    const run = this.#run;
+    this.#logged++;
+    const [value = '', token = '', key] = entry.split(' ');
+    if (this.fates.get(value) === 'completed') run.violation(`J-ONCE: ${value} is completed twice`);
+    const serial = this.#serials.get(value) ?? 'unknown';
+    const holder = [...this.#claims].find(([ticket]) => ticket.includes(serial))?.[1];
+    if (holder !== BigInt(token)) run.violation(`J-HOLDER: ${value} is completed with token ${token}, not ${holder}`);
+    this.fates.set(value, 'completed');
+    run.mark('completed');
+    const joinedAt = this.#joinedAt.get(value) ?? 0n;
+    for (const other of this.#stored) {
+      if (other.key !== key || key === undefined || other.hasEnded || other.value === value) continue;
+      run.mark('completed before others of its key');
+      if ((this.#joinedAt.get(other.value) ?? 0n) < joinedAt)
+        run.violation(`J-ORDER: ${value} overtakes ${other.value}`);
+    }
+  }
+
+  /** Each job is in one state, and each key has one holder. */
+  #checkStates(stored: readonly Stored[]): void {
+    const run = this.#run;
+    const shelved = SHELVES.flatMap((shelf) =>
+      run
+        .childrenOf(`${QUEUE}/${shelf}`)
+        .flatMap((number) => run.childrenOf(`${QUEUE}/${shelf}/${number}`))
+        .map((name) => ({ shelf, name })),
+    );
+    const places = [...shelved, ...[...this.#claims.keys()].map((name) => ({ shelf: 'running', name }))];
+    for (const { id, ticket } of stored) {
+      const own = places.filter(({ name }) => name.endsWith(ticket));
+      if (own.length !== 1) run.violation(`J-STATE: ${id} is in ${own.length} states`);
+    }
+    for (const { shelf, name } of places) {
+      if (stored.some(({ ticket }) => name.endsWith(ticket))) continue;
+      if (shelf !== 'running') run.violation(`J-STATE: ${shelf}/${name} has no record`);
+      run.mark('replaced while running');
+    }
+    const holders = places
+      .filter(({ shelf }) => ['waiting', 'delayed', 'running'].includes(shelf))
+      .flatMap(({ name }) => /-2-(K\d)/.exec(name)?.[1] ?? []);
+    const keys = run.childrenOf(`${QUEUE}/keys`);
+    if (String(holders.sort()) !== String(keys.sort())) run.violation(`J-ORDER: ${holders} hold the keys ${keys}`);
+  }
+
+  #read(id: string): Stored {
+    const [line = '', rest = ''] = this.#text(`${QUEUE}/jobs/${id}`).split('\n');
+    const { ticket, dataBytes, end } = JSON.parse(line);
+    return { id, ticket, hasEnded: end !== undefined, ...JSON.parse(rest.slice(0, dataBytes)) };
+  }
+
+  #text(path: string): string {
+    const { tree } = this.#run.server.database;
+    return Buffer.from(tree.data(tree.find(path) as never) ?? []).toString();
+  }
+}
