@@ -15,7 +15,7 @@ import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import {
   DistributedQueue,
   json,
-  LeaderLatch,
+  LeaderSelector,
   makeServiceInstance,
   ServiceDiscovery,
   UriSpec,
@@ -110,17 +110,17 @@ async function freeze(service: Service, meanwhile: () => Promise<void>): Promise
 }
 
 it('the scheduler runs each job once, whatever becomes of its masters', async () => {
-  const PERIOD_MS = 200;
-  const start = (name: string) => Service.start('scheduler', name, [`PERIOD_MS=${PERIOD_MS}`]);
-  const readRuns = async (): Promise<{ due: number; by: string; token: string }[]> => {
+  const PERIOD_MS = 1_000;
+  const start = (name: string) => Service.start('scheduler', name, ['CRON=* * * * * *']);
+  const readRuns = async (): Promise<{ due: string; by: string; token: string }[]> => {
     const names = (await client.getChildren('/scheduler/runs')).toSorted();
     return Promise.all(
       names.map(async (name) => JSON.parse(String((await client.getData(`/scheduler/runs/${name}`)).data))),
     );
   };
   const participants = async () => {
-    const latch = new LeaderLatch(client, '/scheduler/master');
-    return (await latch.getParticipants()).map(({ id }) => id);
+    const selector = new LeaderSelector(client, '/scheduler/job', { takeLeadership: () => undefined });
+    return (await selector.getParticipants()).map(({ id }) => id);
   };
   /** Who has run the last job, when it is somebody else. */
   const nextMaster = async (former?: Service): Promise<Service> => {
@@ -137,7 +137,7 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
 
   const stopped = await nextMaster();
   await stop(stopped);
-  expect(await stopped.printed()).toMatch(/^(leads, .*\nleads no more\n)+$/);
+  expect(await stopped.printed()).toMatch(/^(ran .*\n)*$/);
   const killed = await nextMaster(stopped);
   await start('delta');
 
@@ -147,12 +147,10 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
 
   await freeze(frozen, async () => void (await nextMaster(frozen)));
   // It learns that it leads no more, and stands in line again.
-  await expect.poll(() => frozen.printed()).toMatch(/leads no more\n$/);
   await expect.poll(participants).toContain(frozen.name);
 
-  const cutOff = await nextMaster(frozen);
   await server.stop();
-  await expect.poll(() => cutOff.printed()).toMatch(/leads no more\n$/);
+  await sleep(2 * PERIOD_MS);
   await server.start();
   const before = (await readRuns()).length;
   await expect.poll(async () => (await readRuns()).length).toBeGreaterThan(before);
@@ -160,11 +158,11 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
   const running = started.filter(({ process }) => !process.hasExited);
   expect(running).toHaveLength(3);
   expect(await Promise.all(running.map(({ process }) => process.end('SIGTERM')))).toEqual([0, 0, 0]);
-  for (const service of running) expect(await service.printed()).toMatch(/^(leads, .*\nleads no more\n)*$/);
+  for (const service of running) expect(await service.printed()).toMatch(/^(ran .*\n)*$/);
 
   const runs = await readRuns();
-  const first = runs[0]?.due ?? 0;
-  expect(runs.map(({ due }) => due)).toEqual(runs.map((_, index) => first + index * PERIOD_MS));
+  const first = Date.parse(runs[0]?.due ?? '');
+  expect(runs.map(({ due }) => Date.parse(due))).toEqual(runs.map((_, index) => first + index * PERIOD_MS));
   const tokens = runs.map(({ token }) => BigInt(token));
   expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
 });

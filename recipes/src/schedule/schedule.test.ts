@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { FakeServers, settle } from '../fake-client.fixture.ts';
+import { oncePerPeriod } from './once-per-period.ts';
+import { schedule } from './schedule.ts';
+
+const work = () => undefined;
+
+it.each<[unknown, unknown, RegExp]>([
+  [{}, work, /needs cron or everyMs/],
+  ['0 3 * * *', work, /takes an object with options/],
+  [{ cron: '* * * * *', everyMs: 1 }, work, /not both/],
+  [{ cron: 5 }, work, /a number is no text: write minute, hour/],
+  [{ cron: '' }, work, /is invalid .*: write minute, hour/],
+  [{ cron: '61 * * * *' }, work, /minute: 61.*: write minute, hour/],
+  [{ cron: '0 0 0 1 1 * 2030' }, work, /has 7 parts/],
+  [{ cron: '2030-01-01T00:00:00' }, work, /is invalid/],
+  [{ cron: '@reboot' }, work, /is invalid/],
+  [{ cron: '0 0 30 2 *' }, work, /no day that exists/],
+  [{ cron: '* * * * *', timeZone: 'Berlin' }, work, /"Berlin" is unknown: pass an IANA name/],
+  [{ cron: '* * * * *', timeZone: '' }, work, /pass an IANA name/],
+  [{ cron: '* * * * *', timeZone: null }, work, /pass an IANA name/],
+  [{ everyMs: 1_000, timeZone: 'Europe/Berlin' }, work, /use cron for local times/],
+  [{ everyMs: 0 }, work, /everyMs.*whole number from 1/],
+  [{ everyMs: '1000' }, work, /everyMs/],
+  [{ everyMs: 1, catchUp: true }, work, /'skip', 'once' or 'all'/],
+  [{ everyMs: 1, id: 7 }, work, /id.*a text is needed/],
+  [{ everyMs: 1 }, undefined, /a function or \{ queue, data \}/],
+  [{ everyMs: 1 }, { queue: '/jobs', data: 1 }, /a function or \{ queue, data \}/],
+  [{ everyMs: 1 }, { queue: { add: work } }, /a function or \{ queue, data \}/],
+])('schedule refuses %j with %o at the call', (options, given, message) => {
+  const { framework } = new FakeServers().newClient();
+  const call = () => Reflect.apply(schedule, undefined, [framework, '/job', options, given]);
+  expect(call).toThrow(
+    expect.objectContaining({ name: 'InvalidArgumentError', message: expect.stringMatching(message) }),
+  );
+});
+
+it.each([
+  [undefined, 'default'],
+  ['alpha', 'alpha'],
+])('with the id %s, the znodes of both functions hold the name %s', async (id, name) => {
+  const servers = new FakeServers();
+  const { framework } = servers.newClient().start();
+  const stops = [
+    schedule(framework, '/a', { everyMs: 60_000, id }, work),
+    oncePerPeriod(framework, '/b', 60_000, work, { id }),
+  ];
+  await settle();
+  const names = ['/a', '/b'].map((path) => String(servers.read(`${path}/${servers.childrenOf(path)[0]}`).data));
+  expect(names).toEqual([name, name]);
+  await Promise.all(stops.map((stop) => stop()));
+});
+
+it('stores version 1 of its layout', async () => {
+  const servers = new FakeServers();
+  const stop = schedule(servers.newClient().start().framework, '/job', { cron: '0 3 * * *' }, work);
+  await settle();
+  expect(String(servers.read('/job-schedule-state').data)).toBe(
+    '{"schedule":1,"cron":"0 3 * * *","timeZone":"UTC","catchUp":"once","since":1000}',
+  );
+  await stop();
+});

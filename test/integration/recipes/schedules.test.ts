@@ -1,0 +1,9 @@
+// @module-tag long
+import { it } from 'vitest';
+import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
+import { checkScheduleUnderKills } from '../../support/recipes/killed-schedules.fixture.ts';
+
+it('each tick is recorded once while leaders and the server are killed', { timeout: 180_000 }, async () => {
+  await using server = await ZkServerProcess.start();
+  await checkScheduleUnderKills(server);
+});

@@ -1,0 +1,137 @@
+/**
+ * A schedule among programs that are frozen, killed and cut off, over a server that restarts. The work takes its time, and
+ * sometimes throws. SIM_SEEDS and SIM_SEED: see `seeds.fixture.ts`.
+ */
+import { describe, it } from 'vitest';
+import type { SessionId } from 'zookeeper-client-ts';
+import { type Ownership, type ScheduleOptions, schedule } from 'zookeeper-recipes-ts';
+import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { type Actor, FAULTS, isDead, RecipeWorld } from './recipe-world.fixture.ts';
+
+const file = 'test/simulation/recipe-faults/schedules.test.ts';
+const PATH = '/tick';
+const TICK_MS = 1_000;
+const MARKS = [...FAULTS, 'frozen while holding', 'recorded', 'begun again', 'returned after the signal', 'threw'];
+
+class WorkFailed extends Error {}
+
+/** R-TICK: compares the work of all programs with the record on the server. */
+class Ticks {
+  readonly #run: RecipeWorld;
+  readonly #missesNone: boolean;
+  readonly #begun = new Set<number>();
+  readonly #returned = new Map<number, { readonly actor: Actor; readonly sessionId: SessionId }>();
+  readonly #working = new Map<Ownership, Actor>();
+  #lastZxid = 0n;
+  recorded = 0;
+
+  constructor(run: RecipeWorld, missesNone: boolean) {
+    this.#run = run;
+    this.#missesNone = missesNone;
+    run.afterEachTransaction(() => this.#checkRecord());
+  }
+
+  get #now(): number {
+    return this.#run.actors[0]?.process.clock.wallTime() ?? 0;
+  }
+
+  onBegin(actor: Actor, leadership: Ownership, tick: number): void {
+    const fail = (why: string) => this.#run.violation(`R-TICK: ${actor.name} begins ${tick}, ${why}`);
+    if (tick % TICK_MS !== 0 || tick > this.#now) fail('which is not due');
+    if (tick <= this.recorded) fail('which is recorded as done');
+    const earlier = this.#returned.get(tick);
+    if (earlier !== undefined && this.#isAlive(earlier)) fail(`which ${earlier.actor.name} has done in a live session`);
+    for (const [other, owner] of this.#working)
+      if (!isDead(owner) && other.isHeld()) fail(`while ${owner.name} leads and works`);
+    if (this.#begun.has(tick)) this.#run.mark('begun again');
+    this.#begun.add(tick);
+    this.#working.set(leadership, actor);
+  }
+
+  onThrow(leadership: Ownership): void {
+    this.#working.delete(leadership);
+  }
+
+  onReturn(actor: Actor, leadership: Ownership, tick: number): void {
+    this.#working.delete(leadership);
+    this.#returned.set(tick, { actor, sessionId: leadership.sessionId });
+  }
+
+  #isAlive({ actor, sessionId }: { readonly actor: Actor; readonly sessionId: SessionId }): boolean {
+    return actor.client.sessionId === sessionId && this.#run.server.database.sessions.has(sessionId);
+  }
+
+  #checkRecord(): void {
+    const run = this.#run;
+    const { tree, lastZxid } = run.server.database;
+    // A server that recovers goes through what was.
+    if (lastZxid <= this.#lastZxid) return;
+    this.#lastZxid = lastZxid;
+    const node = tree.find(`${PATH}-last-run`);
+    const tick = (node !== undefined && Date.parse(Buffer.from(tree.data(node) ?? []).toString())) || 0;
+    if (tick === this.recorded) return;
+    if (tick < this.recorded) run.violation(`R-TICK: the record goes back from ${this.recorded} to ${tick}`);
+    if (!this.#returned.has(tick)) run.violation(`R-TICK: ${tick} is recorded, but its work has not returned`);
+    const expected = this.recorded === 0 ? Math.min(...this.#begun) : this.recorded + TICK_MS;
+    if (tick !== expected) {
+      if (this.#missesNone) run.violation(`R-TICK: ${expected} was missed`);
+      run.mark('missed');
+    }
+    this.recorded = tick;
+    run.mark('recorded');
+  }
+}
+
+async function runSchedule(seed: number, catchUp: ScheduleOptions['catchUp']): Promise<Marks> {
+  const run = new RecipeWorld({ seed, actors: 3 });
+  const ticks = new Ticks(run, catchUp === 'all');
+  const timing = seed % 2 === 0 ? { everyMs: TICK_MS } : { cron: '* * * * * *', timeZone: 'Europe/Berlin' };
+  await run.play(async (actor) => {
+    const { client, process, name } = actor;
+    client.on('error', (error) => error instanceof WorkFailed || run.violation(`R-TICK: ${name} reports ${error}`));
+    const work = async (leadership: Ownership, tick: Date) => {
+      ticks.onBegin(actor, leadership, tick.getTime());
+      run.perhapsFreeze(actor);
+      await actor.pause(run.isWorking ? [0, 1_200] : [0, 50]);
+      const { aborted, reason } = leadership.signal;
+      if (run.isWorking && actor.chance(aborted ? 0.3 : 0.1)) {
+        ticks.onThrow(leadership);
+        run.mark('threw');
+        throw aborted ? reason : new WorkFailed();
+      }
+      if (aborted) run.mark('returned after the signal');
+      ticks.onReturn(actor, leadership, tick.getTime());
+    };
+    const start = () => schedule(client, PATH, { ...timing, catchUp, id: name }, work);
+    let stop = start();
+    while (run.isWorking) {
+      await actor.pause([200, 1_000]);
+      if (!actor.chance(0.03)) continue;
+      await stop();
+      stop = start();
+    }
+    // When the faults are over, the schedule must reach the present.
+    const healedAt = process.clock.wallTime();
+    while (ticks.recorded < healedAt) await actor.pause([100, 200]);
+    await stop();
+  });
+  await run.until('R-TICK: no participant is left', () => run.childrenOf(PATH).length === 0);
+  await run.close();
+  return run.marks;
+}
+
+describe('in every seed', seeded(), () => {
+  it("each tick is recorded once, and none is missed with catchUp 'all'", async () => {
+    await runSeeds({
+      name: 'each tick is recorded once',
+      file,
+      covers: MARKS,
+      run: (seed) => runSchedule(seed, 'all'),
+    });
+  });
+
+  it("no tick is recorded twice with catchUp 'once' or 'skip', and the schedule goes on", async () => {
+    const run = (seed: number) => runSchedule(seed, seed % 4 < 2 ? 'once' : 'skip');
+    await runSeeds({ name: 'no tick is recorded twice', file, covers: [...MARKS, 'missed'], run });
+  });
+});
