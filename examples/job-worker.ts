@@ -1,48 +1,33 @@
 /**
- * A worker that processes the jobs of a queue. Start as many as you need. On SIGTERM a worker finishes its jobs, or
- * returns them to the queue if they take too long. If it crashes or freezes, other workers get its jobs after the
- * session timeout. No job is lost, but a job that had just finished may run again.
+ * A mail service on a job queue. Start as many workers as you need. On SIGTERM a worker finishes its jobs. If it
+ * crashes or freezes, other workers get its jobs after the session timeout.
  *
- *     CONNECT=localhost:2181 node examples/dist/job-worker.js
+ *     node examples/dist/job-worker.js                        # a worker
+ *     node examples/dist/job-worker.js ann@example.org 500    # sends one mail in 500 ms, and prints the result
+ *     node examples/dist/job-worker.js retry                  # gives the failed jobs new attempts
  *
- * CONNECT is a ZooKeeper connect string. Jobs are put by
- * `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
+ * CONNECT is a ZooKeeper connect string.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, DistributedQueue, json } from 'curator-ts';
+import { closeOnSignals, connect, type Job, JobQueue, UnrecoverableError } from 'curator-ts';
 
-interface Job {
-  readonly id: string;
-  readonly workMs: number;
+async function send({ id, data: to, attempt, signal }: Job<string>): Promise<string> {
+  console.log(`begins ${id}, attempt ${attempt}`);
+  if (!to.includes('@')) throw new UnrecoverableError(`${to} is no address`);
+  await sleep(Number(process.env.WORK_MS ?? 100), undefined, { signal });
+  return `sent to ${to}`;
 }
 
-/**
- * The signal fires before anybody else can get the job. Work that stops then has not failed: the job is delivered
- * again.
- */
-async function work({ id, workMs }: Job, signal: AbortSignal | undefined): Promise<void> {
-  console.log(`begins ${id}`);
-  await sleep(workMs, undefined, { signal });
-  // A process that was frozen learns here that it has lost the job.
-  signal?.throwIfAborted();
-  console.log(`has done ${id}`);
+const [command, delayMs = '0'] = process.argv.slice(2);
+const client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
+const mails = new JobQueue<string, string>(client, '/jobs/mail');
+closeOnSignals(client, mails);
+if (command === undefined) mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });
+else {
+  if (command === 'retry') for (const { id } of await mails.getJobs('failed')) await mails.retry(id);
+  else {
+    const job = await mails.add(command, { id: `welcome-${command}`, delayMs: Number(delayMs) });
+    console.log(await job.result().catch(String));
+  }
+  await client.close();
 }
-
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
-  sessionTimeoutMs: 4_000,
-  operationTimeoutMs: 10_000,
-});
-const stopped = new Promise((resolve) => {
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
-});
-
-/** Service managers kill a process some time after SIGTERM: systemd after 90 s, Kubernetes after 30. */
-const FINISH_WITHIN_MS = 20_000;
-
-await using jobs = new DistributedQueue<Job>(client, '/jobs', { serializer: json<Job>(), errorPath: '/jobs-failed' });
-jobs.on('error', (error) => console.error(String(error)));
-jobs.onMessage((job, { held }) => work(job, held?.signal), { concurrency: 4, errorMode: 'reject' });
-console.log('waits for jobs');
-await stopped;
-// Close the queue before the client, whose session holds the locks of running jobs.
-await jobs.close({ timeoutMs: FINISH_WITHIN_MS });

@@ -9,6 +9,10 @@ export interface ConsumableQueue<T> {
   consume(options?: ConsumeOptions): AsyncIterable<QueueMessage<T>, undefined>;
 }
 
+interface Consumable<Message, Options> {
+  consume(options?: Options): AsyncIterable<Message, undefined>;
+}
+
 /**
  * The messages of a queue: `messages$(jobs, { prefetch: 8 }).pipe(mergeMap(handle, 8))`. Completes when the queue is
  * closed; errors are those of {@link ConsumableQueue.consume}. Unsubscribing returns unsettled messages to the queue.
@@ -19,13 +23,10 @@ export interface ConsumableQueue<T> {
 export function messages$<T>(queue: ConsumableQueue<T>, options?: ConsumeOptions): Observable<QueueMessage<T>>;
 /** The jobs of a `JobQueue`. It pauses while `concurrency` of them are unsettled. */
 export function messages$<Message, Options extends object>(
-  queue: { consume(options?: Options): AsyncIterable<Message, undefined> },
+  queue: Consumable<Message, Options>,
   options?: Options,
 ): Observable<Message>;
-export function messages$<Message>(
-  queue: { consume(options: object): AsyncIterable<Message, undefined> },
-  options: object = {},
-): Observable<Message> {
+export function messages$<Message>(queue: Consumable<Message, object>, options: object = {}): Observable<Message> {
   return new Observable((subscriber) => {
     const messages = queue.consume(options)[Symbol.asyncIterator]();
     let isClosed = false;

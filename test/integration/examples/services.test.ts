@@ -3,6 +3,7 @@
  * server. What they have done must be right in the end.
  */
 // @module-tag long
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
@@ -10,6 +11,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import {
@@ -167,14 +169,36 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
   expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
 });
 
-it('the job workers do each job, and only those twice that a killed or frozen one had in hand', async () => {
+it('the mail service prints results, retries failed jobs, and finishes its jobs on SIGTERM', async () => {
+  const script = installed('job-worker.js');
+  const env = { ...process.env, CONNECT: server.connectString };
+  const call = async (...args: string[]) =>
+    (await promisify(execFile)(process.execPath, [script, ...args], { env })).stdout;
+  const worker = await Service.start('job-worker', 'alpha', ['WORK_MS=500']);
+  const begun = () => worker.all(/^begins (.*),/gm);
+  const sent = 'sent to ann@example.org\n';
+  expect([await call('ann@example.org', '300'), await call('ann@example.org')]).toEqual([sent, sent]);
+  expect(await call('bob')).toMatch(/^JobFailedError: .*bob is no address\n$/);
+  await call('retry');
+  await expect.poll(begun).toEqual(['welcome-ann@example.org', 'welcome-bob', 'welcome-bob']);
+
+  const last = call('cy@example.org');
+  await expect.poll(begun).toContain('welcome-cy@example.org');
+  await worker.process.end('SIGTERM');
+  expect([await last, await client.getChildren('/jobs/mail/workers')]).toEqual(['sent to cy@example.org\n', []]);
+
+  const source = await readFile(new URL('../../../examples/job-worker.ts', import.meta.url), 'utf8');
+  expect(source.split('\n').filter((line) => !/^( \*|\/\*|$)/.test(line)).length).toBeLessThanOrEqual(25);
+});
+
+it('the queue workers do each job, and only those twice that a killed or frozen one had in hand', async () => {
   const IN_HAND_MAX = 4;
   const OUTAGE_MS = 1_000;
   await using jobs = new DistributedQueue(client, '/jobs', { serializer: json<{ id: string; workMs: number }>() });
   let jobsPut = 0;
   const putJobs = () =>
     Promise.all(Array.from({ length: 30 }, () => jobs.put({ id: `job-${++jobsPut}`, workMs: 200 })));
-  const start = (name: string) => Service.start('job-worker', name);
+  const start = (name: string) => Service.start('queue-worker', name);
   const begun = (worker: Service) => worker.all(/^begins (.*)$/gm);
   const done = (worker: Service) => worker.all(/^has done (.*)$/gm);
   const running = () => started.filter(({ process }) => !process.hasExited);

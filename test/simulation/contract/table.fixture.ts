@@ -1,17 +1,19 @@
 /** The table: every public async call of client and recipes. `completeness.test.ts` compares it with the published types. */
 import { CLIENT_ROWS } from './client-rows.fixture.ts';
+import { JOB_ROWS } from './job-rows.fixture.ts';
 import { LOCK_ROWS } from './lock-rows.fixture.ts';
 import { QUEUE_ROWS } from './queue-rows.fixture.ts';
 import type { Row } from './row.fixture.ts';
 import { STATE_ROWS } from './state-rows.fixture.ts';
 
-export const ROWS: readonly Row[] = [...CLIENT_ROWS, ...LOCK_ROWS, ...QUEUE_ROWS, ...STATE_ROWS];
+export const ROWS: readonly Row[] = [...CLIENT_ROWS, ...LOCK_ROWS, ...QUEUE_ROWS, ...JOB_ROWS, ...STATE_ROWS];
 
 const INTERFACE = 'an interface: the classes that implement it have rows';
 const LOCAL = 'it needs no server and no session';
 
 /** The calls that have no row, each with the reason. */
 export const WITHOUT_ROW: Readonly<Record<string, string>> = {
+  'Consumable.consume': INTERFACE,
   'ConsumableQueue.consume': INTERFACE,
   'Held.release': INTERFACE,
   'InterProcessLock.acquire': INTERFACE,

@@ -48,6 +48,6 @@ export interface HeldJob<T, Result = unknown> extends Job<T> {
   complete(result: Result, options?: CallLimit): Promise<void>;
   /** Counts a failed attempt. If `signal` has reported a lost connection, it gives the job back instead. */
   fail(error: unknown, options?: CallLimit): Promise<void>;
-  /** Gives the job back, in its old place. No attempt is counted. */
+  /** Gives the job back, in its old place. No attempt is counted. Without a connection it resolves at once. */
   release(options?: CallLimit): Promise<void>;
 }

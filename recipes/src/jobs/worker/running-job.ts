@@ -28,6 +28,7 @@ import {
 import type { Place } from '../../queue/consumer/supply.ts';
 import type { TraceHeaders } from '../../queue/item/message.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
+import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { type JobFailure, toFailure } from '../store/errors.ts';
 import { type JobStore, storesOfQueues } from '../store/job-store.ts';
 import { JOB_OPTIONS, type JobOptions, NewJob } from '../store/new-job.ts';
@@ -100,7 +101,14 @@ export class RunningJob<T, Result> {
     this.#run = run;
     this.#place = place;
     this.ended = new Promise((onEnded) => (this.#onEnded = onEnded));
-    this.held = new Ownership({ client, path, token, sessionId, id: run.worker, release: () => this.#giveBack() });
+    this.held = new Ownership({
+      client,
+      path,
+      token,
+      sessionId,
+      id: run.worker,
+      release: () => doneUnlessOffline(client, this.#giveBack()),
+    });
     this.job = toHeldJob(this, { id: ticket.id, data, key: ticket.key, attempt: ticket.attempts + 1, token, trace });
     this.span = startQueueItem(() => ({ recipe: 'JobQueue', path: store.path, item: ticket.id, trace }));
     if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
@@ -165,11 +173,9 @@ export class RunningJob<T, Result> {
     return this.#end(this.#endingFor(error));
   }
 
+  /** Never rejects. Without a connection it resolves, and the job is given back later. */
   release(): Promise<void> {
-    if (this.#phase.kind === 'takenAway') return this.#phase.settled;
-    if (this.#phase.kind === 'ending') return this.#repeat('release', 'released');
-    this.held.end('RELEASED');
-    return this.#end({ kind: 'released' });
+    return this.held.release();
   }
 
   limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void> {

@@ -1,0 +1,13 @@
+import { describe, it } from 'vitest';
+import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
+import { checkJobsUnderKills } from '../../support/recipes/killed-jobs.fixture.ts';
+
+const missing = whyNoApacheZooKeeper();
+if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${missing}`);
+
+describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
+  it('each job is completed once while workers and the server are killed', { timeout: 180_000 }, async () => {
+    await using server = await startApacheZooKeeper();
+    await checkJobsUnderKills(server);
+  });
+});
