@@ -167,15 +167,15 @@ export class JobQueue<T = unknown, Result = unknown> implements AsyncDisposable 
   // Working.
 
   /**
-   * Calls `handler` for each job until the queue closes. Returns a function that stops this worker as {@link close} does.
+   * Calls `work` for each job until the queue closes. Returns a function that stops this worker as {@link close} does.
    */
-  work(handler: JobHandler<T, Result>, options: WorkOptions = {}): (options?: CloseQueueOptions) => Promise<void> {
-    if (typeof handler !== 'function')
-      throw new InvalidArgumentError('handler', `a function is needed, not ${nameOfKind(handler)}`);
-    checkOptions('work(handler, options)', options, WORK_OPTIONS);
+  work(work: JobHandler<T, Result>, options: WorkOptions = {}): (options?: CloseQueueOptions) => Promise<void> {
+    if (typeof work !== 'function')
+      throw new InvalidArgumentError('work', `a function is needed, not ${nameOfKind(work)}`);
+    checkOptions('work(work, options)', options, WORK_OPTIONS);
     const settings = toWorkSettings(options);
     const loop = new CallbackLoop<RunningJob<T, Result>>({
-      handle: (running) => workOn(running, handler, this.#report),
+      handle: (running) => workOn(running, work, this.#report),
       concurrency: settings.concurrency,
       clock: this.#client.clock,
       client: this.#client,

@@ -41,7 +41,7 @@ const NOT_CALLED = [
 ];
 
 /** They ignore what events and timers pass, but warn of a number that looks like a time limit. */
-const LENIENT = ['start', 'close', 'release', 'ack', 'requeue', 'reject'];
+const LENIENT = ['start', 'close', 'release', 'ack', 'requeue', 'reject', 'complete', 'fail'];
 
 /** Their path is that of an item of the queue. */
 const TAKE_AN_ITEM = ['DistributedDelayQueue.cancel', 'DistributedDelayQueue.reschedule'];
@@ -102,20 +102,21 @@ const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
   [/^(attempt|work|watcher|consumer|job)$/, () => nothing],
   [/^change$/, () => (value: unknown) => value],
   [/^previous$/, () => ({ version: 0, zxid: 0n, value: 1 })],
-  [/^state$/, () => 'CONNECTED'],
+  [/^state$/, (owner) => (owner === 'JobQueue' ? 'waiting' : 'CONNECTED')],
+  [/^(result|error)$/, () => 'a'],
   [/^subject$/, () => 'CN=a'],
   [/^scheme$/, () => 'digest'],
   [/^auth$/, () => 'a:b'],
   [/^acl$/, () => clients.OPEN_ACL],
   [/^(ops|multi)$/, () => [client.op.check('/')]],
-  [/^(reads|schemas)$/, () => []],
+  [/^(reads|schemas|jobs)$/, () => []],
   [/^json$/, () => '[]'],
   [/^text$/, () => 'dataDir=/data\nclientPort=2181'],
   [/^operation$/, () => 'reconfig'],
   [/^locks$/, () => [newPath()]],
   [/^listener$/, () => ({ takeLeadership: nothing })],
   [/^instance$/, () => recipes.makeServiceInstance({ name: 'a' })],
-  [/^queue$/, () => new recipes.DistributedQueue(client, newPath())],
+  [/^queue$/, (owner) => new (/Job$/.test(owner) ? recipes.JobQueue : recipes.DistributedQueue)(client, newPath())],
 ];
 
 function sampleOf(name: string, owner: string): unknown {
@@ -131,6 +132,14 @@ const optionsOf = ({ required, owner }: Call) => ({
 });
 
 const acquireGroup = () => new recipes.InterProcessMultiLock(client, [newPath()]).acquire();
+
+const newJobQueue = () => new recipes.JobQueue(client, newPath(), { partitions: 1 });
+
+async function takeJob() {
+  const queue = newJobQueue();
+  await queue.add('a');
+  return (await queue.consume()[Symbol.asyncIterator]().next()).value;
+}
 
 /** Objects that no constructor with options makes. */
 const INSTANCES: Record<string, () => unknown> = {
@@ -156,6 +165,10 @@ const INSTANCES: Record<string, () => unknown> = {
     await queue.put(Buffer.from('1'));
     return (await queue.consume()[Symbol.asyncIterator]().next()).value;
   },
+  JobQueue: newJobQueue,
+  AddedJob: () => newJobQueue().add('a'),
+  Job: takeJob,
+  HeldJob: takeJob,
   CertificateAuthority: () => testing.createCertificateAuthority(),
   TestingServer: () => testing.TestingServer.start(),
   TestingCluster: () => testing.TestingCluster.start(1),
