@@ -5,6 +5,7 @@ import * as recipes from 'zookeeper-recipes-ts';
 /** Pages whose code leaves the imports to the reader. A test runs each block. */
 export const RUNNING_PAGES = [
   'docs/recipes.md',
+  'docs/jobs.md',
   'docs/schedules.md',
   'docs/coming-from-curator.md',
   'docs/coming-from-node-zookeeper-client.md',
