@@ -14,6 +14,8 @@ export interface Look<Details = unknown> {
   readonly activeRole?: string;
   /** The badge of a card. */
   summaryOf?(recipe: Recipe<Details>): string;
+  /** The badge's tone class, if it is more than a figure. */
+  readonly summaryTone?: string;
   /** The card below its title. */
   readonly Body: FunctionComponent<CardProps<Details>>;
   /** The recipe's page below its card. Without it, the page has the table of members. */

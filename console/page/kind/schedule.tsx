@@ -10,6 +10,7 @@ export const look: Look<ScheduleDetails> = {
   tone: 'teal',
   activeRole: 'Runs it',
   summaryOf: ({ details }) => (details?.runningSince === undefined ? '' : 'running'),
+  summaryTone: 'good',
   Body,
 };
 

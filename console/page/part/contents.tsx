@@ -37,10 +37,17 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
   const value = contents && (ensemble.contents as Value | undefined);
   const rows = value && rowsOf(value);
   const { secrets = 'none', problem } = contents ?? {};
+  const whyNoRows = (total: number): string => {
+    if (route.id !== '') return `No ${noun} has the ${findBy} “${route.id}”`;
+    if (total === 0) return nothing;
+    return total > contentsQueryOf(route).from
+      ? `These ${noun}s change too fast to show`
+      : 'The list ends before this page';
+  };
   useLayoutEffect(() => () => update({ revealed: undefined }), [route.path]);
   return (
     <>
-      <div class="bar">
+      <div class="bar tools">
         {children}
         <span class="grow" />
         {secrets !== 'none' && (
@@ -63,7 +70,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
         </div>
       )}
       {rows === undefined && !problem && <Empty title="Loading…" />}
-      {rows?.length === 0 && <Empty title={route.id ? `No ${noun} has the ${findBy} “${route.id}”` : nothing} />}
+      {rows?.length === 0 && <Empty title={whyNoRows(value?.total ?? 0)} />}
       {rows !== undefined && rows.length > 0 && (
         <table class={`entries ${route.id && 'alone'}`} aria-label={`The ${noun}s`}>
           <thead>

@@ -34,7 +34,7 @@ export function RecipeCard({ recipe, now, place }: Props & { place?: Partial<Rou
             {isGuess && <span title={GUESS}>, probably</span>}
           </small>
         </div>
-        {summary && <span class="badge">{summary}</span>}
+        {summary && <span class={`badge ${look.summaryTone ?? ''}`}>{summary}</span>}
       </header>
       {recipe.problem && <Notice level="warning">{recipe.problem}</Notice>}
       <look.Body {...{ recipe, now, look }} />

@@ -26,15 +26,17 @@ function Recipes(props: ViewProps) {
   const kinds = [...counts].filter(([kind, count]) => count > 0 || kind === route.kind);
   return (
     <>
-      <div class="bar spread">
+      <div class="bar">
         <Choices
           parameter="kind"
           chosen={route.kind}
           choices={[['', 'All', total], ...kinds.map(([kind, count]) => [kind, lookOf(kind).plural, count] as const)]}
         />
+      </div>
+      <div class="bar spread">
+        <Places {...props} />
         <Filter route={route} label="Filter by path, holder or session" />
       </div>
-      <Places {...props} />
       {search && <SearchProgress search={search} ensemble={ensemble.index} />}
       {recipes.shown.length > 0 && (
         <div class="cards">

@@ -12,7 +12,7 @@ const USAGE = `usage: zkconsole [options] [[NAME=]CONNECT_STRING ...]
 Opens a web page that shows the recipes, znodes and servers of each ensemble. Default: localhost:2181.
 Without a password or a SASL login, visitors need the token in the address that it prints.
   --root PATH                  look for recipes everywhere below this path; may be repeated
-  --allow-writes               allow edit, create, delete and import
+  --allow-writes               allow edit, create, delete, import, and actions on jobs
   --port PORT                  default: ${DEFAULT_PORT}, or a free port if that is taken
   --host ADDRESS               default: 127.0.0.1; other machines need HTTPS and a login
   --tls-cert FILE              serve HTTPS with this certificate (PEM)

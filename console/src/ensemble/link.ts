@@ -6,7 +6,6 @@ import {
   CuratorFramework,
   hasCode,
   OPEN_ACL,
-  parentOf,
   RetryNTimes,
   type SaslCredentials,
   systemPorts,
@@ -115,8 +114,14 @@ export class Link {
     for (const listener of this.listeners) listener();
   };
 
-  #aclFor(path: string): readonly Acl[] {
-    return this.recipeAcls.get(path) ?? (path === '/' ? OPEN_ACL : this.#aclFor(parentOf(path)));
+  /** A recipe may also write to siblings, such as `<path>-producers`. */
+  #aclFor(path: string): readonly Acl[] | undefined {
+    const isPartOf = (recipe: string) =>
+      recipe === '/' || path.startsWith(`${recipe}/`) || path.startsWith(`${recipe}-`);
+    const [nearest] = [...this.recipeAcls]
+      .filter(([recipe]) => isPartOf(recipe))
+      .sort(([a], [b]) => b.length - a.length);
+    return nearest?.[1];
   }
 
   async #followMembers(): Promise<void> {

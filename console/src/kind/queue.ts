@@ -160,6 +160,12 @@ async function readContents(
       return [{ path, ...label, values: [], valueCount: 0, problem: readProblemOf(error) }];
     }
   };
-  const items = await Promise.all(wanted.slice(from, from + CONTENTS_PAGE_SIZE).map(readItem));
-  return { value: { total: wanted.length, items: items.flat() }, pauseMs: bytes / BYTES_PER_MS };
+  let items: QueueItem[] = [];
+  // In a busy queue, a whole page of items may be gone since the names were listed.
+  for (const gone of PROBES) {
+    const start = from + gone * CONTENTS_PAGE_SIZE;
+    const page = wanted.slice(start, start + CONTENTS_PAGE_SIZE);
+    if (items.length === 0) items = (await Promise.all(page.map(readItem))).flat();
+  }
+  return { value: { total: wanted.length, items }, pauseMs: bytes / BYTES_PER_MS };
 }

@@ -3,6 +3,7 @@ import type { Kind } from '../site/kind.ts';
 import { barrier } from './barrier.ts';
 import { counter } from './counter.ts';
 import { election } from './election.ts';
+import { jobQueue } from './job-queue.ts';
 import { lock } from './lock.ts';
 import { queue } from './queue.ts';
 import { schedule } from './schedule.ts';
@@ -10,7 +11,7 @@ import { semaphore } from './semaphore.ts';
 import { service } from './service.ts';
 
 /** A path is of the first kind that recognizes it. The page shows the cards in this order too. */
-export const KINDS: readonly Kind[] = [schedule, election, lock, semaphore, queue, service, counter, barrier];
+export const KINDS: readonly Kind[] = [jobQueue, schedule, election, lock, semaphore, queue, service, counter, barrier];
 
 export function kindOf({ kind }: Recipe): Kind {
   const found = KINDS.find(({ name }) => name === kind);

@@ -2,8 +2,11 @@ import { expect, it } from 'vitest';
 import { Znode } from 'zookeeper-client-ts';
 import { quickSearch } from './quick-search.ts';
 
-/** A number stands for that many empty children, and text for data. */
+/** A number stands for that many empty children. The empty name has a folder's data. */
 type Tree = { [name: string]: Tree } | number | string;
+
+const namesOf = (node: object) => Object.keys(node).filter(Boolean);
+const dataOf = (node: Tree) => String(Object(node)[''] ?? '');
 
 async function search(tree: Tree, skipped: string[] = []) {
   const cost = { znodes: 0, names: 0 };
@@ -14,16 +17,16 @@ async function search(tree: Tree, skipped: string[] = []) {
       .reduce((node: Tree, name) => (typeof node === 'object' ? (node[name] ?? 0) : 0), tree);
   const statOf = (path: string) => {
     const node = at(path);
-    const numChildren = typeof node === 'object' ? Object.keys(node).length : Number(node) || 0;
-    return Znode.of(path, typeof node === 'string' ? node : '', { numChildren, cversion: numChildren }).stat;
+    const numChildren = typeof node === 'object' ? namesOf(node).length : Number(node) || 0;
+    return Znode.of(path, dataOf(node), { numChildren, cversion: numChildren }).stat;
   };
   const zk = {
     exists: async (path: string) => ++cost.znodes && statOf(path),
-    getData: async (path: string) => ({ data: Buffer.from(String(at(path))), stat: statOf(path) }),
+    getData: async (path: string) => ({ data: Buffer.from(dataOf(at(path))), stat: statOf(path) }),
     async getChildren(path: string) {
       const node = at(path);
       const children =
-        typeof node === 'object' ? Object.keys(node) : Array.from({ length: Number(node) }, (_, index) => `n${index}`);
+        typeof node === 'object' ? namesOf(node) : Array.from({ length: Number(node) }, (_, index) => `n${index}`);
       cost.names += children.length;
       return { children, stat: statOf(path) };
     },
@@ -43,6 +46,13 @@ it('finds the recipes beside a folder of a million children, without listing it'
   const found = await search({ users: 1_000_000, shop });
   expect(found).toMatchObject({ paths: FOUND, left: ['/users'] });
   expect(found.names).toBeLessThan(20);
+});
+
+it('does not enter a job queue, so a tree with several of them is small', async () => {
+  const jobs = { '': '{"jobQueue":1,"partitions":256}', jobs: 1_000_000, waiting: 256, done: 16 };
+  const queues = Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`q${index}`, jobs]));
+  const { paths, left, znodes } = await search({ shop: queues });
+  expect([paths.length, left, znodes]).toEqual([20, [], 22]);
 });
 
 it('reads about 2,000 znodes and 50,000 names of a tree with a million znodes, the small folders first', async () => {

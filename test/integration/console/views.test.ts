@@ -35,6 +35,10 @@ async function startShop(connectString: string) {
     );
   }
   const mail = kept(new recipes.DistributedQueue(client, '/shop/queues/mail', { serializer: recipes.json() }));
+  const thumbnails = kept(new recipes.JobQueue(client, '/shop/jobs/thumbnails'));
+  await thumbnails.addBulk(Array.from({ length: 120 }, (_, data) => ({ data, delayMs: data < 14 ? 3_600_000 : 0 })));
+  const nightly = { cron: '30 2 * * *', timeZone: 'Europe/Berlin', id: 'web-1' };
+  kept({ [Symbol.asyncDispose]: recipes.schedule(client, '/shop/report', nightly, () => undefined) });
   const orders = new recipes.DistributedAtomicLong(client, '/shop/order-number');
   await orders.add(48_210n);
   await Promise.all(Array.from({ length: 40 }, (_, index) => mail.put(index)));
@@ -48,6 +52,7 @@ async function startShop(connectString: string) {
       await Promise.all(Array.from({ length: 14 + 11 * Math.sin(step / 3) }, () => mail.put(step)));
       for (const name of (await client.getChildren(mail.path)).sort().slice(0, 12))
         await client.delete(`${mail.path}/${name}`);
+      for (let count = 0; count < 1 + (step % 4); count++) await thumbnails.add(step);
       await orders.add(BigInt(1 + (step % 7)));
       await sleep(1000);
     }
@@ -86,13 +91,16 @@ describe.skipIf(hasNoBrowser)('the console', () => {
     await shows(card(page, '/shop/barriers/migration'), 'Closed');
     await shows(card(page, '/shop/order-number'), 'Value 48,210');
     await shows(card(page, '/shop/services/billing'), /3 registered.*192.0.2.12:8080/);
-    await shows(main, 'All 9 ');
+    await shows(card(page, '/shop/jobs/thumbnails'), 'Waiting 106 Delayed 14');
+    await shows(card(page, '/shop/report'), 'Run by web-1');
+    await shows(main, 'All 11 ');
     await work(folder ? 30 : 0);
     await latches[0].close();
     await shows(card(page, '/shop/scheduler'), /Leader scheduler-b/);
     await work(folder ? 2 : 0);
-    await page.setViewportSize({ width: 1280, height: 860 });
+    await page.setViewportSize({ width: 1280, height: 1200 });
     await shoot(page, 'recipes');
+    await page.setViewportSize({ width: 1280, height: 860 });
 
     await page.keyboard.press('5');
     await shows(main, /scheduler-b leads \/shop\/scheduler session 0x/);
