@@ -1,13 +1,12 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { string, withTrace } from 'zookeeper-recipes-ts';
-import { NO_ATTEMPTS } from '../../../recipes/src/queue/item/attempts.ts';
 import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import { delayLabel, idLabel, priorityLabel } from '../../../recipes/src/queue/item/item-names.ts';
 import { areDueTimes, decodeItem, labelOf, unwrapTrace } from './queue-item.ts';
 
 const values = ['one', '', 'three'].map((text) => Buffer.from(text));
-const stored = Buffer.from(encodeItems(values, { ...NO_ATTEMPTS, failed: 2, retryAt: 1_800_000_000_000 }));
+const stored = Buffer.from(encodeItems(values, { attempts: { failed: 2, retryAt: 1_800_000_000_000 } }));
 const named = (label: string) => `queue-${label}0000000007`;
 
 it('reads the values and attempts that a queue writes, also zipped', () => {

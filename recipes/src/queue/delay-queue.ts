@@ -1,7 +1,8 @@
 /**
  * A queue that delivers no item before its due time, by the client's wall clock (Curator's `DistributedDelayQueue`,
  * compatible with it on the same path). The earliest comes first; two of the same millisecond come in the order in
- * which they were put. While items are due, a consumer looks once a second for earlier ones.
+ * which they were put. While items are due, a consumer looks once a second for earlier ones. It follows
+ * a step of the clock within a second.
  *
  * A requeued item keeps its time. (Curator's requeue drops it: the item then comes before all others.)
  */
@@ -44,15 +45,15 @@ export class DistributedDelayQueue<T = Uint8Array> extends ItemQueue<T> {
 
   /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], dueAt: Date | number, options: PutOptions = {}): Promise<void> {
-    await this.store(toDueLabel(dueAt), values, options);
+    await this.store(() => toDueLabel(dueAt), values, options);
   }
 
   /**
    * Like {@link put}, but resolves to the item's path. Any process can pass it to {@link cancel} or {@link reschedule}.
    */
   async schedule(value: T, dueAt: Date | number, options: PutOptions = {}): Promise<string> {
-    const label = toDueLabel(dueAt);
-    return (await this.storeAndFind(label, [value], options)) ?? this.#pathOfNone(label);
+    const label = () => toDueLabel(dueAt);
+    return (await this.storeAndFind(label, [value], options)) ?? this.#pathOfNone(label());
   }
 
   /**

@@ -9,6 +9,7 @@ import type { CallLimit } from '../limited-call.ts';
 import type { OptionsFor } from '../serializer.ts';
 import type { ExactlyOnce } from './item/exactly-once.ts';
 import { bySequence, compareItems, type ItemName, idLabel } from './item/item-names.ts';
+import { isAmbiguous, isSameId, readId } from './item/stored-ids.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';
 import { type ItemNotWaitingError, takeOut } from './producer/waiting-item.ts';
@@ -23,7 +24,7 @@ export interface IdQueueOptions<T> extends QueueOptions<T> {
   readonly uniqueIds?: boolean | undefined;
 }
 
-/** A queue whose items can be removed by id. `/` and `|` in an id count as `_`. */
+/** A queue whose items can be removed by id. */
 export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
   readonly #client: CuratorFramework;
   readonly #user: ViewUser = { needsEveryChange: true };
@@ -48,7 +49,8 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
 
   /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], id: string, options: PutOptions = {}): Promise<void> {
-    await this.store(toLabel(id), values, options);
+    const exactId = typeof id === 'string' && isAmbiguous(idLabel(id)) ? id : undefined;
+    await this.store(() => toLabel(id), values, options, exactId);
   }
 
   /**
@@ -59,7 +61,10 @@ export class DistributedIdQueue<T = Uint8Array> extends ItemQueue<T> {
     const label = toLabel(id);
     return await this.edit({ call: 'remove(id, options)', options, label }, async (once, signal) => {
       let removed = 0;
-      for (const { name } of await this.#find(label, signal)) if (await this.#remove(once, name, signal)) removed++;
+      for (const { name } of await this.#find(label, signal)) {
+        const stored = isAmbiguous(label) ? await readId(this.#client, joinPath(this.path, name), signal) : { id };
+        if (stored !== undefined && isSameId(stored.id, id) && (await this.#remove(once, name, signal))) removed++;
+      }
       return removed;
     });
   }

@@ -47,6 +47,7 @@ import { ITEM_PREFIX, type QueueOrder } from './item/item-names.ts';
 import type { QueueMessage, ReadItem } from './item/message.ts';
 import { type StartSpan, type TracingSerializer, withSpans } from './item/trace.ts';
 import { type PutOptions, QueueProducer } from './producer/producer.ts';
+import { PutLedger } from './producer/put-ledger.ts';
 
 /** Options of a queue. All clients of one path must agree on the serializer, on the delivery, and on `lockPath`. */
 export interface QueueOptions<T> {
@@ -93,8 +94,14 @@ export interface ConsumeOptions {
    * to `errorPath`. Interruptions and `held.release()` do not count. By default there is no limit.
    */
   readonly maxAttempts?: number | undefined;
-  /** The pause after the first failed attempt: 1,000 by default. No pause exceeds an hour. */
+  /** The pause after the first failed attempt: 1,000 by default, by the servers' clock. No pause exceeds an hour. */
   readonly retryPauseMs?: number | undefined;
+  /**
+   * A message goes to `errorPath` when this many consumers have crashed or lost their session while they held it. After
+   * a crash it is its consumer's only message, and only the crash of such a run can be its last. Costs a write for each
+   * item, and needs `at-least-once`. By default there is no limit.
+   */
+  readonly maxCrashes?: number | undefined;
   /**
    * Aborting ends the loop with the signal's reason. Undelivered messages return to the queue at once. Delivered
    * messages stay with the caller until they are settled.
@@ -118,6 +125,7 @@ const CONSUME_OPTIONS = optionNames<keyof ConsumeOptions>({
   prefetch: true,
   maxAttempts: true,
   retryPauseMs: true,
+  maxCrashes: true,
   signal: true,
 });
 const CLOSE_OPTIONS = optionNames<keyof CloseQueueOptions>({ timeoutMs: true, signal: true });
@@ -126,6 +134,7 @@ const ON_MESSAGE_OPTIONS = optionNames<keyof OnMessageOptions>({
   prefetch: true,
   maxAttempts: true,
   retryPauseMs: true,
+  maxCrashes: true,
   errorMode: true,
   concurrency: true,
 });
@@ -171,6 +180,9 @@ export class UnknownItemError extends ZooKeeperError {
 
 shareClasses({ UnknownItemError });
 
+/** A function checks the caller's argument first. If it throws, the put has failed, also for `flushPuts`. */
+type Label = string | (() => string);
+
 interface QueueKind {
   /** Its name in logs and metrics. `DistributedQueue` by default. */
   readonly recipe?: string;
@@ -193,6 +205,7 @@ export class ItemQueue<T> implements AsyncDisposable {
   readonly #calls: LimitedCalls;
   readonly #serializer: Serializer<T> & Partial<TracingSerializer<T>>;
   readonly #producer: QueueProducer;
+  readonly #ledger = new PutLedger();
   /** Stores what consumers give back, also while the queue is full, or being closed. */
   readonly #returns: QueueProducer;
   readonly #consumed: SuppliedQueue<T>;
@@ -302,11 +315,12 @@ export class ItemQueue<T> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all earlier puts are stored. Rejects with the first failure among them, or with `signal.reason`.
-   * (Curator only reports whether they finished in time.)
+   * Resolves when all earlier puts are stored. Rejects with the first failure among them that no flush has reported,
+   * also if that put has rejected long before, or with `signal.reason`. (Curator only reports whether they finished in
+   * time.)
    */
   async flushPuts(options: PutOptions = {}): Promise<void> {
-    await this.#calls.run('flushPuts(options)', options, (signal) => this.#producer.flush({ signal }));
+    await this.#calls.run('flushPuts(options)', options, (signal) => this.#ledger.flush(signal));
   }
 
   /**
@@ -340,19 +354,21 @@ export class ItemQueue<T> implements AsyncDisposable {
     return this.close();
   }
 
-  /** Stores the values in one znode. @throws as `QueueProducer.put`, and serializer errors */
-  protected async store(label: string, values: readonly T[], options: PutOptions = {}): Promise<void> {
-    this.#gauge.onUse();
-    await this.#calls.run('put(…, options)', options, (signal) =>
-      this.#producer.put(`${ITEM_PREFIX}${label}`, this.#encode(values), { signal }),
+  /**
+   * Stores the values in one znode.
+   * @param id the exact id, if the label does not tell it
+   * @throws as `QueueProducer.put`, and serializer errors
+   */
+  protected async store(label: Label, values: readonly T[], options: PutOptions = {}, id?: string): Promise<void> {
+    await this.#put('put(…, options)', label, options, (name, signal) =>
+      this.#producer.put(name, this.#encode(values, id), { signal }),
     );
   }
 
   /** {@link store}, and resolves to the path of the znode: undefined if it was gone before its path was known. */
-  protected async storeAndFind(label: string, values: readonly T[], options: PutOptions): Promise<string | undefined> {
-    this.#gauge.onUse();
-    return await this.#calls.run('schedule(value, dueAt, options)', options, (signal) =>
-      this.#producer.putAndFind(`${ITEM_PREFIX}${label}`, this.#encode(values), { signal }),
+  protected async storeAndFind(label: Label, values: readonly T[], options: PutOptions): Promise<string | undefined> {
+    return await this.#put('schedule(value, dueAt, options)', label, options, (name, signal) =>
+      this.#producer.putAndFind(name, this.#encode(values), { signal }),
     );
   }
 
@@ -398,8 +414,25 @@ export class ItemQueue<T> implements AsyncDisposable {
     }
   }
 
-  #encode(values: readonly T[]): Uint8Array {
-    return encodeItems(values.map((value) => this.#serializer.serialize(value)));
+  #put<Result>(
+    call: string,
+    label: Label,
+    options: PutOptions,
+    put: (name: string, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const storing = async () => {
+      const name = `${ITEM_PREFIX}${typeof label === 'string' ? label : label()}`;
+      this.#gauge.onUse();
+      return await this.#calls.run(call, options, (signal) => put(name, signal));
+    };
+    return this.#ledger.add(storing());
+  }
+
+  #encode(values: readonly T[], id?: string): Uint8Array {
+    return encodeItems(
+      values.map((value) => this.#serializer.serialize(value)),
+      { id },
+    );
   }
 
   async #close(): Promise<void> {
@@ -425,8 +458,10 @@ export class ItemQueue<T> implements AsyncDisposable {
       throw new InvalidArgumentError('delivery', `${String(delivery)} is not at-least-once or at-most-once`);
     checkWhole('prefetch', prefetch, AT_LEAST_ONE);
     const limit = this.#limitOf(trying);
+    const { maxCrashes } = trying;
+    if (maxCrashes !== undefined) this.#checkMaxCrashes(maxCrashes, delivery);
     if (this.#closed !== undefined) throw new RecipeStateError(`the queue ${this.path} is closed`, { path: this.path });
-    const source = new ItemSource(this.#consumed, { delivery, prefetch, limit });
+    const source = new ItemSource(this.#consumed, { delivery, prefetch, limit, maxCrashes });
     const consumer: QueueConsumer<QueueMessage<T>> = new QueueConsumer(this.#client, {
       path: this.path,
       prefetch,
@@ -441,6 +476,17 @@ export class ItemQueue<T> implements AsyncDisposable {
     this.#consumers.add(consumer);
     this.#gauge.onUse();
     return consumer;
+  }
+
+  #checkMaxCrashes(maxCrashes: number, delivery: Delivery): void {
+    checkWhole('maxCrashes', maxCrashes, { min: 1, max: ATTEMPTS_MAX });
+    if (delivery === 'at-most-once')
+      throw new InvalidArgumentError('maxCrashes', 'is for at-least-once: with at-most-once a crash loses the message');
+    if (this.errorPath === undefined)
+      throw new InvalidArgumentError(
+        'maxCrashes',
+        'the queue has no errorPath for messages that crash their consumers',
+      );
   }
 
   #limitOf({ maxAttempts, retryPauseMs }: ConsumeOptions): AttemptLimit | undefined {

@@ -997,7 +997,8 @@ describe('DistributedIdQueue', () => {
     const consumer = consumerOf(queue);
     const first = await takeOne(consumer);
     expect(await queue.remove('a')).toBe(1);
-    expect(await queue.remove('b/c')).toBe(2);
+    expect(await queue.remove('b/c')).toBe(1);
+    expect(await queue.remove('b|c')).toBe(1);
     expect(await queue.remove('a')).toBe(0);
     expect(first.held?.isHeld()).toBe(true);
     await first.requeue();

@@ -13,12 +13,15 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
 import { bookkeeping, randomUuid } from 'zookeeper-client-ts/internal';
-import { retryTimeOf } from '../item/attempts.ts';
-import { decodeAttempts } from '../item/item-format.ts';
+import type { OwnershipLostError } from '../../ownership/ownership.ts';
+import { RecipeStateError } from '../../recipe-state.ts';
+import { pauseLeftMs } from '../item/attempts.ts';
+import { countCrash, hasCrashedTooOften } from '../item/crashes.ts';
+import { decodeNotes, encodeItems, type ItemNotes } from '../item/item-format.ts';
 import type { ItemName } from '../item/item-names.ts';
-import type { Settlement } from '../item/message.ts';
-import { type ClaimEnd, DELETED, REMOVED } from '../view/claims.ts';
-import { storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
+import type { ReadItem, Settlement } from '../item/message.ts';
+import { type ClaimEnd, DELETED, REMOVED, RETURNED } from '../view/claims.ts';
+import { type Alone, SUSPECT, storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
 import { ItemLock } from './item-lock.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
@@ -42,11 +45,11 @@ export class AtLeastOnce<T> implements Taker<T> {
     this.#batches = new TransactionBatches(this.#client);
   }
 
-  async take(item: ItemName): Promise<WonItem<T> | ClaimEnd> {
+  async take(item: ItemName, alone: Alone): Promise<WonItem<T> | ClaimEnd> {
     for (;;) {
       const lock = new ItemLock(this.#scope, item, this.#batches);
       try {
-        const taken = await this.#take(lock);
+        const taken = await this.#take(lock, alone);
         if (taken !== undefined) return taken;
       } catch (error) {
         this.#folder = undefined;
@@ -56,7 +59,7 @@ export class AtLeastOnce<T> implements Taker<T> {
   }
 
   /** Returns undefined if the caller must try again. */
-  async #take(lock: ItemLock): Promise<WonItem<T> | ClaimEnd | undefined> {
+  async #take(lock: ItemLock, alone: Alone): Promise<WonItem<T> | ClaimEnd | undefined> {
     const { lockPath, view } = this.#scope;
     const client = this.#client;
     const { itemPath } = lock;
@@ -112,40 +115,63 @@ export class AtLeastOnce<T> implements Taker<T> {
     }
     if (!this.#isOurs(looking.value)) return { kind: 'locked', onFreed: (run) => lock.awaitFreed(run) };
     lock.hold(looking.value);
-    if (reading.status === 'rejected') {
+    try {
+      if (reading.status === 'rejected') throw reading.reason;
+      const won = await this.#open(lock, reading.value, alone);
+      if (won.kind !== 'taken') await lock.held.release();
+      return won;
+    } catch (error) {
       await lock.held.release();
-      if (hasCode(reading.reason, 'NO_NODE')) return DELETED;
-      throw reading.reason;
+      if (hasCode(error, 'NO_NODE')) return DELETED;
+      if (hasCode<OwnershipLostError>(error, 'OWNERSHIP_LOST')) return RETURNED;
+      throw error;
     }
-    return this.#deliver(lock, reading.value);
   }
 
   #isOurs({ data, stat }: ZnodeData): boolean {
     return stat.ephemeralOwner === this.#scope.sessionId && data.toString() === this.#id;
   }
 
-  async #deliver(lock: ItemLock, { data, stat }: ZnodeData): Promise<WonItem<T> | ClaimEnd> {
-    const { client, errorPath, read, report } = this.#scope;
+  /** Decides what becomes of a locked item. */
+  async #open(lock: ItemLock, { data, stat }: ZnodeData, alone: Alone): Promise<WonItem<T> | ClaimEnd> {
+    const { read, maxCrashes } = this.#scope;
+    const path = lock.itemPath;
+    let items: readonly ReadItem<T>[];
+    let notes: ItemNotes;
     try {
-      const items = read(lock.itemPath, data);
-      const attempts = decodeAttempts(data);
-      const retryAt = retryTimeOf(attempts, client.clock.wallTime());
-      if (retryAt !== undefined) {
-        const forMs = retryAt - client.clock.wallTime();
-        await lock.held.release();
-        return { kind: 'postponed', forMs };
-      }
-      lock.onRead({ attempts, version: stat.version });
-      const settle = (settlement: Settlement) => lock.settle(settlement);
-      return { kind: 'taken', path: lock.itemPath, items, lock, settle };
+      items = read(path, data);
+      notes = decodeNotes(data);
     } catch (error) {
-      report(error, lock.itemPath);
-      if (errorPath === undefined) {
-        await lock.held.release();
-        return { kind: 'unusable' };
-      }
-      await lock.end([storeItem(client, errorPath, { label: lock.item.label, data })]);
-      return REMOVED;
+      return this.#giveUp(lock, data, error);
     }
+    // A run has begun only after the pause.
+    const times = { writtenAt: stat.mtime, now: lock.time.earliest };
+    const forMs = notes.crashes.run === 'none' ? pauseLeftMs(notes.attempts, times) : 0;
+    if (forMs > 0) return { kind: 'postponed', forMs };
+    const payloads = items.map(({ payload }) => payload);
+    const crashes = countCrash(notes.crashes);
+    lock.onRead({ payloads, notes: crashes === notes.crashes ? notes : { ...notes, crashes }, version: stat.version });
+    const isSuspect = maxCrashes !== undefined && crashes.count > 0;
+    if (isSuspect && hasCrashedTooOften(notes.crashes, maxCrashes))
+      return this.#giveUp(lock, encodeItems(payloads, { id: notes.id }), crashedError(path, crashes.count));
+    if (isSuspect && alone === 'no') return SUSPECT;
+    const run = isSuspect || alone === 'always' ? 'alone' : 'shared';
+    if (maxCrashes !== undefined && !(await lock.noteRun(run))) return RETURNED;
+    return { kind: 'taken', path, items, lock, isSuspect, settle: (settlement: Settlement) => lock.settle(settlement) };
+  }
+
+  /** Reports why the item is not delivered, and moves it to the error path if there is one. */
+  async #giveUp(lock: ItemLock, data: Uint8Array, error: unknown): Promise<ClaimEnd> {
+    const { client, errorPath, report } = this.#scope;
+    report(error, lock.itemPath);
+    if (errorPath === undefined) return { kind: 'unusable' };
+    await lock.end([storeItem(client, errorPath, { label: lock.item.label, data })]);
+    return REMOVED;
   }
 }
+
+const crashedError = (path: string, count: number): RecipeStateError =>
+  new RecipeStateError(
+    `${path} goes to errorPath: its consumers have crashed or lost their sessions (${count} in all)`,
+    { path },
+  );

@@ -11,13 +11,14 @@
 
 import { ConnectionLossError, hasCode, joinPath, type WatchedEvent, type ZnodeData } from 'zookeeper-client-ts';
 import { bookkeeping, tryTransaction } from 'zookeeper-client-ts/internal';
-import { type Attempts, countAttempt, retryTimeOf } from '../item/attempts.ts';
+import { countAttempt, pauseLeftMs } from '../item/attempts.ts';
 import { removeWatcher } from '../item/child-watch.ts';
-import { decodeAttempts, encodeItems } from '../item/item-format.ts';
+import { decodeNotes, encodeItems, type ItemNotes } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import type { ReadItem, Settlement } from '../item/message.ts';
 import { type ClaimEnd, DELETED, REMOVED } from '../view/claims.ts';
 import { storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
+import { askServersTime, type ServersTime } from './servers-time.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
 export class AtMostOnce<T> implements Taker<T> {
@@ -28,6 +29,8 @@ export class AtMostOnce<T> implements Taker<T> {
    * Items read ahead, by path. A read that has failed resolves to undefined: `take` repeats it, and handles the error.
    */
   readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
+  /** Never rejects. */
+  #asking: Promise<ServersTime> | undefined;
   #isClosed = false;
 
   constructor(scope: TakerScope<T>) {
@@ -44,21 +47,22 @@ export class AtMostOnce<T> implements Taker<T> {
       this.#ahead.delete(path);
       const { data, stat } = (await ahead) ?? (await client.getData(path));
       let items: readonly ReadItem<T>[];
-      let attempts: Attempts;
+      let notes: ItemNotes;
       try {
         items = read(path, data);
-        attempts = decodeAttempts(data);
+        notes = decodeNotes(data);
       } catch (error) {
         report(error, path);
         if (errorPath === undefined) return { kind: 'unusable' };
         await this.#moveAway(path, { errorPath, label: item.label, data, version: stat.version });
         return REMOVED;
       }
-      const retryAt = retryTimeOf(attempts, client.clock.wallTime());
-      if (retryAt !== undefined || this.#isClosed)
-        return { kind: 'postponed', forMs: (retryAt ?? 0) - client.clock.wallTime() };
+      const { attempts } = notes;
+      const forMs =
+        attempts.retryAt > 0 ? pauseLeftMs(attempts, { writtenAt: stat.mtime, now: (await this.#time()).earliest }) : 0;
+      if (forMs > 0 || this.#isClosed) return { kind: 'postponed', forMs };
       if (!(await this.#delete(item, stat.version))) return DELETED;
-      const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, attempts);
+      const settle = (settlement: Settlement) => this.#storeAgain(item, settlement, notes);
       return { kind: 'taken', path, items, lock: undefined, settle };
     } catch (error) {
       if (hasCode(error, 'NO_NODE')) return DELETED;
@@ -84,6 +88,16 @@ export class AtMostOnce<T> implements Taker<T> {
     this.#isClosed = true;
     this.#stopListening();
     this.#discardAhead();
+  }
+
+  /** Callers share the request. */
+  async #time(): Promise<ServersTime> {
+    const asked = this.#asking;
+    const known = asked && (await asked);
+    if (known?.isFresh) return known;
+    if (this.#asking === undefined || this.#asking === asked)
+      this.#asking = askServersTime(this.#scope.client, this.#scope.path);
+    return this.#asking;
   }
 
   readonly #onChanged = ({ path }: WatchedEvent): void => void this.#ahead.delete(path);
@@ -129,16 +143,17 @@ export class AtMostOnce<T> implements Taker<T> {
   }
 
   /** Stores requeued and rejected messages in new znodes, because the original is already deleted. */
-  async #storeAgain({ label }: ItemName, settlement: Settlement, before: Attempts): Promise<void> {
+  async #storeAgain({ label }: ItemName, settlement: Settlement, { attempts: before, id }: ItemNotes): Promise<void> {
     const { client, requeue, errorPath, limit } = this.#scope;
-    const now = client.clock.wallTime();
+    const isFailed = limit !== undefined && settlement.requeued.length > 0 && !settlement.isUntried;
+    const now = isFailed ? (await this.#time()).latest : 0;
     const { requeued, rejected, attempts } = countAttempt(settlement, { before, limit, now });
-    if (requeued.length > 0) await requeue(label, encodeItems(requeued, attempts));
+    if (requeued.length > 0) await requeue(label, encodeItems(requeued, { attempts, id }));
     if (rejected.length > 0 && errorPath !== undefined) {
       const path = joinPath(errorPath, `${ITEM_PREFIX}${label}`);
       await bookkeeping(client).create(path, {
         mode: 'PERSISTENT_SEQUENTIAL',
-        data: encodeItems(rejected),
+        data: encodeItems(rejected, { id }),
         containers: true,
       });
     }

@@ -41,6 +41,7 @@ export interface TakerScope<T> extends ConsumedQueue<T> {
   readonly sessionId: SessionId;
   /** How often items are tried, if there is a limit. */
   readonly limit: AttemptLimit | undefined;
+  readonly maxCrashes: number | undefined;
   readonly view: Competition;
 }
 
@@ -51,6 +52,8 @@ export interface WonItem<T> {
   readonly items: readonly ReadItem<T>[];
   /** Undefined if the znode is deleted. */
   readonly lock: HeldLock | undefined;
+  /** Whether it has crashed before, so that it must stay the consumer's only item. */
+  readonly isSuspect?: boolean;
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
 
@@ -63,10 +66,16 @@ export interface HeldLock {
   onRelease: (() => Settlement | undefined) | undefined;
 }
 
+/** An item that has crashed before. It was left in the queue, because the consumer holds others. */
+export const SUSPECT = { kind: 'postponed', forMs: 0 } as const;
+
+/** Whether the consumer holds no other item: `always`, or `now`, and for as long as the item is a suspect. */
+export type Alone = 'always' | 'now' | 'no';
+
 /** Takes and settles items in one delivery mode. */
 export interface Taker<T> {
   /** May reject with a retryable error or with SessionFailedError. */
-  take(item: ItemName): Promise<WonItem<T> | ClaimEnd>;
+  take(item: ItemName, alone: Alone): Promise<WonItem<T> | ClaimEnd>;
   /** Reads items that will probably be taken next. They stay in the queue. */
   readAhead?(items: readonly ItemName[]): void;
   close?(): void;
@@ -75,13 +84,13 @@ export interface Taker<T> {
 /** Returns the operations that store the requeued and rejected messages of a settlement. */
 export function storeAgain(
   { client, path, errorPath }: Pick<ConsumedQueue<unknown>, 'client' | 'path' | 'errorPath'>,
-  { label }: ItemName,
+  { label, id }: ItemName & { readonly id?: string | undefined },
   { requeued, rejected }: Settlement,
 ): TransactionOp[] {
   return [
-    ...(requeued.length > 0 ? [storeItem(client, path, { label, data: encodeItems(requeued) })] : []),
+    ...(requeued.length > 0 ? [storeItem(client, path, { label, data: encodeItems(requeued, { id }) })] : []),
     ...(rejected.length > 0 && errorPath !== undefined
-      ? [storeItem(client, errorPath, { label, data: encodeItems(rejected) })]
+      ? [storeItem(client, errorPath, { label, data: encodeItems(rejected, { id }) })]
       : []),
   ];
 }

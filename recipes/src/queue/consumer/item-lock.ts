@@ -8,7 +8,8 @@
  *   only if it has our czxid.
  * - An unneeded lock is deleted in its session or expires with it. In a later session the name may belong to another
  *   consumer.
- * - A release stores the verdicts on the item's settled messages, so that those are not delivered again.
+ * - A release stores the verdicts on the item's settled messages, so that those are not delivered again. It also
+ *   removes our note of a run, so that no crash is counted.
  */
 import {
   EventType,
@@ -21,23 +22,27 @@ import {
 import { bookkeeping, tryTransaction } from 'zookeeper-client-ts/internal';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from '../../ownership/ownership.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
-import { type Attempts, countAttempt, NO_ATTEMPTS } from '../item/attempts.ts';
-import { encodeItems } from '../item/item-format.ts';
+import { countAttempt } from '../item/attempts.ts';
+import type { Crashes } from '../item/crashes.ts';
+import { encodeItems, type ItemNotes, NO_NOTES } from '../item/item-format.ts';
 import type { ItemName } from '../item/item-names.ts';
 import type { Settlement } from '../item/message.ts';
 import { type ClaimEnd, REMOVED, RETURNED } from '../view/claims.ts';
 import { deleteLock } from './delete-lock.ts';
 import { type HeldLock, storeAgain, type TakerScope } from './delivery.ts';
+import { ServersTime } from './servers-time.ts';
 import type { TransactionBatches } from './transaction-batches.ts';
 
 /** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
-const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED']);
+const doubts: ReadonlySet<OwnershipLostReason> = new Set(['SUSPENDED', 'READ_ONLY', 'LEASE_ENDED', 'UNVERIFIED']);
 
 const isSessionOver = (error: unknown): boolean => hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED');
 
 /** An item as it was when it was read. */
 interface ReadState {
-  readonly attempts: Attempts;
+  readonly payloads: readonly Uint8Array[];
+  /** With the crash of an earlier run counted, and without our own run. */
+  readonly notes: ItemNotes;
   readonly version: number;
 }
 
@@ -70,7 +75,11 @@ export class ItemLock implements HeldLock {
   #underWay: Promise<void> | undefined;
   /** Lock and item are gone. */
   #isOver = false;
-  #read: ReadState = { attempts: NO_ATTEMPTS, version: -1 };
+  #read: ReadState = { payloads: [], notes: NO_NOTES, version: -1 };
+  /** The item holds our note of a run. */
+  #isRunNoted = false;
+  readonly #sentAt: number;
+  #time: ServersTime | undefined;
   /** We may have deleted our lock already, so a lock of this name may belong to another consumer. */
   #mayBeOthers = false;
 
@@ -78,6 +87,7 @@ export class ItemLock implements HeldLock {
     this.#scope = scope;
     this.#batches = batches;
     this.item = item;
+    this.#sentAt = scope.client.clock.now();
     this.path = joinPath(scope.lockPath, item.name);
     this.itemPath = joinPath(scope.path, item.name);
     let onEnded!: (end: ClaimEnd) => void;
@@ -88,6 +98,11 @@ export class ItemLock implements HeldLock {
   /** Present after {@link hold}. */
   get held(): Ownership {
     return this.#held as Ownership;
+  }
+
+  /** Present after {@link hold}. */
+  get time(): ServersTime {
+    return this.#time as ServersTime;
   }
 
   readonly onEvent = ({ type }: WatchedEvent): void => {
@@ -110,6 +125,7 @@ export class ItemLock implements HeldLock {
   /** Takes ownership of a lock that the server has shown to be ours. */
   hold({ stat }: ZnodeData): void {
     const { client, sessionId } = this.#scope;
+    this.#time = new ServersTime(client.clock, { time: stat.ctime, sentAt: this.#sentAt });
     this.#held = new Ownership({
       client,
       path: this.path,
@@ -135,24 +151,42 @@ export class ItemLock implements HeldLock {
     this.#read = read;
   }
 
+  /** Notes in the item that a run begins. False if another client has changed the item or deleted the lock. */
+  async noteRun(run: Crashes['run']): Promise<boolean> {
+    const client = bookkeeping(this.#scope.client);
+    const { payloads, notes, version } = this.#read;
+    const data = encodeItems(payloads, { ...notes, crashes: { count: notes.crashes.count, run } });
+    const note = client.op.setData(this.itemPath, data, { version });
+    const outcome = await this.#batches.transaction([client.op.check(this.path), note]);
+    if (outcome.kind === 'refused') {
+      if (outcome.code !== 'BAD_VERSION' && outcome.code !== 'NO_NODE') throw outcome.error;
+      if (outcome.code === 'NO_NODE' || !outcome.wasResent) return false;
+      const stored = await client.getData(this.itemPath);
+      if (stored.stat.version !== version + 1 || !stored.data.equals(data)) return false;
+    }
+    this.#read = { payloads, notes, version: version + 1 };
+    this.#isRunNoted = true;
+    return true;
+  }
+
   settle(settlement: Settlement): Promise<void> {
     return this.end(...this.#changesFor(settlement));
   }
 
   #changesFor(settlement: Settlement): [storing: TransactionOp[], retry?: Retry] {
+    const { requeued, rejected, kept = [] } = settlement;
+    if (requeued.length + rejected.length + kept.length === 0) return [[]];
     const { client, limit } = this.#scope;
-    const { attempts: before, version } = this.#read;
-    const now = client.clock.wallTime();
-    const counted = countAttempt(settlement, { before, limit, now });
+    const { notes, version } = this.#read;
+    const counted = countAttempt(settlement, { before: notes.attempts, limit, now: this.time.latest });
     const isRetried = counted.attempts.failed > 0;
-    const staying = [...(isRetried ? counted.requeued : []), ...(settlement.kept ?? [])];
-    const storing = storeAgain(this.#scope, this.item, isRetried ? { ...counted, requeued: [] } : counted);
+    const staying = [...(isRetried ? counted.requeued : []), ...kept];
+    const leaving = isRetried ? { ...counted, requeued: [] } : counted;
+    const storing = storeAgain(this.#scope, { ...this.item, id: notes.id }, leaving);
     if (staying.length === 0) return [storing];
-    const data = encodeItems(staying, isRetried ? counted.attempts : before);
-    return [
-      storing,
-      { data, version, resumeAt: client.clock.now() + (isRetried ? counted.attempts.retryAt - now : 0) },
-    ];
+    const attempts = isRetried ? counted.attempts : { failed: notes.attempts.failed, retryAt: 0 };
+    const resumeAt = client.clock.now() + attempts.retryAt - this.time.earliest;
+    return [storing, { data: encodeItems(staying, { ...notes, attempts }), version, resumeAt }];
   }
 
   /** In one transaction: deletes the lock, deletes the item (or updates it for a retry), and applies `storing`. */
@@ -182,6 +216,9 @@ export class ItemLock implements HeldLock {
     const { op } = client;
     const unlock = op.delete(this.path);
     const change = retry ? op.setData(this.itemPath, retry.data, { version: retry.version }) : op.delete(this.itemPath);
+    // A write has used up the watch, so we would not know if the lock had been deleted since.
+    if (this.#fired === EventType.NodeDataChanged && !(await this.#isStillOurs()))
+      throw new OwnershipLostError(this.path, 'NODE_DELETED');
     const ops = [unlock, change, ...storing];
     // A transaction with data is not batched: it may be as large as the request limit.
     const hasData = storing.length > 0 || retry !== undefined;
@@ -205,7 +242,8 @@ export class ItemLock implements HeldLock {
 
   async #release(): Promise<void> {
     this.#isEnding = true;
-    const released = this.#releaseUnlessOver(this.onRelease?.())
+    const untouched = this.#isRunNoted ? { requeued: [], rejected: [], kept: this.#read.payloads } : undefined;
+    const released = this.#releaseUnlessOver(this.onRelease?.() ?? untouched)
       // The lock has expired with its session, or stays until it does. We can only report the error.
       .catch((error: unknown) => this.#report(error))
       .then(() => this.#onEnded(RETURNED));
@@ -236,9 +274,13 @@ export class ItemLock implements HeldLock {
   #deleteOurs(): Promise<void> {
     const client = bookkeeping(this.#scope.client);
     return deleteLock(client, this.path, async () => {
-      const mayBeOthers = this.#mayBeOthers;
+      const mayBeOthers = this.#mayBeOthers || this.#fired !== undefined;
       this.#mayBeOthers = true;
-      return !mayBeOthers || (await client.checkExists(this.path))?.czxid === this.#held?.token;
+      return !mayBeOthers || (await this.#isStillOurs());
     });
+  }
+
+  async #isStillOurs(): Promise<boolean> {
+    return (await bookkeeping(this.#scope.client).checkExists(this.path))?.czxid === this.held.token;
   }
 }

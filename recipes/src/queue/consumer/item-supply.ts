@@ -10,7 +10,7 @@ import { type Claim, type ClaimEnd, type ClaimOptions, Claims, REMOVED, RETURNED
 import { QueueView, type ViewUser } from '../view/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
 import { AtMostOnce } from './at-most-once.ts';
-import type { ConsumedQueue, Delivery, Taker, WonItem } from './delivery.ts';
+import { type Alone, type ConsumedQueue, type Delivery, SUSPECT, type Taker, type WonItem } from './delivery.ts';
 import type { NotTaken, Place, Supply, Take } from './supply.ts';
 import { DeletedItem, LockedItem, type TakenScope } from './taken-items.ts';
 
@@ -25,6 +25,7 @@ export interface SourceOptions {
   readonly delivery: Delivery;
   readonly prefetch: number;
   readonly limit: AttemptLimit | undefined;
+  readonly maxCrashes: number | undefined;
 }
 
 /** Opens the supplies of one consumer, and keeps what outlasts a session. */
@@ -50,20 +51,21 @@ export class ItemSource<T> {
   open(session: SessionScope<CuratorFramework>, wake: () => void): Supply<QueueMessage<T>> {
     const queue = this.#queue;
     const { client, path, order, itemsBeforeRefresh, msBeforeRefresh } = queue;
-    const { delivery, prefetch, limit } = this.#options;
+    const { delivery, prefetch, limit, maxCrashes } = this.#options;
     const locks = delivery === 'at-least-once';
     this.#wake = wake;
     this.#view ??= QueueView.enter(client, { path, order, lockPath: locks ? queue.lockPath : undefined }, this.#user);
-    const claims = new Claims(this.#view, client.clock, {
+    const view = this.#view;
+    const claims = new Claims(view, client.clock, {
       itemsBeforeRefresh,
       msBeforeRefresh,
       prefetch,
       takesBatches: locks && prefetch > 1,
       unusable: this.#unusable,
     });
-    const scope = { ...queue, limit, sessionId: session.sessionId, view: this.#view };
+    const scope = { ...queue, limit, maxCrashes, sessionId: session.sessionId, view };
     const taker = locks ? new AtLeastOnce({ ...scope, client: session.client }) : new AtMostOnce(scope);
-    return new ItemSupply(queue, claims, taker);
+    return new ItemSupply(queue, { claims, taker, prefetch });
   }
 
   /** Removes the watches. Never rejects. */
@@ -72,17 +74,26 @@ export class ItemSource<T> {
   }
 }
 
+interface SupplyParts<T> {
+  readonly claims: Claims;
+  readonly taker: Taker<T>;
+  readonly prefetch: number;
+}
+
 class ItemSupply<T> implements Supply<QueueMessage<T>> {
   readonly #queue: ConsumedQueue<T>;
+  readonly #parts: SupplyParts<T>;
   readonly #claims: Claims;
-  readonly #taker: Taker<T>;
   readonly #scope: TakenScope;
+  /** From when an item turns out to have crashed before, items are taken one at a time, until one has not. */
+  #hasSuspects = false;
 
-  constructor(queue: ConsumedQueue<T>, claims: Claims, taker: Taker<T>) {
+  constructor(queue: ConsumedQueue<T>, parts: SupplyParts<T>) {
     const { client, path, errorPath, report } = queue;
+    const { claims } = parts;
     this.#queue = queue;
+    this.#parts = parts;
     this.#claims = claims;
-    this.#taker = taker;
     const calls = new LimitedCalls(client, path);
     this.#scope = { claims, calls, report, clock: client.clock, hasErrorPath: errorPath !== undefined };
   }
@@ -92,20 +103,28 @@ class ItemSupply<T> implements Supply<QueueMessage<T>> {
   }
 
   takeNext(place: Place): Promise<Take<QueueMessage<T>>> | Next<never> {
+    const { prefetch, taker } = this.#parts;
+    if (this.#hasSuspects && this.#claims.size > 0) return SLEEP;
     const claim = this.#claims.claimNext();
     if (typeof claim === 'number') return Number.isFinite(claim) ? sleepFor(claim) : SLEEP;
-    return this.#taker.take(claim.item).then(
-      (won) => (won.kind === 'taken' ? this.#onWon(claim, won, place) : this.#onMissed(claim, won)),
+    const alone: Alone = prefetch === 1 ? 'always' : this.#hasSuspects ? 'now' : 'no';
+    return taker.take(claim.item, alone).then(
+      (won) => {
+        if (won === SUSPECT) this.#hasSuspects = true;
+        if (won.kind !== 'taken') return this.#onMissed(claim, won);
+        if (alone === 'now' && !won.isSuspect) this.#hasSuspects = false;
+        return this.#onWon(claim, won, place);
+      },
       (error: unknown) => this.#onFailed(claim, error),
     );
   }
 
   onFull(): void {
-    this.#taker.readAhead?.(this.#claims.upcoming());
+    this.#parts.taker.readAhead?.(this.#claims.upcoming());
   }
 
   async close(): Promise<void> {
-    this.#taker.close?.();
+    this.#parts.taker.close?.();
     this.#claims.close();
   }
 

@@ -13,6 +13,8 @@ import { type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/int
 
 /** The most transactions in one batch. */
 const JOINED_MAX = 64;
+/** The most bytes of paths and data in one batch. A server refuses frames of 1 MiB, and ids or items may be long. */
+const JOINED_BYTES_MAX = 256 * 1024;
 
 export interface BatchOptions {
   /** Called when the operations have been sent. Later requests run after them, unless they have to be resent. */
@@ -59,7 +61,7 @@ export class TransactionBatches {
     const waiting = dropFutile(this.#waiting);
     this.#waiting = [];
     while (waiting.length > 0) {
-      const members = waiting.splice(0, this.#joined);
+      const members = waiting.splice(0, countFitting(waiting, this.#joined));
       void this.#sendJoined(members);
       for (const { onSent } of members) onSent?.();
     }
@@ -97,6 +99,18 @@ export class TransactionBatches {
       return undefined;
     }
   }
+}
+
+/** At least one. */
+function countFitting(members: readonly Member[], max: number): number {
+  let count = 0;
+  let bytes = 0;
+  for (const { ops } of members) {
+    for (const op of ops) bytes += op.path.length + (('data' in op && op.data?.length) || 0);
+    if (count === max || (count > 0 && bytes > JOINED_BYTES_MAX)) break;
+    count++;
+  }
+  return count;
 }
 
 /** Returns the other members. */

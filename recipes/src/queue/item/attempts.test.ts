@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { countAttempt, NO_ATTEMPTS, RETRY_PAUSE_MS_MAX, retryTimeOf } from './attempts.ts';
-import { decodeAttempts, decodeItems, encodeItems } from './item-format.ts';
+import { countAttempt, NO_ATTEMPTS, pauseLeftMs, RETRY_PAUSE_MS_MAX } from './attempts.ts';
+import { decodeItems, decodeNotes, encodeItems } from './item-format.ts';
 
 const [one, two] = [Buffer.from('one'), Buffer.from('two')];
 const limit = { maxAttempts: 3, retryPauseMs: 100 };
@@ -43,17 +43,25 @@ describe('a failed attempt', () => {
   });
 });
 
-it('a message waits until its time has come, unless a wrong clock has said it', () => {
-  expect(retryTimeOf({ failed: 1, retryAt: now + 10 }, now)).toBe(now + 10);
-  expect(retryTimeOf({ failed: 1, retryAt: now }, now)).toBeUndefined();
-  expect(retryTimeOf({ failed: 1, retryAt: now + RETRY_PAUSE_MS_MAX + 1 }, now)).toBeUndefined();
+it.each([
+  ['until its time has come', { retryAt: now + 10, writtenAt: now - 90 }, 10],
+  ['no longer when its time has come', { retryAt: now, writtenAt: now - 100 }, 0],
+  [
+    'for the longest pause after a time that is far off',
+    { retryAt: 2 ** 62, writtenAt: now - 1 },
+    RETRY_PAUSE_MS_MAX - 1,
+  ],
+  ['no longer when the clock of the servers was set back by much', { retryAt: 1e12 + 5, writtenAt: 1e12 }, 0],
+])('a message waits %s', (_, { retryAt, writtenAt }, leftMs) => {
+  expect(pauseLeftMs({ failed: 1, retryAt }, { writtenAt, now })).toBe(leftMs);
 });
 
 describe('attempts in the data of an item', () => {
   const attempts = { failed: 2, retryAt: 1_800_000_000_000 };
+  const decodeAttempts = (data: Uint8Array) => decodeNotes(data).attempts;
 
   it('stand behind the end, where other readers do not look', () => {
-    const data = encodeItems([one, two], attempts);
+    const data = encodeItems([one, two], { attempts });
     expect(Buffer.from(data).subarray(0, -13)).toEqual(Buffer.from(encodeItems([one, two])));
     expect(decodeItems(data).map((item) => Buffer.from(item).toString())).toEqual(['one', 'two']);
     expect(decodeAttempts(data)).toEqual(attempts);
@@ -61,7 +69,7 @@ describe('attempts in the data of an item', () => {
 
   it('are none where there is nothing, or something else', () => {
     const items = encodeItems([one]);
-    const tail = encodeItems([one], attempts).slice(items.length);
+    const tail = encodeItems([one], { attempts }).slice(items.length);
     const others = [[], [0], tail.slice(1), [...tail, 0], [9, ...tail.slice(1)], [3, 255, ...tail.slice(2)]];
     for (const other of others) expect(decodeAttempts(Buffer.from([...items, ...other]))).toBe(NO_ATTEMPTS);
     // A payload that looks like them.

@@ -9,7 +9,7 @@ import type { Settlement } from './message.ts';
 export interface Attempts {
   /** How many have failed. */
   readonly failed: number;
-  /** When the next one may begin, ms since 1970. */
+  /** When the next one may begin, ms since 1970 by the servers' clock. */
   readonly retryAt: number;
 }
 
@@ -25,11 +25,19 @@ export interface AttemptLimit {
 export const RETRY_PAUSE_MS_MAX = 3_600_000;
 
 /**
- * Returns the time of the next attempt if it is in the future. A time beyond the longest pause comes from a wrong
- * clock, and is ignored.
+ * How long the next attempt has to wait, in ms. Earlier versions wrote `retryAt` by their own clock, which may have been
+ * far ahead: then the longest pause applies.
+ * @param times by the servers' clock: the item's `mtime`, and the present
  */
-export const retryTimeOf = ({ retryAt }: Attempts, now: number): number | undefined =>
-  retryAt > now && retryAt <= now + RETRY_PAUSE_MS_MAX ? retryAt : undefined;
+export function pauseLeftMs(
+  { retryAt }: Attempts,
+  times: { readonly writtenAt: number; readonly now: number },
+): number {
+  const { writtenAt, now } = times;
+  // The servers' clock has been set back since. Waiting for it could take years.
+  if (writtenAt > now + RETRY_PAUSE_MS_MAX) return 0;
+  return Math.max(Math.min(retryAt, writtenAt + RETRY_PAUSE_MS_MAX) - now, 0);
+}
 
 /** Applies the attempt limit to a settlement. With a limit, a requeue counts as a failed attempt. */
 export function countAttempt(
@@ -43,5 +51,5 @@ export function countAttempt(
   if (failed >= limit.maxAttempts) return { requeued: [], rejected: [...rejected, ...requeued], attempts: NO_ATTEMPTS };
   // 2^22 ms are more than an hour.
   const pauseMs = Math.min(limit.retryPauseMs * 2 ** Math.min(before.failed, 22), RETRY_PAUSE_MS_MAX);
-  return { requeued, rejected, attempts: { failed, retryAt: Math.ceil(now + pauseMs) } };
+  return { requeued, rejected, attempts: { failed, retryAt: pauseMs > 0 ? Math.ceil(now + pauseMs) : 0 } };
 }

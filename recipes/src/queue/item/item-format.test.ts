@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeItems, encodeItems } from './item-format.ts';
+import { decodeItems, decodeNotes, encodeItems, NO_NOTES } from './item-format.ts';
 
 const text = (...items: string[]) => encodeItems(items.map((item) => Buffer.from(item)));
 const hex = (bytes: string) => Buffer.from(bytes.replaceAll(' ', ''), 'hex');
@@ -46,10 +46,29 @@ describe('the data of an item', () => {
         const data = Buffer.concat([hex('00010001'), noise]);
         try {
           decodeItems(data);
+          decodeNotes(data);
         } catch (error) {
           expect(error).toBeInstanceOf(RangeError);
         }
       }),
     );
+  });
+});
+
+describe('our notes after the items', () => {
+  const notes = { attempts: { failed: 2, retryAt: 256 }, id: 'a/é', crashes: { count: 3, run: 'alone' } } as const;
+  const stored = hex('00010001 02  03 00000002 0000000000000100  04 00000004 612fc3a9  05 00000003 02');
+
+  it('keep their bytes', () => {
+    expect(Buffer.from(encodeItems([], notes))).toEqual(stored);
+    expect(decodeNotes(stored)).toEqual(notes);
+  });
+
+  it.each(['attempts', 'id', 'crashes'] as const)('may consist of the %s alone', (key) => {
+    expect(decodeNotes(encodeItems([], { [key]: notes[key] }))).toEqual({ ...NO_NOTES, [key]: notes[key] });
+  });
+
+  it('count for nothing if one is cut off', () => {
+    for (const length of [10, 20, 25, 30]) expect(decodeNotes(stored.subarray(0, length))).toBe(NO_NOTES);
   });
 });

@@ -4,24 +4,44 @@
  *     00 01 00 01                              int32: version
  *     ( 01  length: int32  payload )*          one for each item; the length may be 0
  *     02                                       the end; what follows doesn't count
- *     ( 03  failed: int32  retryAt: int64 )?     ours: `Attempts`
+ *     ( 03  failed: int32  retryAt: int64 )?   ours: `Attempts`
+ *     ( 04  length: int32  id: UTF-8 )?        ours: see `stored-ids.ts`
+ *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
 import { type Attempts, NO_ATTEMPTS } from './attempts.ts';
+import { type Crashes, NO_CRASHES } from './crashes.ts';
 
 const VERSION = 0x0001_0001;
 const ITEM = 1;
 const END = 2;
 const ATTEMPTS = 3;
+const ID = 4;
+const CRASHES = 5;
 const ITEM_HEADER_BYTES = 5;
 const ATTEMPTS_BYTES = 13;
+const CRASHES_BYTES = 6;
+const RUNS = ['none', 'shared', 'alone'] as const;
+
+/** What we store after the end, where Curator does not look. */
+export interface ItemNotes {
+  readonly attempts: Attempts;
+  readonly id: string | undefined;
+  readonly crashes: Crashes;
+}
+
+export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crashes: NO_CRASHES };
 
 /** The data of a znode that holds these items. */
-export function encodeItems(payloads: readonly Uint8Array[], attempts: Attempts = NO_ATTEMPTS): Uint8Array {
-  const end = payloads.reduce((sum, { length }) => sum + ITEM_HEADER_BYTES + length, 5);
-  const size = attempts.failed > 0 ? end + ATTEMPTS_BYTES : end;
-  const data = new Uint8Array(size);
+export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {
+  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES } = notes;
+  const id = notes.id === undefined ? undefined : Buffer.from(notes.id);
+  const hasCrashes = crashes.count > 0 || crashes.run !== 'none';
+  const attemptsAt = payloads.reduce((sum, { length }) => sum + ITEM_HEADER_BYTES + length, 5);
+  const idAt = attemptsAt + (attempts.failed > 0 ? ATTEMPTS_BYTES : 0);
+  const crashesAt = idAt + (id === undefined ? 0 : ITEM_HEADER_BYTES + id.length);
+  const data = new Uint8Array(crashesAt + (hasCrashes ? CRASHES_BYTES : 0));
   const view = new DataView(data.buffer);
   view.setInt32(0, VERSION);
   let offset = 4;
@@ -33,9 +53,19 @@ export function encodeItems(payloads: readonly Uint8Array[], attempts: Attempts 
   }
   view.setUint8(offset, END);
   if (attempts.failed > 0) {
-    view.setUint8(end, ATTEMPTS);
-    view.setInt32(end + 1, attempts.failed);
-    view.setBigInt64(end + 5, BigInt(attempts.retryAt));
+    view.setUint8(attemptsAt, ATTEMPTS);
+    view.setInt32(attemptsAt + 1, attempts.failed);
+    view.setBigInt64(attemptsAt + 5, BigInt(attempts.retryAt));
+  }
+  if (id !== undefined) {
+    view.setUint8(idAt, ID);
+    view.setInt32(idAt + 1, id.length);
+    data.set(id, idAt + ITEM_HEADER_BYTES);
+  }
+  if (hasCrashes) {
+    view.setUint8(crashesAt, CRASHES);
+    view.setInt32(crashesAt + 1, crashes.count);
+    view.setUint8(crashesAt + 5, RUNS.indexOf(crashes.run));
   }
   return data;
 }
@@ -47,15 +77,29 @@ export function encodeItems(payloads: readonly Uint8Array[], attempts: Attempts 
 export const decodeItems = (data: Uint8Array): Uint8Array[] => decode(data).payloads;
 
 /**
- * Reads the attempt record after the items. Any other trailing bytes, or none, mean no attempts.
+ * Reads our notes after the items. Any other trailing bytes mean no notes.
  * @throws RangeError as {@link decodeItems}
  */
-export function decodeAttempts(data: Uint8Array): Attempts {
-  const { end } = decode(data);
-  if (data.length !== end + ATTEMPTS_BYTES || data[end] !== ATTEMPTS) return NO_ATTEMPTS;
-  const view = new DataView(data.buffer, data.byteOffset + end, ATTEMPTS_BYTES);
-  const failed = view.getInt32(1);
-  return failed > 0 ? { failed, retryAt: Number(view.getBigInt64(5)) } : NO_ATTEMPTS;
+export function decodeNotes(data: Uint8Array): ItemNotes {
+  let at = decode(data).end;
+  if (at === data.length) return NO_NOTES;
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+  const isNext = (tag: number, size: number) => bytes[at] === tag && at + size <= bytes.length;
+  let { attempts, id, crashes } = NO_NOTES;
+  if (isNext(ATTEMPTS, ATTEMPTS_BYTES) && bytes.readInt32BE(at + 1) > 0) {
+    attempts = { failed: bytes.readInt32BE(at + 1), retryAt: Number(bytes.readBigInt64BE(at + 5)) };
+    at += ATTEMPTS_BYTES;
+  }
+  if (isNext(ID, ITEM_HEADER_BYTES)) {
+    const end = at + ITEM_HEADER_BYTES + bytes.readUInt32BE(at + 1);
+    id = bytes.toString('utf8', at + ITEM_HEADER_BYTES, end);
+    at = end;
+  }
+  if (isNext(CRASHES, CRASHES_BYTES) && bytes.readInt32BE(at + 1) >= 0) {
+    crashes = { count: bytes.readInt32BE(at + 1), run: RUNS[bytes.readUInt8(at + 5)] ?? 'none' };
+    at += CRASHES_BYTES;
+  }
+  return at === bytes.length ? { attempts, id, crashes } : NO_NOTES;
 }
 
 function decode(data: Uint8Array): { readonly payloads: Uint8Array[]; readonly end: number } {

@@ -61,8 +61,9 @@ export const priorityLabel = (priority: number): string =>
 /** @param dueAt ms since 1970, a whole number from 0 on */
 export const delayLabel = (dueAt: number): string => `|${dueAt.toString(16).toUpperCase().padStart(8, '0')}|`;
 
+/** Curator reads a label that is no positive `long` as 0. */
 function dueAtOf(label: string): number {
-  const [, hex] = /^\|([0-9A-F]{1,13})\|$/i.exec(label) ?? [];
+  const [, hex] = /^\|0*([0-7][0-9A-F]{15}|[0-9A-F]{1,15})\|$/i.exec(label) ?? [];
   return hex === undefined ? 0 : Number.parseInt(hex, 16);
 }
 

@@ -18,6 +18,7 @@ import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { unlessAborted } from '../../waiting/pause.ts';
 import { Waiters } from '../../waiting/waiters.ts';
 import { APPLIED_UNSEEN, ExactlyOnce } from '../item/exactly-once.ts';
+import { idIn, isAmbiguous, isSameId } from '../item/stored-ids.ts';
 import { BATCH_ITEMS_MAX, QueueRoom } from './capacity.ts';
 import { createdPath, findStored } from './stored-items.ts';
 import { DuplicateIdError, type KnownIds, UniqueIds } from './unique-ids.ts';
@@ -128,7 +129,7 @@ export class QueueProducer {
     return stored;
   }
 
-  /** Resolves when all earlier puts are stored. Rejects with the first failure among them, or with `signal.reason`. */
+  /** Waits for the puts that have not settled. Rejects with the first failure among them, or with `signal.reason`. */
   async flush({ signal }: StoreOptions = {}): Promise<void> {
     signal?.throwIfAborted();
     const all = Promise.all(this.#open.keys());
@@ -222,8 +223,9 @@ export class QueueProducer {
       }
       try {
         const { items, guard } = (await this.#room?.find()) ?? { items: BATCH_ITEMS_MAX };
-        const known = items > 0 ? await this.#ids?.look() : undefined;
-        const next = this.#nextBatch(items);
+        const known =
+          items > 0 ? await this.#ids?.look(this.#waiting.slice(0, items).map(({ name }) => name)) : undefined;
+        const next = this.#nextBatch(items, known);
         const batch = known === undefined ? next : this.#refuseDuplicates(next, known);
         if (batch.length > 0) await this.#store(batch, { first: known?.unchanged, last: guard });
       } catch (error) {
@@ -235,12 +237,12 @@ export class QueueProducer {
     this.#running = undefined;
   }
 
-  #nextBatch(room: number): Put[] {
+  #nextBatch(room: number, known: KnownIds | undefined): Put[] {
     let count = 0;
     let size = 0;
     for (const { name, data, isAlone, after } of this.#waiting.slice(0, Math.min(room, BATCH_ITEMS_MAX))) {
       size += data.length + name.length + this.#path.length + OPERATION_BYTES;
-      if (after !== undefined || (count > 0 && size > BATCH_BYTES_MAX)) break;
+      if (after !== undefined || known?.covers(name) === false || (count > 0 && size > BATCH_BYTES_MAX)) break;
       count++;
       if (isAlone) break;
     }
@@ -249,14 +251,16 @@ export class QueueProducer {
 
   /** Returns the other puts. */
   #refuseDuplicates(batch: readonly Put[], known: KnownIds): Put[] {
-    const added = new Map<string, Put>();
-    for (const put of batch) {
-      if (known.has(put.name) || added.has(put.name)) {
-        const path = joinPath(this.#path, put.name);
-        put.reject(new DuplicateIdError(`an item with this id is in the queue: ${path}`, { path }));
-      } else added.set(put.name, put);
-    }
-    return [...added.values()];
+    const added = new Map<string, (string | undefined)[]>();
+    return batch.filter(({ name, data, reject }) => {
+      const id = isAmbiguous(name) ? idIn(data) : undefined;
+      const ids = added.get(name) ?? [];
+      const isNew = !known.has(name, id) && !ids.some((other) => isSameId(other, id));
+      const path = joinPath(this.#path, name);
+      if (isNew) added.set(name, [...ids, id]);
+      else reject(new DuplicateIdError(`an item with this id is in the queue: ${path}`, { path }));
+      return isNew;
+    });
   }
 
   /** Never rejects. */

@@ -6,11 +6,12 @@
  *
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
-import { type CuratorFramework, hasCode, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, joinPath, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
-import { bySequence, ITEM_PREFIX } from '../item/item-names.ts';
+import { bySequence, ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
+import { isAmbiguous, isSameId, readId } from '../item/stored-ids.ts';
 import { QueueView, type ViewUser } from '../view/view.ts';
 
 /** An item with that id is in the queue: it waits, or a consumer holds it. Nothing was stored. */
@@ -23,8 +24,10 @@ shareClasses({ DuplicateIdError });
 
 /** The ids in the queue. */
 export interface KnownIds {
-  /** Whether an item has this name, without its number. */
-  readonly has: (name: string) => boolean;
+  /** Whether {@link has} can answer for this name, without its number. If not, the next look will. */
+  readonly covers: (name: string) => boolean;
+  /** Whether an item has this name, and this exact id if several ids share the name. */
+  readonly has: (name: string, id: string | undefined) => boolean;
   /** Fails the transaction that stores new items if another producer has stored some since. */
   readonly unchanged: TransactionOp;
 }
@@ -47,7 +50,8 @@ export class UniqueIds {
     this.#backoff = new Backoff(client);
   }
 
-  async look(): Promise<KnownIds> {
+  /** @param names those that are about to be stored, without their numbers */
+  async look(names: readonly string[]): Promise<KnownIds> {
     const client = this.#client;
     if (this.#pauseMs > 0) await pause(client.clock, this.#pauseMs);
     this.#pauseMs = 0;
@@ -59,8 +63,11 @@ export class UniqueIds {
     const version = await this.#version();
     // Update the view after reading the version, so that it has all items stored up to that version.
     await view.catchUp();
+    const itemsOf = (name: string) => view.items.withLabel(name.slice(ITEM_PREFIX.length));
+    const ids = await this.#readIds(view, [...new Set(names.filter(isAmbiguous))].flatMap(itemsOf));
     return {
-      has: (name) => view.items.withLabel(name.slice(ITEM_PREFIX.length)).length > 0,
+      covers: (name) => !isAmbiguous(name) || itemsOf(name).every((item) => ids.has(item)),
+      has: (name, id) => itemsOf(name).some((item) => isSameId(ids.get(item), id)),
       unchanged: client.op.setData(this.#versionPath, '', { version, compressed: false }),
     };
   }
@@ -81,6 +88,18 @@ export class UniqueIds {
     const view = this.#view;
     this.#view = undefined;
     await view?.exit(this.#user, report);
+  }
+
+  /** Items that are gone are left out. They may have been requeued under another name. */
+  async #readIds(view: QueueView, items: readonly ItemName[]): Promise<Map<ItemName, string | undefined>> {
+    const ids = new Map<ItemName, string | undefined>();
+    const read = async (item: ItemName) => {
+      const stored = await readId(this.#client, joinPath(this.#path, item.name));
+      if (stored !== undefined) ids.set(item, stored.id);
+      else if (view.items.has(item.name)) view.outdate();
+    };
+    await Promise.all(items.map(read));
+    return ids;
   }
 
   async #version(): Promise<number> {

@@ -71,11 +71,6 @@ export class Claims {
     this.#options = options;
   }
 
-  /** The items that are claimed. */
-  get items(): ItemName[] {
-    return Array.from(this.#open.values(), ({ item }) => item);
-  }
-
   get size(): number {
     return this.#open.size;
   }

@@ -57,3 +57,16 @@ it('batches resume after two new successes in a long backlog, and after any succ
   expect(waits(afterCollision({ backlog: 5_000 }))).toEqual([true, true, false]);
   expect(waits(afterCollision({ backlog: 50 }))).toEqual([false, false, false]);
 });
+
+it('a collision during a stall is forgotten at the next success, so a worker with long jobs does not pause', () => {
+  let now = 2_000;
+  const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.5 }, () => 1_000);
+  turns.onCollision(0);
+  now += 10;
+  turns.onSuccess(now - 10);
+  now += 300;
+  turns.onWorked(300, { takesBatches: false });
+  now += 10;
+  turns.onCollision(now - 10);
+  expect(turns.remainingMs()).toBe(0);
+});

@@ -17,6 +17,8 @@ import { Backoff } from '../../waiting/conflict-backoff.ts';
 
 const WIDENING = 4;
 const ATTEMPT_DECAY = 0.9;
+/** The most that a collision counts for, in durations of the latest successful attempt. */
+const SLOWEST_ATTEMPT = 2;
 /** The widest window of a client that is idle or has long jobs, in durations of an attempt. */
 const SHORT_WINDOW_ATTEMPTS = 16;
 /** A client that takes items without a break needs at most this long for each, in durations of an attempt. */
@@ -150,6 +152,8 @@ export class Turns {
   }
 
   onSuccess(startedAt: number): void {
+    // A collision during a stall would otherwise make all jobs look short, long after the stall.
+    this.#attemptMs = Math.min(this.#attemptMs, Math.max(SLOWEST_ATTEMPT * (this.#client.clock.now() - startedAt), 1));
     // The rest of a batch that has collided says nothing about the competitor.
     if (!this.#isCautious || startedAt >= this.#widenedAt) this.#successesDue = Math.max(this.#successesDue - 1, 0);
     if (startedAt < this.#changedAt) return;
