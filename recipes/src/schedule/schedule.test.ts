@@ -35,6 +35,12 @@ it.each<[unknown, unknown, RegExp]>([
   );
 });
 
+it("refuses a path that is too long for a job's id", () => {
+  const { framework } = new FakeServers().newClient();
+  const job = { queue: { add: work }, data: 1 };
+  expect(() => schedule(framework, `/${'a'.repeat(231)}`, { everyMs: 1 }, job)).toThrow(/at most 231 characters/);
+});
+
 it.each([
   [undefined, 'default'],
   ['alpha', 'alpha'],

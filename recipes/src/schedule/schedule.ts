@@ -68,9 +68,18 @@ export function schedule<T>(
   return new Scheduler(client, path, plan, typeof work === 'function' ? work : toWork(path, work)).stop;
 }
 
+/** A job's id has at most 256 characters, and the tick takes 25. */
+const JOB_PATH_LENGTH_MAX = 231;
+
 function toWork<T>(path: string, job: ScheduledJob<T>): Work {
   if (typeof job?.queue?.add !== 'function' || !('data' in job)) {
     throw new InvalidArgumentError('work', `a function or { queue, data } is needed, not ${nameOfKind(job)}`);
+  }
+  if (path.length > JOB_PATH_LENGTH_MAX) {
+    throw new InvalidArgumentError(
+      'path',
+      `it is part of each job's id: use at most ${JOB_PATH_LENGTH_MAX} characters`,
+    );
   }
   const { queue, data } = job;
   // A queue can't store a function, so `T` is none.

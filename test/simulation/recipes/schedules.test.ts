@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, OPEN_ACL, Permission, RetryNTimes } from 'zookeeper-client-ts';
 import {
+  JobQueue,
   LeaderSelector,
   type Ownership,
   oncePerPeriod,
@@ -11,6 +12,7 @@ import {
   schedule,
 } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
+import type { MessageFault } from '../../support/simulator/message-faults.ts';
 
 const PATH = '/job';
 const RECORD = '/job-last-run';
@@ -253,6 +255,29 @@ it('adds a job under the same id when a leader fails after adding it', async () 
   await run.runFor(21_000);
   const first = ['/job@2026-01-01T00:00:10.000Z', 'second 10'];
   expect(added).toEqual([first, first, ['/job@2026-01-01T00:00:20.000Z', 'second 20']]);
+});
+
+it('adds each job to a JobQueue once, whichever message of its leader is cut', async () => {
+  let struckCount = 0;
+  for (let message = 1; message <= 14; message++) {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const done: string[] = [];
+    const start = (client: CuratorFramework) => {
+      const queue = new JobQueue<string>(client, '/queue', { partitions: 1 });
+      schedule(client, PATH, { everyMs: 10_000 }, { queue, data: 'digest' });
+      return queue;
+    };
+    await run.perform(() => start(run.client));
+    await run.runFor(100);
+    await run.performElsewhere(() => start(run.other).work(({ id }) => done.push(id)));
+    await run.runFor(19_500);
+    faults.push({ direction: 'request', message: run.wire.messages.request + message, kind: 'cut after' });
+    await run.runFor(9_000);
+    expect(done, `message ${message}`).toEqual([10, 20].map((second) => `/job@${at(second).toISOString()}`));
+    struckCount += run.wire.struck.length;
+  }
+  expect(struckCount).toBe(14);
 });
 
 describe('readSchedule', () => {
