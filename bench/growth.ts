@@ -4,7 +4,8 @@
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CuratorFramework, connect, type Ports, type RequestMessage, systemPorts } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, type RequestMessage } from 'zookeeper-client-ts';
+import { portsCountingEvents } from './event-bytes.ts';
 import { WORKLOADS, type Workload } from './growth-cases.ts';
 import { MeasuredServer } from './servers.ts';
 
@@ -36,26 +37,9 @@ class Meter {
     this.traffic[operation.startsWith('getChildren') ? 'lists' : 'bytes'] += responseBytes;
   };
 
-  /** Ports that count watch events: the frames with xid -1. No channel reports them. */
-  ports(): Ports {
-    const ports = systemPorts();
-    const connect: Ports['transport']['connect'] = (address, handler) => {
-      let rest = Buffer.alloc(0);
-      return ports.transport.connect(address, {
-        onOpen: () => handler.onOpen(),
-        onClose: (error) => handler.onClose(error),
-        onBytes: (bytes) => {
-          rest = Buffer.concat([rest, bytes]);
-          while (rest.length >= 4 && rest.length >= 4 + rest.readInt32BE(0)) {
-            if (rest.readInt32BE(4) === -1) this.traffic.events += rest.readInt32BE(0);
-            rest = rest.subarray(4 + rest.readInt32BE(0));
-          }
-          handler.onBytes(bytes);
-        },
-      });
-    };
-    return { ...ports, transport: { connect } };
-  }
+  readonly onEvent = (bytes: number): void => {
+    this.traffic.events += bytes;
+  };
 
   /** The traffic per operation. */
   async measure(workload: Workload, clients: readonly CuratorFramework[], path: string): Promise<Traffic> {
@@ -91,7 +75,7 @@ export async function growth(): Promise<void> {
   await using server = await MeasuredServer.start('ours', undefined, { extendedTypesEnabled: true });
   await using outsider = await connect(server.hosts, { sessionTimeoutMs });
   const meter = new Meter(outsider);
-  const open = () => connect(server.hosts, { sessionTimeoutMs, ports: meter.ports() });
+  const open = () => connect(server.hosts, { sessionTimeoutMs, ports: portsCountingEvents(meter.onEvent) });
   await using shared = await open();
   const own = await Promise.all(Array.from({ length: 10 * FEW }, open));
   subscribe(REQUESTS, meter.onRequest);

@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|leaks …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -9,6 +9,7 @@ import { ensembles } from './ensembles.ts';
 import { GoalTable, NO_GOAL } from './goal-table.ts';
 import { GROUPS, goals } from './goals.ts';
 import { growth } from './growth.ts';
+import { jobs } from './jobs.ts';
 import { leaks } from './leaks.ts';
 import { locks } from './locks.ts';
 import { TIME_SCALE } from './machine.ts';
@@ -49,6 +50,7 @@ const measurements: Record<string, () => Promise<void>> = {
   growth,
   waiters,
   workers,
+  jobs: () => jobs(ROUNDS),
   goals: () => goals(ROUNDS),
   ensemble: () => ensembles(ROUNDS),
   leaks: async () => {

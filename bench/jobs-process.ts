@@ -1,0 +1,44 @@
+/** One worker process of `jobs.ts`. It answers each order with a report. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Closable, type JobData, SYSTEMS, type SystemName, sharedNow } from './jobs-systems.ts';
+
+export type Order =
+  /** The worker continues until `stop`. */
+  { readonly kind: 'work'; readonly name: string; readonly concurrency: number } | { readonly kind: 'report' | 'stop' };
+
+/** Counts from the last `work`. */
+export interface Report {
+  readonly jobs: number;
+  readonly lastEndedAt: number;
+  /** From `add` to the start, for the jobs that carry their time. */
+  readonly waitsMs: readonly number[];
+  readonly eventBytes: number;
+  /** Over the life of the process. */
+  readonly peakMb: number;
+}
+
+const [name, port, countsEvents] = process.argv.slice(2);
+const system = await SYSTEMS[name as SystemName](Number(port), countsEvents === 'true');
+
+const newRound = () => ({ jobs: 0, lastEndedAt: 0, waitsMs: [] as number[], eventBytes: system.eventBytes() });
+let round = newRound();
+let worker: Closable | undefined;
+
+async function work({ ms, addedAt }: JobData): Promise<string> {
+  if (addedAt !== undefined) round.waitsMs.push(sharedNow() - addedAt);
+  if (ms > 0) await sleep(ms);
+  round.jobs++;
+  round.lastEndedAt = sharedNow();
+  return 'sent';
+}
+
+process.on('message', async (order: Order) => {
+  if (order.kind === 'work') {
+    round = newRound();
+    worker = await system.worker(order.name, order.concurrency, work);
+  } else if (order.kind === 'stop') await worker?.close();
+  const eventBytes = system.eventBytes() - round.eventBytes;
+  process.send?.({ ...round, eventBytes, peakMb: process.resourceUsage().maxRSS / 1024 } satisfies Report);
+});
+process.on('disconnect', () => process.exit());
+process.send?.('connected');

@@ -1,0 +1,167 @@
+/** The rounds of `jobs.ts`. Server and workers have processes of their own; this process is the producer. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Order, Report } from './jobs-process.ts';
+import { type JobData, type Producer, SYSTEMS, type System, type SystemName, sharedNow } from './jobs-systems.ts';
+
+export interface Load {
+  readonly workers: number;
+  readonly concurrency: number;
+  readonly jobs: number;
+  /** Jobs take 20 to 50 ms. Otherwise they return at once. */
+  readonly isTimed?: boolean;
+  /** Ends the round early. */
+  readonly limitMs?: number;
+}
+
+export interface Drained {
+  readonly jobs: number;
+  readonly rate: number;
+  /** Per job, from the start of the workers to their end. */
+  readonly requests: number;
+  readonly eventBytes: number;
+  readonly peakMb: number;
+}
+
+export interface Server {
+  readonly port: number;
+  requestCount?(): Promise<number>;
+}
+
+const BULK_JOBS = 1_000;
+/** Workers connect and fall asleep in this time. */
+const SETTLE_MS = 300;
+const POLL_MS = 250;
+const STALL_MS = 60_000;
+const ADD_INTERVAL_MS = 10;
+
+/** One system's server, with worker processes that live as long as it. */
+export class Contestant implements AsyncDisposable {
+  readonly name: SystemName;
+  readonly #server: Server;
+  readonly #system: System;
+  readonly #children: readonly ChildProcess[];
+  readonly #exits: readonly Promise<unknown>[];
+  readonly #failure: Promise<never>;
+
+  private constructor(name: SystemName, server: Server, system: System, children: readonly ChildProcess[]) {
+    this.name = name;
+    this.#server = server;
+    this.#system = system;
+    this.#children = children;
+    this.#exits = children.map((child) => once(child, 'exit'));
+    this.#failure = Promise.race(this.#exits).then(() => Promise.reject(new Error(`a worker of ${name} has exited`)));
+  }
+
+  static async start(
+    name: SystemName,
+    server: Server,
+    { workers, countsEvents = false }: { readonly workers: number; readonly countsEvents?: boolean },
+  ): Promise<Contestant> {
+    const system = await SYSTEMS[name](server.port, false);
+    const program = new URL('jobs-process.js', import.meta.url);
+    // JSON would turn NaN into null.
+    const start = () => fork(program, [name, `${server.port}`, `${countsEvents}`], { serialization: 'advanced' });
+    const contestant = new Contestant(name, server, system, Array.from({ length: workers }, start));
+    await contestant.#answersOf(contestant.#children);
+    return contestant;
+  }
+
+  /**
+   * Fills a new queue, and lets the workers drain it. They start while it is paused, so the rate does not measure how
+   * they connect. It counts from the call of `resume` to the end of the last job.
+   */
+  drain(load: Load): Promise<Drained> {
+    return this.#withQueue(async (producer, name) => {
+      for (let added = 0; added < load.jobs; added += BULK_JOBS) {
+        const length = Math.min(BULK_JOBS, load.jobs - added);
+        const toJob = (index: number): JobData => ({ ms: load.isTimed ? 20 + ((index * 13) % 31) : 0 });
+        await producer.addBulk(Array.from({ length }, (_, index) => toJob(added + index)));
+      }
+      await producer.pause();
+      const requestsBefore = await this.#requestCount();
+      await this.#startWorkers(load, name);
+      const startedAt = sharedNow();
+      await producer.resume();
+      const working = await this.#untilDone(load);
+      const stopped = await this.#send(load.workers, { kind: 'stop' });
+      const jobs = sumOf(stopped, 'jobs');
+      if (jobs > load.jobs) throw new Error(`${this.name} ran ${jobs} of ${load.jobs} jobs`);
+      return {
+        jobs,
+        rate: (1000 * sumOf(working, 'jobs')) / (maxOf(working, 'lastEndedAt') - startedAt),
+        requests: ((await this.#requestCount()) - requestsBefore) / jobs,
+        eventBytes: sumOf(stopped, 'eventBytes') / jobs,
+        peakMb: maxOf(stopped, 'peakMb'),
+      };
+    });
+  }
+
+  /** Adds jobs one by one while the workers are idle. Resolves to the times from the call of `add` to the start. */
+  trickle(load: Load): Promise<number[]> {
+    return this.#withQueue(async (producer, name) => {
+      // This creates the queue and connects the producer, which the first job should not pay for.
+      await producer.add({ ms: 0 });
+      await this.#startWorkers(load, name);
+      for (let added = 1; added < load.jobs; added++) {
+        await producer.add({ ms: 0, addedAt: sharedNow() });
+        await sleep(ADD_INTERVAL_MS);
+      }
+      await this.#untilDone(load);
+      return (await this.#send(load.workers, { kind: 'stop' })).flatMap(({ waitsMs }) => waitsMs);
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const child of this.#children) if (child.connected) child.disconnect();
+    await Promise.all([this.#system.close(), ...this.#exits]);
+  }
+
+  async #withQueue<T>(round: (producer: Producer, name: string) => Promise<T>): Promise<T> {
+    const name = crypto.randomUUID().slice(0, 8);
+    const producer = this.#system.producer(name);
+    try {
+      const result = await round(producer, name);
+      if ((await producer.doneCount()) === 0) throw new Error(`${this.name} has kept no result`);
+      return result;
+    } finally {
+      await producer.close();
+    }
+  }
+
+  async #startWorkers({ workers, concurrency }: Load, name: string): Promise<void> {
+    await this.#send(workers, { kind: 'work', name, concurrency });
+    await sleep(SETTLE_MS);
+  }
+
+  async #untilDone({ workers, jobs, limitMs = Number.POSITIVE_INFINITY }: Load): Promise<Report[]> {
+    const startedAt = sharedNow();
+    for (;;) {
+      await sleep(POLL_MS);
+      const reports = await this.#send(workers, { kind: 'report' });
+      const done = sumOf(reports, 'jobs');
+      if (done >= jobs || (done > 0 && sharedNow() - startedAt >= limitMs)) return reports;
+      if (sharedNow() - Math.max(startedAt, maxOf(reports, 'lastEndedAt')) > STALL_MS)
+        throw new Error(`${this.name} has stalled after ${done} of ${jobs} jobs`);
+    }
+  }
+
+  async #requestCount(): Promise<number> {
+    return (await this.#server.requestCount?.()) ?? Number.NaN;
+  }
+
+  #send(count: number, order: Order): Promise<Report[]> {
+    const children = this.#children.slice(0, count);
+    for (const child of children) child.send(order);
+    return this.#answersOf(children);
+  }
+
+  #answersOf(children: readonly ChildProcess[]): Promise<Report[]> {
+    return Promise.race([Promise.all(children.map(async (child) => (await once(child, 'message'))[0])), this.#failure]);
+  }
+}
+
+type Figure = Exclude<keyof Report, 'waitsMs'>;
+const sumOf = (reports: readonly Report[], figure: Figure) => reports.reduce((sum, report) => sum + report[figure], 0);
+const maxOf = (reports: readonly Report[], figure: Figure) => Math.max(...reports.map((report) => report[figure]));

@@ -1,0 +1,114 @@
+/** What `jobs.ts` compares: our `JobQueue`, and BullMQ on Redis. Both keep the results of the latest 1,000 jobs. */
+import { connect } from 'zookeeper-client-ts';
+import { JobQueue } from 'zookeeper-recipes-ts';
+import { peer } from './clients.ts';
+import { portsCountingEvents } from './event-bytes.ts';
+
+const KEPT_RESULTS = 1_000;
+/** Above the largest backlog that is measured. */
+const BACKLOG_MAX = 2_000_000;
+const host = '127.0.0.1';
+
+export interface JobData {
+  /** How long the job takes. */
+  readonly ms: number;
+  /** Only for jobs whose wait is measured. */
+  readonly addedAt?: number;
+}
+
+export interface Closable {
+  close(): Promise<unknown>;
+}
+
+export interface Producer extends Closable {
+  add(data: JobData): Promise<unknown>;
+  addBulk(data: readonly JobData[]): Promise<unknown>;
+  pause(): Promise<unknown>;
+  resume(): Promise<unknown>;
+  /** How many results the queue has stored. */
+  doneCount(): Promise<number>;
+}
+
+/** A system as one process sees it. */
+export interface System extends Closable {
+  producer(name: string): Producer;
+  worker(name: string, concurrency: number, work: (data: JobData) => Promise<string>): Promise<Closable>;
+  /** The bytes of all watch events so far; NaN if it is not counted. */
+  eventBytes(): number;
+}
+
+async function ours(port: number, countsEvents: boolean): Promise<System> {
+  let eventBytes = countsEvents ? 0 : Number.NaN;
+  const ports = portsCountingEvents((bytes) => {
+    eventBytes += bytes;
+  });
+  const client = await connect(`${host}:${port}`, { sessionTimeoutMs: 40_000, ...(countsEvents && { ports }) });
+  const queueAt = (name: string) =>
+    new JobQueue<JobData, string>(client, `/${name}`, { maxBacklog: BACKLOG_MAX, keepDone: { count: KEPT_RESULTS } });
+  return {
+    close: () => client.close(),
+    eventBytes: () => eventBytes,
+    producer(name) {
+      const queue = queueAt(name);
+      return {
+        add: (data) => queue.add(data),
+        addBulk: (all) => queue.addBulk(all.map((data) => ({ data }))),
+        pause: () => queue.pause(),
+        resume: () => queue.resume(),
+        doneCount: async () => (await queue.counts()).done,
+        close: () => queue.close(),
+      };
+    },
+    async worker(name, concurrency, work) {
+      const queue = queueAt(name);
+      queue.work((job) => work(job.data), { concurrency });
+      return queue;
+    },
+  };
+}
+
+// BullMQ is not installed at build time, so its types are declared here.
+
+type Class<T> = new (...args: unknown[]) => T;
+
+interface BullQueue extends Pick<Producer, 'pause' | 'resume' | 'close'> {
+  add(name: string, data: JobData): Promise<unknown>;
+  addBulk(jobs: unknown[]): Promise<unknown>;
+  getCompletedCount(): Promise<number>;
+}
+
+async function BullMQ(port: number): Promise<System> {
+  const { Queue, Worker } = peer('bullmq') as {
+    Queue: Class<BullQueue>;
+    Worker: Class<Closable & { waitUntilReady(): Promise<unknown> }>;
+  };
+  const connection = { host, port };
+  return {
+    // Each queue and worker has its own connections.
+    close: async () => undefined,
+    eventBytes: () => Number.NaN,
+    producer(name) {
+      const queue = new Queue(name, { connection });
+      return {
+        add: (data) => queue.add('job', data),
+        addBulk: (all) => queue.addBulk(all.map((data) => ({ name: 'job', data }))),
+        pause: () => queue.pause(),
+        resume: () => queue.resume(),
+        doneCount: () => queue.getCompletedCount(),
+        close: () => queue.close(),
+      };
+    },
+    async worker(name, concurrency, work) {
+      const options = { connection, concurrency, removeOnComplete: { count: KEPT_RESULTS } };
+      const worker = new Worker(name, (job: { data: JobData }) => work(job.data), options);
+      await worker.waitUntilReady();
+      return worker;
+    },
+  };
+}
+
+export const SYSTEMS = { ours, BullMQ };
+export type SystemName = keyof typeof SYSTEMS;
+
+/** In ms, on a clock that all processes of the machine share. */
+export const sharedNow = (): number => Number(process.hrtime.bigint()) / 1e6;

@@ -1,0 +1,159 @@
+/**
+ * `npm run bench -- jobs`: `JobQueue` beside BullMQ on a Redis that syncs every write, with the goal of each figure.
+ * BullMQ needs `redis-server` on the PATH, and `bullmq` and `ioredis` in the folder PEERS.
+ *
+ * RECIPES selects the groups in {@link GROUPS} by a regular expression. TIME_SCALE multiplies the numbers of jobs.
+ * DRAIN_SECONDS limits the time for which the million is drained.
+ */
+import { loadavg } from 'node:os';
+import { Contestant, type Drained, type Load, type Server } from './jobs-rounds.ts';
+import type { SystemName } from './jobs-systems.ts';
+import { TIME_SCALE, watchNoise } from './machine.ts';
+import { median, startPeer } from './rates.ts';
+import { ask, MeasuredServer } from './servers.ts';
+
+const SELECTED = new RegExp(process.env.RECIPES ?? '');
+const DRAIN_MS = 1000 * Number(process.env.DRAIN_SECONDS ?? 15);
+
+const scaled = (jobs: number): number => Math.max(2, Math.round(jobs * TIME_SCALE));
+const timedLoad = (workers: number): Load => ({ workers, concurrency: 1, jobs: workers * scaled(70), isTimed: true });
+const instantLoad = (workers: number, jobs: number): Load => ({ workers, concurrency: 50, jobs: scaled(jobs) });
+
+type Servers = ReadonlyMap<SystemName, Server>;
+/** A figure for each system; NaN for one that takes no part. */
+type Pair = Record<SystemName, number>;
+
+const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>> = {
+  async timed(servers, rounds) {
+    for (const workers of [10, 50]) {
+      const results = await alternate(servers, { workers }, rounds, (each) => each.drain(timedLoad(workers)));
+      printRow(`jobs of 20 to 50 ms, ${workers} workers, per second`, medians(results, 'rate'), { ratioMin: 0.95 });
+    }
+  },
+
+  async instant(servers, rounds) {
+    for (const workers of [1, 4]) {
+      const results = await alternate(servers, { workers }, rounds, (each) => each.drain(instantLoad(workers, 8_000)));
+      const title = `instant jobs, 50 in flight, ${workers === 1 ? 'one worker' : `${workers} workers`}, per second`;
+      printRow(title, medians(results, 'rate'), { ratioMin: 2 });
+    }
+  },
+
+  /** Counts vary little, so one round is enough. */
+  async traffic(servers) {
+    const measure = (workers: number) =>
+      alternate(servers, { workers, countsEvents: true }, 1, (each) => each.drain(timedLoad(workers)));
+    const [few, many] = [await measure(5), await measure(50)];
+    for (const [figure, name] of [
+      ['requests', 'requests'],
+      ['eventBytes', 'event bytes'],
+    ] as const) {
+      printRow(`${name} per job of a backlog, 5 workers`, medians(few, figure));
+      printRow('the same, 50 workers', medians(many, figure));
+      printRow('50 workers over 5', quotients(medians(many, figure), medians(few, figure)), { max: 1.2 });
+    }
+  },
+
+  async latency(servers, rounds) {
+    const load = { workers: 4, concurrency: 1, jobs: scaled(200) };
+    const results = await alternate(servers, load, rounds, (each) => each.trickle(load));
+    const percentile = (share: number) =>
+      toPair((system) => {
+        const waits = (results.get(system) ?? []).flat().sort((a, b) => a - b);
+        return waits[Math.ceil(share * waits.length) - 1] ?? Number.NaN;
+      });
+    printRow('from add to the start, 4 idle workers, median, ms', percentile(0.5));
+    printRow('the same, p99', percentile(0.99), { ratioMax: 2 });
+  },
+
+  /** The large backlog gets a new worker process, which one small round warms up. */
+  async million(servers, rounds) {
+    const [smallLoad, largeLoad] = [instantLoad(1, 10_000), { ...instantLoad(1, 1_000_000), limitMs: DRAIN_MS }];
+    const small = await alternate(servers, smallLoad, Math.min(rounds, 3), (each) => each.drain(smallLoad));
+    const large = new Map<SystemName, Drained[]>();
+    for (const [system, server] of servers) {
+      await using contestant = await Contestant.start(system, server, largeLoad);
+      await contestant.drain(smallLoad);
+      large.set(system, [await contestant.drain(largeLoad)]);
+    }
+    printRow(`a backlog of ${text(smallLoad.jobs)}, one worker, per second`, medians(small, 'rate'));
+    printRow(`a backlog of ${text(largeLoad.jobs)}, per second`, medians(large, 'rate'));
+    printRow('jobs drained of it', medians(large, 'jobs'));
+    // The rounds of one load differ by about a tenth, so that counts as the same rate.
+    printRow('its rate over the small one', quotients(medians(large, 'rate'), medians(small, 'rate')), { min: 0.9 });
+    printRow("the worker's peak RSS, MB", medians(large, 'peakMb'), { max: 150 });
+  },
+};
+
+export async function jobs(rounds: number): Promise<void> {
+  const groups = Object.entries(GROUPS).filter(([name]) => SELECTED.test(name));
+  if (groups.length === 0) throw new Error(`RECIPES selects none of ${Object.keys(GROUPS).join(', ')}`);
+  if (!(DRAIN_MS > 0)) throw new Error('DRAIN_SECONDS must be a positive number');
+  const noise = watchNoise();
+  {
+    await using ours = await MeasuredServer.start('ours');
+    await using redis = await startPeer('Redis');
+    const servers = new Map<SystemName, Server>([['ours', ours]]);
+    if (redis !== undefined) servers.set('BullMQ', { port: redis.port, requestCount: () => redisRequests(redis.port) });
+    console.log(`Medians of ${rounds} rounds. Load average at the start: ${loadavg()[0]?.toFixed(1)}.\n`);
+    console.log(`| measure | ours | BullMQ | ours / BullMQ | goal | met |\n${'| --- '.repeat(6)}|`);
+    for (const [, group] of groups) await group(servers, rounds);
+  }
+  console.log(`\n${noise()}`);
+}
+
+/** The systems take turns, so that a noisy moment spoils a round of each. A round before these is a warm-up. */
+async function alternate<T>(
+  servers: Servers,
+  processes: Parameters<typeof Contestant.start>[2],
+  rounds: number,
+  round: (contestant: Contestant) => Promise<T>,
+): Promise<ReadonlyMap<SystemName, readonly T[]>> {
+  const contestants: Contestant[] = [];
+  const results = new Map<SystemName, T[]>();
+  try {
+    for (const [system, server] of servers) contestants.push(await Contestant.start(system, server, processes));
+    for (let count = 0; count <= rounds; count++) {
+      for (const contestant of count % 2 === 0 ? contestants : contestants.toReversed()) {
+        const result = await round(contestant);
+        if (count > 0) results.set(contestant.name, [...(results.get(contestant.name) ?? []), result]);
+      }
+    }
+    return results;
+  } finally {
+    await Promise.all(contestants.map((contestant) => contestant[Symbol.asyncDispose]()));
+  }
+}
+
+/** Redis counts the commands inside scripts too. A worker itself sends only scripts, and a blocking pop. */
+async function redisRequests(port: number): Promise<number> {
+  const statistics = (await ask(port, 'INFO commandstats\r\nQUIT\r\n')) ?? '';
+  const calls = [...statistics.matchAll(/^cmdstat_(?:eval|evalsha|bzpopmin):calls=(\d+)/gm)];
+  return calls.reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+const toPair = (of: (system: SystemName) => number): Pair => ({ ours: of('ours'), BullMQ: of('BullMQ') });
+
+const medians = (results: ReadonlyMap<SystemName, readonly Drained[]>, figure: keyof Drained): Pair =>
+  toPair((system) => median((results.get(system) ?? []).map((round) => round[figure])));
+
+/** Nothing that stays nothing has not grown. */
+const quotients = (above: Pair, below: Pair): Pair =>
+  toPair((system) => (above[system] === below[system] ? 1 : above[system] / below[system]));
+
+/** One bound: for our figure, or for its ratio to BullMQ's. */
+type Goal = Partial<Record<'min' | 'max' | 'ratioMin' | 'ratioMax', number>>;
+
+function printRow(title: string, { ours, BullMQ }: Pair, goal: Goal = {}): void {
+  const isRatio = 'ratioMin' in goal || 'ratioMax' in goal;
+  const value = isRatio ? ours / BullMQ : ours;
+  const [min, max] = [goal.min ?? goal.ratioMin, goal.max ?? goal.ratioMax];
+  const bound = min !== undefined ? `at least ${min}` : max !== undefined ? `at most ${max}` : '';
+  const isMet = value >= (min ?? value) && value <= (max ?? value);
+  const verdict = bound === '' || Number.isNaN(value) ? '' : isMet ? 'yes' : 'no';
+  const cells = [title, text(ours), text(BullMQ), text(ours / BullMQ), isRatio ? `ratio ${bound}` : bound, verdict];
+  console.log(`| ${cells.join(' | ')} |`);
+}
+
+const text = (value: number): string =>
+  Number.isNaN(value) ? '–' : value.toLocaleString('en', { maximumFractionDigits: value < 100 ? 2 : 0 });
