@@ -55,7 +55,20 @@ function stateOf({ takenBy, dueAt = 0, retryAt = 0 }: QueueItem, now: number): [
 }
 
 function Row({ item, now, isAlone }: { item: QueueItem; now: number; isAlone: boolean }) {
-  const { path, id, priority, addedAt, dueAt, retryAt = 0, failures, takenBy, values, valueCount, problem } = item;
+  const {
+    path,
+    id,
+    priority,
+    addedAt,
+    dueAt,
+    retryAt = 0,
+    failures,
+    crashes,
+    takenBy,
+    values,
+    valueCount,
+    problem,
+  } = item;
   const [state, tone] = stateOf(item, now);
   const href = hrefTo({ id: nameOf(path), page: '' });
   return (
@@ -69,6 +82,7 @@ function Row({ item, now, isAlone }: { item: QueueItem; now: number; isAlone: bo
           marks={[
             ['Priority', priority],
             ['Failed attempts', failures || undefined],
+            ['Crashes', crashes || undefined],
             ['Session', takenBy],
             ['Values', valueCount > 1 ? number(valueCount) : undefined],
             [

@@ -29,6 +29,7 @@ export interface QueueItem extends Label {
   readonly takenBy?: string | undefined;
   readonly failures?: number;
   readonly retryAt?: number;
+  readonly crashes?: number;
   /** The first ones. */
   readonly values: readonly { readonly data: Payload; readonly trace: Payload | undefined }[];
   readonly valueCount: number;
@@ -39,10 +40,11 @@ export const queue: Kind<QueueDetails, QueueContents> = {
   name: 'queue',
   recognize,
   wholeOf(path, lookUp) {
-    if (/^(entries|taken)$/.test(nameOf(path)))
+    if (/\/(entries|taken)$/.test(path))
       return isBeside(path, 'entries', lookUp) && isBeside(path, 'taken', lookUp) ? parentOf(path) : undefined;
     const main = siblingWithout(path, /-(locks|producers|unreadable)$/, lookUp);
-    const { contenders, others } = groupNames(main === undefined ? undefined : lookUp(path)?.children);
+    if (main === undefined) return undefined;
+    const { contenders, others } = groupNames(lookUp(path)?.children);
     return contenders.length + others.length === 0 ? main : undefined;
   },
   // The depth changes too often for a line each. It has a chart.
@@ -136,7 +138,8 @@ async function readContents(
   const { itemsPath = recipe.path, locksPath } = recipe.details ?? {};
   const { items: names } = groupNames(lookUp(itemsPath)?.children);
   const all = inDeliveryOrder(names, { isDelayed: recipe.variant === DELAY_QUEUE });
-  const wanted = id === '' ? all : all.filter((item) => item.name === id || item.id === id);
+  const idInName = id.replace(/[/|]/g, '_');
+  const wanted = id === '' ? all : all.filter((item) => item.name === id || item.id === idInName);
   const holderOf = async (name: string): Promise<string | undefined> =>
     locksPath !== undefined && indexOfChild(lookUp(locksPath)?.children ?? [], name) >= 0
       ? ownerOf(await zk.exists(joinPath(locksPath, name)))
@@ -148,12 +151,12 @@ async function readContents(
       const [{ data, stat }, takenBy] = await Promise.all([zk.getData(path), holderOf(name)]);
       bytes += data.length;
       const decoded = name.startsWith('queue-') ? decodeItem(data) : { values: [data] };
-      const { values, ...attempts } = decoded ?? { values: [data], problem: "The data is not in Curator's format." };
+      const { values, ...notes } = decoded ?? { values: [data], problem: "The data is not in Curator's format." };
       const shown = values.slice(0, VALUES_MAX[id === '' ? 'list' : 'entry']).map((value) => {
         const { payload, trace } = unwrapTrace(value);
         return { data: display.bytes(payload), trace: trace && display.text(JSON.stringify(trace)) };
       });
-      return [{ path, ...label, ...attempts, addedAt: stat.ctime, takenBy, values: shown, valueCount: values.length }];
+      return [{ path, ...label, ...notes, addedAt: stat.ctime, takenBy, values: shown, valueCount: values.length }];
     } catch (error) {
       if (isRetryable(error)) throw error;
       if (hasCode(error, 'NO_NODE')) return [];

@@ -23,23 +23,24 @@ export interface ScheduleDetails {
 /** The suffixes of a schedule's two siblings. Earlier versions of `oncePerPeriod` wrote only the second. */
 const STATE = '-schedule-state';
 const LAST_RUN = '-last-run';
+const SUFFIX = /-(schedule-state|last-run)$/;
 
 export const schedule: Kind<ScheduleDetails> = {
   name: 'schedule',
   recognize(site) {
     const hasInstances = site.names.contenders.length > 0;
-    const line = hasInstances ? lineAt(site) : NOBODY;
-    if (hasSibling(site, STATE)) return { ...line, variant: 'Schedule' };
+    const line = () => (hasInstances ? lineAt(site) : NOBODY);
+    if (hasSibling(site, STATE)) return { ...line(), variant: 'Schedule' };
     const isPeriodic = (hasInstances || site.before?.kind === 'schedule') && hasSibling(site, LAST_RUN);
-    return isPeriodic ? { ...line, variant: 'oncePerPeriod', isGuess: true } : undefined;
+    return isPeriodic ? { ...line(), variant: 'oncePerPeriod', isGuess: true } : undefined;
   },
   // The path is a container, so it goes with the last instance. That is when an operator needs the card most.
   recognizeAbsent: (path, lookUp) =>
     isBeside(path, nameOf(path) + STATE, lookUp) ? { ...NOBODY, variant: 'Schedule' } : undefined,
   wholeOf(path, lookUp) {
-    const [, main] = /^(.+)(?:-schedule-state|-last-run)$/.exec(nameOf(path)) ?? [];
-    if (main === undefined) return undefined;
-    const isStored = main !== '.' && main !== '..' && isBeside(path, main + STATE, lookUp);
+    if (!SUFFIX.test(path)) return undefined;
+    const main = nameOf(path).replace(SUFFIX, '');
+    const isStored = !['', '.', '..'].includes(main) && isBeside(path, main + STATE, lookUp);
     return isStored ? joinPath(parentOf(path), main) : siblingWithout(path, /-last-run$/, lookUp);
   },
   isNeverDeserted: true,

@@ -1,4 +1,4 @@
-import { joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
+import { joinPath, parentOf } from 'zookeeper-client-ts';
 import { groupNames } from '../site/child-names.ts';
 import type { Found, Kind } from '../site/kind.ts';
 import { lossInLine, stateOfLine } from '../site/line.ts';
@@ -10,7 +10,7 @@ export const semaphore: Kind = {
   name: 'semaphore',
   recognize: (site) => curatorSemaphore(site) ?? kazooSemaphore(site),
   wholeOf(path, lookUp) {
-    if (!/^(locks|leases)$/.test(nameOf(path))) return siblingWithout(path, /-__lock__$/, lookUp);
+    if (!/\/(locks|leases)$/.test(path)) return siblingWithout(path, /-__lock__$/, lookUp);
     if (!isBeside(path, 'leases', lookUp)) return undefined;
     const { leases } = groupNames(lookUp(joinPath(parentOf(path), 'leases'))?.children);
     return leases.length > 0 ? parentOf(path) : undefined;

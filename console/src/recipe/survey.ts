@@ -52,8 +52,9 @@ export function survey(
     const lookUpPart: LookUp = (part) => lookUp(part) ?? void result.incomplete.add(path);
     const recipe = recognize(path, lookUpPart, { membersMax, before: before.get(path) });
     if (recipe !== undefined) result.recipes.set(path, recipe);
+    else paths.add(recipePathOf(path, lookUp));
     if (recipe !== undefined && isSealed(recipe) && !before.has(path)) sealed.push(recipe);
-    paths.add(recipePathOf(path, lookUp));
+    if (znode.children.length === 0) continue;
     const { count, first } = foldersIn(path, recipe, lookUp);
     if (!isOpened(path)) {
       if (count > 0 && recipe === undefined) result.unopened.push(path);

@@ -1,7 +1,8 @@
 /**
  * The names and the data of the items in Curator's and kazoo's queues. `recipes/src/queue/item` defines Curator's:
  *
- *     data  = 00 01 00 01  ( 01 length: int32 value )*  02  ( 03 failed: int32 retryAt: int64 )?     ; perhaps zipped
+ *     data  = 00 01 00 01  ( 01 length: int32 value )*  02  notes                    ; perhaps zipped
+ *     notes = ( 03 failed: int32 retryAt: int64 )?  ( 04 length: int32 id )?  ( 05 crashes: int32 run: int8 )?
  *     value = ( FF "trace" 01 headers 0A )? payload
  *
  * Other clients write these znodes too, so nothing here throws for wrong data.
@@ -15,7 +16,7 @@ export interface Label {
   readonly dueAt?: number;
 }
 
-const DUE = /^queue-\|([0-9A-F]{8,14})\|/;
+const DUE = /^queue-\|([0-9A-F]{8,16})\|/;
 /** An id may be hex digits too. These are times from 2004 to 2039, or none at all. */
 const LIKELY_DUE = /^queue-\|(1[0-9A-F]{10}|0{8})\|/;
 
@@ -38,10 +39,13 @@ export interface ItemData {
   readonly values: readonly Buffer[];
   readonly failures?: number;
   readonly retryAt?: number;
+  /** The exact id, if the name can't hold it. */
+  readonly id?: string;
+  readonly crashes?: number;
 }
 
 const VERSION = 0x0001_0001;
-const OPCODE = { value: 1, end: 2, attempts: 3 };
+const OPCODE = { value: 1, end: 2, attempts: 3, id: 4, crashes: 5 };
 
 /** Returns undefined if the data is not in Curator's format. */
 export function decodeItem(stored: Buffer): ItemData | undefined {
@@ -54,12 +58,23 @@ export function decodeItem(stored: Buffer): ItemData | undefined {
     offset = start + data.readUInt32BE(offset + 1);
     values.push(data.subarray(start, offset));
   }
-  return data[offset] === OPCODE.end ? { values, ...attemptsIn(data.subarray(offset + 1)) } : undefined;
+  return data[offset] === OPCODE.end ? { values, ...notesIn(data.subarray(offset + 1)) } : undefined;
 }
 
-function attemptsIn(trailer: Buffer): Omit<ItemData, 'values'> {
-  if (trailer[0] !== OPCODE.attempts || trailer.length < 13) return {};
-  return { failures: trailer.readInt32BE(1), retryAt: Number(trailer.readBigInt64BE(5)) };
+const ID_BYTES_MAX = 1024;
+
+function notesIn(notes: Buffer): Omit<ItemData, 'values'> {
+  let [rest, found]: [Buffer, Omit<ItemData, 'values'>] = [notes, {}];
+  if (rest[0] === OPCODE.attempts && rest.length >= 13) {
+    found = { failures: rest.readInt32BE(1), retryAt: Number(rest.readBigInt64BE(5)) };
+    rest = rest.subarray(13);
+  }
+  if (rest[0] === OPCODE.id && rest.length >= 5) {
+    const length = rest.readUInt32BE(1);
+    found = { ...found, id: rest.toString('utf8', 5, 5 + Math.min(length, ID_BYTES_MAX)) };
+    rest = rest.subarray(5 + length);
+  }
+  return rest[0] === OPCODE.crashes && rest.length >= 6 ? { ...found, crashes: rest.readInt32BE(1) } : found;
 }
 
 /** Takes off the envelope of `withTrace`. A damaged one stays on. */

@@ -32,8 +32,9 @@ export const hasSibling = ({ path, lookUp }: Site, suffix: string): boolean =>
 
 /** For `<main><suffix>`, the path `<main>`, if it exists. */
 export function siblingWithout(path: string, suffix: RegExp, lookUp: LookUp): string | undefined {
+  if (!suffix.test(path)) return undefined;
   const main = nameOf(path).replace(suffix, '');
-  return main !== nameOf(path) && isBeside(path, main, lookUp) ? joinPath(parentOf(path), main) : undefined;
+  return isBeside(path, main, lookUp) ? joinPath(parentOf(path), main) : undefined;
 }
 
 /** `cversion` counts creations and deletions, so the totals include children that came and went between two reads. */
