@@ -170,7 +170,7 @@ function Row({
         <Moment label={state === 'failed' ? 'Failed' : 'Done'} at={finishedAt} now={now} />
         <Moment
           label="Due"
-          at={state === 'delayed' || state === 'waiting' || isAlone ? dueAt : undefined}
+          at={state === 'delayed' || dueAt - addedAt > 1000 ? dueAt : undefined}
           now={now}
           isPlanned={state === 'delayed'}
         />

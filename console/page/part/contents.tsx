@@ -61,8 +61,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
       {contents && contents.pauseMs >= SLOW_MS && (
         <div class="bar">
           <small>
-            Read {ago(contents.readAt, report.now)}. This list is costly, so it is read every{' '}
-            {duration(contents.pauseMs)}.
+            Read {ago(contents.readAt, report.now)}. This long list is read every {duration(contents.pauseMs)}.
           </small>
           <button type="button" class="chip offer" onClick={() => update({ refreshes: state.refreshes + 1 })}>
             Read it now

@@ -6,12 +6,15 @@ import { delayLabel, idLabel, priorityLabel } from '../../../recipes/src/queue/i
 import { areDueTimes, decodeItem, labelOf, unwrapTrace } from './queue-item.ts';
 
 const values = ['one', '', 'three'].map((text) => Buffer.from(text));
-const stored = Buffer.from(encodeItems(values, { attempts: { failed: 2, retryAt: 1_800_000_000_000 } }));
+const attempts = { failed: 2, retryAt: 1_800_000_000_000 };
+const crashes = { count: 3, run: 'alone' } as const;
+const stored = Buffer.from(encodeItems(values, { attempts, id: 'a/ü', crashes }));
 const named = (label: string) => `queue-${label}0000000007`;
 
-it('reads the values and attempts that a queue writes, also zipped', () => {
+it('reads the values and notes that a queue writes, also zipped', () => {
   for (const data of [stored, gzipSync(stored)])
-    expect(decodeItem(data)).toMatchObject({ values, failures: 2, retryAt: 1_800_000_000_000 });
+    expect(decodeItem(data)).toEqual({ values, failures: 2, retryAt: attempts.retryAt, id: 'a/ü', crashes: 3 });
+  expect(decodeItem(Buffer.from(encodeItems(values, { crashes })))).toEqual({ values, crashes: 3 });
 });
 
 it('gives no wrong value for data that is cut off, and throws for no damaged byte', () => {

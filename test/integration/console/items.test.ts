@@ -23,7 +23,7 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     const ranked = kept(new recipes.DistributedPriorityQueue(shop, '/queues/ranked', { serializer }));
     for (let priority = 27; priority >= -2; priority--) await ranked.put(`job ${priority}`, priority);
     const named = kept(new recipes.DistributedIdQueue(shop, '/queues/named', { serializer }));
-    for (const id of ['first', 'second']) await named.put({ of: id }, id);
+    for (const id of ['first', 'second', 'a/b']) await named.put({ of: id }, id);
     await kept(new recipes.SimpleDistributedQueue(shop, '/queues/simple')).offer(Buffer.from('plain'));
 
     const page = await openPage(url);
@@ -42,6 +42,8 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await page.getByRole('searchbox').fill('second');
     await press(page, 'Find');
     await shows(rows, /^second waiting Znode queue-\|second\|\d+ \{ "of": "second" \}/);
+    await visit(page, 'recipe?path=/shop/queues/named&id=a/b');
+    await shows(rows, /^a\/b waiting Znode queue-\|a_b\|/);
     await visit(page, 'recipe?path=/shop/queues/named&id=third');
     await shows(main, 'No item has the id or name “third”');
   });

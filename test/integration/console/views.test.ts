@@ -98,7 +98,7 @@ describe.skipIf(hasNoBrowser)('the console', () => {
     await latches[0].close();
     await shows(card(page, '/shop/scheduler'), /Leader scheduler-b/);
     await work(folder ? 2 : 0);
-    await page.setViewportSize({ width: 1280, height: 1200 });
+    await page.setViewportSize({ width: 1280, height: 1160 });
     await shoot(page, 'recipes');
     await page.setViewportSize({ width: 1280, height: 860 });
 
