@@ -12,9 +12,10 @@ const ZNODES_MAX = 2000;
 const NAMES_MAX = { folder: 10_000, all: 50_000 };
 /** Folders with up to this many children more than the smallest are entered with it, which saves round trips. */
 const SIMILAR_SIZE = 50;
+const UNREADABLE_MAX = 5;
 
 export interface Findings {
-  /** Recipes, and emptied folders: an idle lock or queue is one. */
+  /** Recipes, and emptied folders: an idle lock or queue is one. Also some unreadable znodes, for the page to name. */
   readonly paths: string[];
   readonly entered: Set<string>;
   /** Folders beyond the budget. */
@@ -37,11 +38,13 @@ export async function quickSearch(zk: ZooKeeper, skipped: readonly string[], sig
     return readSummary(zk, path, { mayList });
   };
   const folders: { path: string; names: string[] }[] = [];
+  let unreadable = 0;
   const examine = async (path: string): Promise<void> => {
     if (isSystemPath(path) || skipped.includes(path)) return;
     const znode = known.get(path) ?? (await read(path));
     const { stat, children, problem } = znode;
     known.set(path, znode);
+    if (problem !== undefined && ++unreadable <= UNREADABLE_MAX) findings.paths.push(path);
     if (stat === undefined || problem !== undefined) return;
     if (children.length < stat.numChildren) return void findings.left.push(path);
     const look = (lookUp: LookUp) => {

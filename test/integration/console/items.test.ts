@@ -2,7 +2,7 @@
 // @module-tag long
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { connect } from 'zookeeper-client-ts';
+import { connect, OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { checkAccessibility } from '../../support/console/appearance.fixture.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
@@ -26,9 +26,12 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     for (const id of ['first', 'second', 'a/b']) await named.put({ of: id }, id);
     await kept(new recipes.SimpleDistributedQueue(shop, '/queues/simple')).offer(Buffer.from('plain'));
 
+    await shop.create('/queues/closed', { acl: [{ ...OPEN_ACL[0], perms: Permission.ADMIN }], data: 'x' });
+
     const page = await openPage(url);
     const [main, rows] = [page.locator('main'), page.locator('.entries tbody tr')];
     await shows(main, /All 4 .*small folders \/users /);
+    await shows(main, '/shop/queues/closed: No permission to read this znode.');
     await shows(card(page, '/shop/queues/later'), /Delay queue .*First due in 59 min/);
     await page.getByRole('link', { name: '/shop/queues/later' }).click();
     await shows(rows, /delayed \{"to":"bob"\} Due in 59 min.* delayed \{"to":"ann"\} Due in 23 h/);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { startConsole } from 'zookeeper-console-ts';
+import { JobQueue } from 'zookeeper-recipes-ts';
 import { startApacheZooKeeper, whyNoApacheZooKeeper, whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
 import { Caller, kept } from '../../support/console/console.fixture.ts';
@@ -93,6 +94,13 @@ it.skipIf(missing !== undefined || hasNoBrowser)(
     await press(page, 'Search the whole tree');
     // The two emptied queues are plain folders now.
     await shows(main, /Searched \/: \d+ znodes, 17 recipes/);
+    await visit(page, 'recipe?path=/java/jobs');
+    await shows(page.locator('.entries tbody'), /^#0 waiting 00 Binary, 1 B. Added/);
+    await visit(page, 'recipe?path=/kazoo/jobs');
+    await shows(page.locator('.entries tbody'), /in progress Priority 100 Session 0x\w+ job Added/);
+    await kept(new JobQueue(client, '/jobs')).add('mail', { id: 'first' });
+    await visit(page, 'recipe?path=/jobs');
+    await shows(main, /Waiting 1 .* first "mail" Added/);
     await visit(page, 'ensemble');
     await shows(main, /Version 3\.\d.* standalone .*Watches \d.*Sessions \d.*Disk \d/);
     await visit(page, 'recipe?path=/java/election');
