@@ -23,6 +23,7 @@ import type { ReadItem, Settlement } from '../item/message.ts';
 import { type ClaimEnd, DELETED, REMOVED, RETURNED } from '../view/claims.ts';
 import { type Alone, SUSPECT, storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
 import { ItemLock } from './item-lock.ts';
+import { type LockAndItem, LockReads } from './lock-reads.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
 /** The view has seen another consumer's lock, and will also see its end. */
@@ -35,6 +36,7 @@ export class AtLeastOnce<T> implements Taker<T> {
   readonly #id: string;
   /** An acknowledgement and the next lock share a transaction. */
   readonly #batches: TransactionBatches;
+  readonly #reads: LockReads;
   /** Resolves when the locks' parent exists. Undefined before the first lock, and when the parent may be gone. */
   #folder: Promise<void> | undefined;
 
@@ -43,6 +45,7 @@ export class AtLeastOnce<T> implements Taker<T> {
     this.#id = randomUuid(scope.client.random);
     this.#client = bookkeeping(scope.client);
     this.#batches = new TransactionBatches(this.#client);
+    this.#reads = new LockReads(this.#client, (lock) => this.#isOurs(lock));
   }
 
   async take(item: ItemName, alone: Alone): Promise<WonItem<T> | ClaimEnd> {
@@ -58,6 +61,10 @@ export class AtLeastOnce<T> implements Taker<T> {
     }
   }
 
+  close(): void {
+    this.#reads.close();
+  }
+
   /** Returns undefined if the caller must try again. */
   async #take(lock: ItemLock, alone: Alone): Promise<WonItem<T> | ClaimEnd | undefined> {
     const { lockPath, view } = this.#scope;
@@ -65,12 +72,7 @@ export class AtLeastOnce<T> implements Taker<T> {
     const { itemPath } = lock;
     this.#folder ??= client.createContainers(lockPath);
     await this.#folder;
-    const read = () =>
-      Promise.allSettled([
-        client.getData(lock.path, { watcher: lock.onEvent, decompressed: false }),
-        client.getData(itemPath),
-      ]);
-    let reads: ReturnType<typeof read> | undefined;
+    let reads: Promise<LockAndItem> | undefined;
     const checkItem: TransactionOp = { kind: 'check', path: itemPath };
     const createLock: TransactionOp = {
       kind: 'create',
@@ -81,7 +83,7 @@ export class AtLeastOnce<T> implements Taker<T> {
     };
     // The reads follow without waiting for the reply, unless a competitor may make them useless.
     const onSent = () => {
-      if (!view.isContended) reads = read();
+      if (!view.isContended) reads = this.#reads.together(lock);
     };
     const isFutile = () => view.isTaken(lock.item.name);
     if (view.isLive) this.#batches.widen();
@@ -93,13 +95,13 @@ export class AtLeastOnce<T> implements Taker<T> {
       // After a lost reply the lock may be ours.
       if (refusal.code === 'NODE_EXISTS' && !refusal.wasResent && isFutile()) return seenLocked;
     }
-    let [looking, reading] = await (reads ?? read());
+    let [looking, reading] = await (reads ?? this.#reads.together(lock));
     // The transaction was resent after the reads. They saw no lock, or an earlier consumer's lock whose deletion used
     // up the watch.
     const mayBeOurs = refusal === undefined || (refusal.code === 'NODE_EXISTS' && refusal.wasResent);
     if (mayBeOurs && !(looking.status === 'fulfilled' && this.#isOurs(looking.value))) {
       lock.forgetEvents();
-      [looking, reading] = await read();
+      [looking, reading] = await this.#reads.alone(lock);
     }
     if (refusal !== undefined && refusal.code !== 'NODE_EXISTS') {
       if (refusal.code !== 'NO_NODE') throw refusal.error;
@@ -115,6 +117,7 @@ export class AtLeastOnce<T> implements Taker<T> {
     }
     if (!this.#isOurs(looking.value)) return { kind: 'locked', onFreed: (run) => lock.awaitFreed(run) };
     lock.hold(looking.value);
+    this.#reads.watchSoon(lock);
     try {
       if (reading.status === 'rejected') throw reading.reason;
       const won = await this.#open(lock, reading.value, alone);

@@ -69,6 +69,7 @@ export class ItemLock implements HeldLock {
   #onFreed: (() => void) | undefined;
   /** The event that fired the lock's watch. */
   #fired: EventType | undefined;
+  #watcher: ((event: WatchedEvent) => void) | undefined;
   /** We are about to delete the lock. */
   #isEnding = false;
   /** Present while lock and item are being deleted. */
@@ -105,11 +106,38 @@ export class ItemLock implements HeldLock {
     return this.#time as ServersTime;
   }
 
-  readonly onEvent = ({ type }: WatchedEvent): void => {
-    if (type === EventType.None) return;
+  /** Whether {@link readAndWatch} was called. */
+  get isWatched(): boolean {
+    return this.#watcher !== undefined;
+  }
+
+  readAndWatch(): Promise<ZnodeData> {
+    // One function for all reads, so that a repeated read sets no second watch.
+    this.#watcher ??= ({ type }) => this.#onEvent(type);
+    return bookkeeping(this.#scope.client).getData(this.path, { watcher: this.#watcher, decompressed: false });
+  }
+
+  /** Watches a lock that we hold, unless it is watched or about to be deleted. */
+  watch(): void {
+    if (this.isWatched || this.#isEnding) return;
+    this.readAndWatch().then(
+      ({ stat }) => {
+        if (stat.czxid !== this.held.token) this.#onEvent(EventType.NodeDeleted);
+      },
+      (error: unknown) => {
+        if (hasCode(error, 'NO_NODE')) this.#onEvent(EventType.NodeDeleted);
+        // Without a watch we know as little as after a write.
+        else if (!isSessionOver(error)) this.#onEvent(EventType.NodeDataChanged);
+      },
+    );
+  }
+
+  #onEvent(type: EventType): void {
+    // The watch may be on the lock that has replaced ours.
+    if (type === EventType.None || (this.#held !== undefined && this.#fired === EventType.NodeDeleted)) return;
     this.#fired = type;
     this.#onFired();
-  };
+  }
 
   /** Discards the events of an earlier lock of the same name. */
   forgetEvents(): void {
@@ -201,6 +229,7 @@ export class ItemLock implements HeldLock {
     } catch (error) {
       this.#isEnding = false;
       this.#onFired();
+      if (this.held.isHeld()) this.watch();
       throw error;
     } finally {
       this.#underWay = undefined;
