@@ -16,7 +16,7 @@ const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const DRAIN_MS = 1000 * Number(process.env.DRAIN_SECONDS ?? 15);
 
 const scaled = (jobs: number): number => Math.max(2, Math.round(jobs * TIME_SCALE));
-const timedLoad = (workers: number): Load => ({ workers, concurrency: 1, jobs: workers * scaled(70), isTimed: true });
+const timedLoad = (workers: number): Load => ({ workers, concurrency: 1, jobs: workers * scaled(200), isTimed: true });
 const instantLoad = (workers: number, jobs: number): Load => ({ workers, concurrency: 50, jobs: scaled(jobs) });
 
 type Servers = ReadonlyMap<SystemName, Server>;

@@ -33,9 +33,9 @@ export interface ShareScope {
   readonly onStepDue: () => void;
 }
 
-/** With so few tickets in all partitions, a worker with room follows all. */
-const FEW_TICKETS = 8;
-/** With so many, and two more for each worker, it returns to its own. */
+/** A worker with room looks at so many partitions. If none has a ticket, it follows all. */
+const SAMPLED_PARTITIONS = 32;
+/** When it knows of so many tickets, and two more for each worker, it returns to its own. */
 const MANY_TICKETS = 64;
 /** A worker that has written nothing for so long counts as stalled. Its neighbour looks as often. */
 const STALLED_MS = 1_000;
@@ -97,9 +97,10 @@ export class Share {
   async step(): Promise<Next<never>> {
     const { client, roster } = this.#scope;
     const index = this.#index;
-    const isAlone = roster.workers.length === 1;
+    const { length: workers } = roster.workers;
     this.#arrivals = 0;
-    if (isAlone || this.#known > MANY_TICKETS + 2 * roster.workers.length) this.#followsAll = isAlone;
+    if (workers === 1) this.#followsAll = true;
+    else if (this.#known > MANY_TICKETS + 2 * workers) this.#withdraw();
     if (!this.#followsAll && this.#isHungry && this.#known === 0) await this.#findWork();
     if (!this.#followsAll && client.clock.now() >= this.#patrolledAt + STALLED_MS) await this.#patrol();
     await index.follow(this.#followsAll ? index.folders : this.#wanted());
@@ -137,27 +138,42 @@ export class Share {
     });
   }
 
-  /** Chooses partitions to help with. Chance keeps helpers apart, and prefers the fuller ones. */
+  /** Looks at some more partitions for one to help with. */
   async #findWork(): Promise<void> {
-    const { client, concurrency } = this.#scope;
-    const { folders } = this.#index;
     this.#isHungry = false;
-    const sizes = await this.#reader.sizes(folders.map(({ path }) => path));
-    const filled = folders.map((folder, index) => ({ folder, size: sizes[index] ?? 0 })).filter(({ size }) => size > 0);
-    const offers = filled
-      .filter(({ folder }) => folder.state === 'unfollowed')
+    const others = this.#index.folders.filter(({ state }) => state === 'unfollowed');
+    const from = Math.floor(this.#scope.client.random() * others.length);
+    const sample = [...others.slice(from), ...others.slice(0, from)].slice(0, SAMPLED_PARTITIONS);
+    const chosen = this.#choose(sample, await this.#reader.sizes(sample.map(({ path }) => path)));
+    this.#followsAll = chosen.length === 0;
+    this.#helped = [...this.#helped, ...chosen];
+  }
+
+  /** There is a backlog: the worker keeps no more partitions than it needs. */
+  #withdraw(): void {
+    const { followed } = this.#index;
+    const hasOwn = followed.some((folder) => folder.length > 0 && this.#distanceTo(folder) === 0);
+    const sizes = followed.map(({ length }) => length);
+    this.#helped = hasOwn ? [] : this.#choose(followed, sizes);
+    this.#followsAll = false;
+  }
+
+  /** As many partitions as fill the worker twice. Chance keeps helpers apart, and prefers the fuller ones. */
+  #choose(folders: readonly TicketFolder[], sizes: readonly number[]): TicketFolder[] {
+    const { client, concurrency } = this.#scope;
+    const offers = folders
+      .map((folder, index) => ({ folder, size: sizes[index] ?? 0 }))
+      .filter(({ size }) => size > 0)
       .map((offer) => ({ ...offer, weight: offer.size * client.random() }))
       .sort((a, b) => b.weight - a.weight);
-    this.#followsAll = sum(offers.map(({ size }) => size)) <= FEW_TICKETS;
-    // These have nothing that we can take. If we gave them up, we would choose them again and again.
-    const helped = this.#helped.filter(({ number }) => (sizes[number] ?? 0) > 0);
+    const chosen: TicketFolder[] = [];
     let tickets = 0;
     for (const { folder, size } of offers) {
       if (tickets >= 2 * concurrency) break;
-      helped.push(folder);
+      chosen.push(folder);
       tickets += size;
     }
-    this.#helped = helped;
+    return chosen;
   }
 
   /** Each transaction of a worker writes to its znode. */
