@@ -1,4 +1,5 @@
 /** One worker process of `jobs.ts`. It answers each order with a report. */
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Closable, type JobData, SYSTEMS, type SystemName, sharedNow } from './jobs-systems.ts';
 
@@ -13,7 +14,7 @@ export interface Report {
   /** From `add` to the start, for the jobs that carry their time. */
   readonly waitsMs: readonly number[];
   readonly eventBytes: number;
-  /** Over the life of the process. */
+  /** Over the life of the process. Only the answer to `stop` has it. */
   readonly peakMb: number;
 }
 
@@ -32,13 +33,19 @@ async function work({ ms, addedAt }: JobData): Promise<string> {
   return 'sent';
 }
 
+/** On Linux, `maxRSS` starts at the size of the process that has forked this one. */
+function peakMb(): number {
+  const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
+  return Number(/VmHWM:\s*(\d+)/.exec(status)?.[1] ?? process.resourceUsage().maxRSS) / 1024;
+}
+
 process.on('message', async (order: Order) => {
   if (order.kind === 'work') {
     round = newRound();
     worker = await system.worker(order.name, order.concurrency, work);
   } else if (order.kind === 'stop') await worker?.close();
   const eventBytes = system.eventBytes() - round.eventBytes;
-  process.send?.({ ...round, eventBytes, peakMb: process.resourceUsage().maxRSS / 1024 } satisfies Report);
+  process.send?.({ ...round, eventBytes, peakMb: order.kind === 'stop' ? peakMb() : 0 } satisfies Report);
 });
 process.on('disconnect', () => process.exit());
 process.send?.('connected');

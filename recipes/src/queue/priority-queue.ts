@@ -47,13 +47,13 @@ export class DistributedPriorityQueue<T = Uint8Array> extends ItemQueue<T> {
 
   /** Like {@link put}, but stores several values in one znode. One consumer receives them all. */
   async putMulti(values: readonly T[], priority: number, options: PutOptions = {}): Promise<void> {
-    await this.store(() => toLabel(priority), values, options);
+    await this.store(() => toPriorityLabel(priority), values, options);
   }
 }
 
 shareClasses({ DistributedPriorityQueue });
 
-function toLabel(priority: number): string {
+function toPriorityLabel(priority: number): string {
   if (typeof priority !== 'number' || (priority | 0) !== priority)
     throw new InvalidArgumentError('priority', `${String(priority)} is not a 32-bit integer`);
   return priorityLabel(priority);

@@ -37,6 +37,7 @@ export class Draft implements LineScope {
   /** By the path of the key. */
   readonly #lines = new Map<string, KeyLine>();
   readonly #locators = new Map<JobLayout, Locator>();
+  #checksActive = false;
 
   constructor(reader: Reader, time: ServerTime, tidy: LineScope['tidy']) {
     this.reader = reader;
@@ -70,6 +71,12 @@ export class Draft implements LineScope {
   /** Makes the transaction depend on the record's version. */
   relyOn({ path, version }: DraftJob): void {
     if (version !== undefined) this.ops.push({ kind: 'check', path, version });
+  }
+
+  /** Makes the transaction fail if the queue is paused. One check serves all the jobs that a worker takes. */
+  relyOnActive({ active }: JobLayout): void {
+    if (!this.#checksActive) this.ops.push({ kind: 'check', path: active });
+    this.#checksActive = true;
   }
 
   /** Stores the job anew, last in the line of its key. It runs after a run that is under way. */

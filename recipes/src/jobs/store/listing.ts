@@ -16,7 +16,7 @@ export interface JobCounts {
 /** A name in a list, with its length. Long ids only cost another request. */
 export const NAME_BYTES = 72;
 /** So many names are listed in one round trip, unless a single folder has more. */
-const LISTED_NAMES_MAX = 8_192;
+const LISTED_NAMES_MAX = 4_096;
 
 export const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
 

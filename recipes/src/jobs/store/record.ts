@@ -40,12 +40,15 @@ export function encodeRecord({ ticket, addedAt, data, worker, error, end, result
   return bytes;
 }
 
-/** Undefined if somebody else has written the bytes. */
-export function decodeRecord(bytes: Buffer): JobRecord | undefined {
+/**
+ * Undefined if somebody else has written the bytes.
+ * @param expected saves reading the ticket, if it is this one
+ */
+export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | undefined {
   const dataAt = bytes.indexOf(0x0a) + 1;
   try {
     const { ticket: name, addedAt, dataBytes, worker, error, end } = JSON.parse(bytes.toString('utf8', 0, dataAt));
-    const ticket = readTicket(name);
+    const ticket = name === expected?.name ? expected : readTicket(name);
     const resultAt = dataAt + (dataBytes ?? 0);
     if (ticket === undefined || typeof addedAt !== 'number' || !(resultAt <= bytes.length)) return undefined;
     const data = dataBytes === undefined ? undefined : bytes.subarray(dataAt, resultAt);

@@ -7,7 +7,8 @@
  * - It runs at most one job that one more crash would fail. So a job that kills its worker takes no other one along.
  */
 import { type CuratorFramework, hasCode, type SessionId, type SessionScope, type Zxid } from 'zookeeper-client-ts';
-import { bookkeeping } from 'zookeeper-client-ts/internal';
+import { bookkeeping, ChurnMap } from 'zookeeper-client-ts/internal';
+import type { Ownership } from '../../ownership/ownership.ts';
 import type { NotTaken, Place, Supply, Take as TakeResult } from '../../queue/consumer/supply.ts';
 import { DeserializationError, deserialize } from '../../serializer.ts';
 import { LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
@@ -70,7 +71,8 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>>, Atte
   readonly #keeperLoops: RecipeLoop[] = [];
   /** These promises never reject. */
   readonly #duties: Promise<unknown>[] = [];
-  readonly #running = new Set<RunningJob<T, Result>>();
+  /** The attempts that have not ended. */
+  readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
   #parts: Parts | undefined;
   #hasJoined = false;
   /** The server has refused what every take needs. */
@@ -116,13 +118,13 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>>, Atte
 
   readonly giveUp = (): void => {
     this.isBroken = true;
-    for (const { held } of this.#running) held.end('NODE_DELETED');
+    for (const held of [...this.#running.values()]) held.end('NODE_DELETED');
     this.#wakeConsumer();
   };
 
   async close(): Promise<void> {
     this.#closing.abort();
-    if (this.store.client.lifecycle === 'STOPPED') for (const { held } of this.#running) void held.release();
+    if (this.store.client.lifecycle === 'STOPPED') for (const held of [...this.#running.values()]) void held.release();
     await Promise.all(this.#duties);
     await this.#parts?.commits.drained();
     await this.#parts?.membership.leave().catch(this.store.report);
@@ -240,7 +242,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>>, Atte
     }
     const running = new RunningJob<T, Result>(this, run, { ...content, token }, place);
     const { held, ended } = running;
-    this.#running.add(running);
+    this.#running.set(running, held);
     void ended.then(() => this.#running.delete(running));
     if (this.isBroken) held.end('NODE_DELETED');
     return { kind: 'taken', messages: [running], held, ended, giveBack: () => void held.release() };

@@ -2,6 +2,7 @@
 import { ANY_LENGTH } from '../../queue/item/listing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { CHANGES_MAX } from '../store/commits.ts';
 import { type Listed, listSorted, sum } from '../store/listing.ts';
 import { Reader } from '../store/reader.ts';
 import { readPrefixed, timeOf } from '../store/ticket.ts';
@@ -69,7 +70,7 @@ export class Retention {
       const oldest = this.#oldest[state];
       const removals: Promise<boolean>[] = [];
       let waitMs = Number.POSITIVE_INFINITY;
-      for (let next = oldest.at(-1); next !== undefined; next = oldest.at(-1)) {
+      for (let next = oldest.at(-1); next !== undefined && removals.length < CHANGES_MAX; next = oldest.at(-1)) {
         const dueInMs = timeOf(next.name) + ageMs - commits.time.earliest;
         if (dueInMs > 0 && kept - removals.length <= count) {
           waitMs = dueInMs;

@@ -34,6 +34,7 @@ import { type JobStore, storesOfQueues } from '../store/job-store.ts';
 import { JOB_OPTIONS, type JobOptions, NewJob } from '../store/new-job.ts';
 import { JOB_BYTES_MAX } from '../store/record.ts';
 import type { FollowUpQueue, HeldJob } from './job.ts';
+import { JobHandle } from './job-handle.ts';
 import type { Ending, Run } from './run-end.ts';
 
 /** How a worker treats failures. */
@@ -109,7 +110,14 @@ export class RunningJob<T, Result> {
       id: run.worker,
       release: () => doneUnlessOffline(client, this.#giveBack()),
     });
-    this.job = toHeldJob(this, { id: ticket.id, data, key: ticket.key, attempt: ticket.attempts + 1, token, trace });
+    this.job = new JobHandle(this, {
+      id: ticket.id,
+      data,
+      key: ticket.key,
+      attempt: ticket.attempts + 1,
+      token,
+      trace,
+    });
     this.span = startQueueItem(() => ({ recipe: 'JobQueue', path: store.path, item: ticket.id, trace }));
     if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
       this.#timer = startLimit(client.clock, policy.timeoutMs, () => this.#onTimeout());
@@ -285,27 +293,4 @@ function toJson(result: unknown): string | undefined {
   if (json === undefined || Buffer.byteLength(json) <= JOB_BYTES_MAX) return json;
   const problem = `the job is done, but its result has more than ${JOB_BYTES_MAX} bytes`;
   throw new InvalidArgumentError('result', `${problem}: store it elsewhere, and return a reference`);
-}
-
-type JobFields<T> = Pick<HeldJob<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace'>;
-
-/** Programs may take a job apart, so its methods need no `this`. */
-function toHeldJob<T, Result>(running: RunningJob<T, Result>, fields: JobFields<T>): HeldJob<T, Result> {
-  const { id, data, key, attempt, token, trace } = fields;
-  return {
-    id,
-    data,
-    key,
-    attempt,
-    token,
-    trace,
-    get signal() {
-      return running.signal;
-    },
-    followUp: (queue, data, options) => running.followUp(queue, data, options),
-    write: (ops) => running.write(ops),
-    complete: (result, options) => running.limit('complete', options, running.complete(result)),
-    fail: (error, options) => running.limit('fail', options, running.fail(error)),
-    release: (options) => running.limit('release', options, running.release()),
-  };
 }

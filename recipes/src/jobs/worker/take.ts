@@ -17,9 +17,6 @@ export interface ReadJob {
   readonly isDamaged: boolean;
 }
 
-/** The drafts that check that the queue is not paused. One check serves all their takes. */
-const checkedDrafts = new WeakSet<Draft>();
-
 /** Its result says whether the claim was made. */
 export class Take implements Change<boolean> {
   readonly #layout: JobLayout;
@@ -41,8 +38,7 @@ export class Take implements Change<boolean> {
   apply(draft: Draft): boolean {
     this.#isInDraft = !this.#picked.isGone && !this.#roster.isPaused;
     if (!this.#isInDraft) return false;
-    if (!checkedDrafts.has(draft)) draft.ops.push({ kind: 'check', path: this.#layout.active });
-    checkedDrafts.add(draft);
+    draft.relyOnActive(this.#layout);
     draft.ops.push(this.#deleteTicket, createOp(this.#claim.path));
     return true;
   }
@@ -72,7 +68,7 @@ export class Take implements Change<boolean> {
   }
 
   #toJob(znode: ZnodeData | undefined): ReadJob {
-    const record = znode && decodeRecord(znode.data);
+    const record = znode && decodeRecord(znode.data, this.#claim.ticket);
     const isOurs = record?.ticket.name === this.#claim.ticket.name;
     return { znode, record: isOurs ? record : undefined, isDamaged: znode !== undefined && record === undefined };
   }

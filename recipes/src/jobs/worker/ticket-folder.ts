@@ -3,6 +3,7 @@
  *
  * What must always hold: it only chooses which ticket to try. The server decides who gets it.
  */
+import { ChurnMap } from 'zookeeper-client-ts/internal';
 
 /** A ticket that this worker is trying to move. */
 export interface Picked {
@@ -27,7 +28,7 @@ export class TicketFolder {
   #names: string[] = [];
   /** Set if the folder has more names than we keep: this one and later ones are unknown. */
   #firstUnknown: string | undefined;
-  readonly #picks = new Map<string, Picked>();
+  readonly #picks = new ChurnMap<string, Picked>();
   /** The events that have arrived during a read. It may be older than they are. */
   #overtaking: [name: string, isCreated: boolean][] = [];
 

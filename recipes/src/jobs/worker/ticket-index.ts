@@ -12,8 +12,8 @@ import { Reader } from '../store/reader.ts';
 import { readPrefixed, readTicket } from '../store/ticket.ts';
 import { TicketFolder } from './ticket-folder.ts';
 
-/** For all folders together: about 12 MB. */
-const NAMES_MAX = 131_072;
+/** For all folders together. They take 4 MB, and V8 lets its heap grow to four times what lives in it. */
+const NAMES_MAX = 49_152;
 /** A sorted array of this length is still cheap to change. */
 const FOLDER_NAMES_MAX = 4_096;
 

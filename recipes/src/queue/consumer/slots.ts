@@ -9,6 +9,7 @@
  *   that are taken in one turn share a transaction.
  * - There is no room while an item returns to the queue: a later item would overtake it.
  */
+import { ChurnMap } from 'zookeeper-client-ts/internal';
 
 export type SlotState<Item> =
   /** An item that is no longer wanted returns when it arrives. */
@@ -35,7 +36,7 @@ export interface SlotLimits {
 
 export class Slots<Item> {
   readonly #limits: SlotLimits;
-  readonly #all = new Set<Slot<Item>>();
+  readonly #all = new ChurnMap<Slot<Item>, true>();
   /** The slots that have messages to hand out, or will have, the next one first. */
   readonly #line: Slot<Item>[] = [];
   #settling = 0;
@@ -57,7 +58,7 @@ export class Slots<Item> {
   }
 
   all(): Slot<Item>[] {
-    return [...this.#all];
+    return [...this.#all.keys()];
   }
 
   /** This slot and those that are handed out after it. None if it has nothing to hand out. */
@@ -82,7 +83,7 @@ export class Slots<Item> {
     this.#count(before, -1);
     this.#count(state, 1);
     if (state.kind === 'ended') this.#all.delete(slot);
-    else if (before.kind === 'ended') this.#all.add(slot);
+    else if (before.kind === 'ended') this.#all.set(slot, true);
     if (isInLine(state) && !isInLine(before)) this.#line.push(slot);
     else if (isInLine(before) && !isInLine(state)) this.#leaveLine(slot);
     if (this.#isFull) this.#isFilling = false;

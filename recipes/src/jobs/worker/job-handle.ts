@@ -1,0 +1,54 @@
+/** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
+import type { CallLimit } from '../../limited-call.ts';
+import type { HeldJob, Job } from './job.ts';
+
+/** What stands behind the handle. */
+export interface Attempt<Result> extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write'> {
+  complete(result: Result): Promise<void>;
+  fail(error: unknown): Promise<void>;
+  release(): Promise<void>;
+  limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void>;
+}
+
+export class JobHandle<T, Result> implements HeldJob<T, Result> {
+  readonly id: string;
+  readonly data: T;
+  readonly key: string | undefined;
+  readonly attempt: number;
+  readonly token: bigint;
+  readonly trace: Job<T>['trace'];
+  declare readonly signal: AbortSignal;
+  readonly #of: Attempt<Result>;
+
+  /** All handles share one getter. V8 keeps a getter of its own, and with it the job, until a full collection. */
+  static readonly #signalProperty: PropertyDescriptor = {
+    enumerable: true,
+    get(this: JobHandle<unknown, unknown>): AbortSignal {
+      return this.#of.signal;
+    },
+  };
+
+  constructor(of: Attempt<Result>, fields: Pick<Job<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace'>) {
+    this.#of = of;
+    this.id = fields.id;
+    this.data = fields.data;
+    this.key = fields.key;
+    this.attempt = fields.attempt;
+    this.token = fields.token;
+    this.trace = fields.trace;
+    Object.defineProperty(this, 'signal', JobHandle.#signalProperty);
+  }
+
+  readonly followUp: Job<T>['followUp'] = (queue, data, options) => this.#of.followUp(queue, data, options);
+  readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
+  readonly complete = (result: Result, options?: CallLimit) =>
+    this.#of.limit('complete', options, this.#of.complete(result));
+  readonly fail = (error: unknown, options?: CallLimit) => this.#of.limit('fail', options, this.#of.fail(error));
+  readonly release = (options?: CallLimit) => this.#of.limit('release', options, this.#of.release());
+
+  /** For logs. JSON has no bigint. */
+  toJSON(): Record<string, unknown> {
+    const { id, data, key, attempt, token } = this;
+    return { id, data, key, attempt, token: String(token) };
+  }
+}
