@@ -29,6 +29,19 @@ describe('the order of jobs', () => {
     expect(startedAt.map((at) => Math.floor((at - addedAt) / 200))).toEqual([100]);
   });
 
+  it('an outage before the add does not lengthen the delay', async () => {
+    const { run, jobs, info } = await withJobs();
+    run.wire.refuses = true;
+    run.world.network.block('c1', 's1');
+    const adding = jobs.add('later', { id: 'id', delayMs: 5000 });
+    await run.runFor(2000);
+    run.wire.refuses = false;
+    run.world.network.unblock('c1', 's1');
+    await run.perform(() => adding);
+    const job = await info('id');
+    expect(Math.floor((Number(job?.dueAt) - Number(job?.addedAt)) / 100)).toBe(50);
+  });
+
   it('a delayed job follows a step of the clock of the servers', async () => {
     const { run, jobs, counts } = await withJobs();
     jobs.work(() => undefined);

@@ -8,12 +8,12 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { type RefusedTransaction, type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
+import { ServerTime } from '../../queue/item/server-time.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { canWrite, isOutage } from '../../waiting/outage.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { Draft } from './draft.ts';
 import { Reader } from './reader.ts';
-import { ServerTime } from './server-time.ts';
 
 export interface Change<Result> {
   /** About how many bytes of data it writes. */
@@ -47,6 +47,8 @@ interface Member {
 }
 
 export const CHANGES_MAX = 256;
+/** A reading of the time is as exact as its round trip is short. */
+const EXACT_MS = 250;
 const DATA_BYTES_MAX = 256 * 1024;
 /** A change that conflicts so often, alone and with pauses, meets znodes that were damaged by hand. */
 const CONFLICTS_MAX = 40;
@@ -131,7 +133,11 @@ export class Commits {
     if (dropAborted(batch)) return;
     const hasTime = this.time.isFresh || (this.time.isKnown && !batch.some(({ change }) => change.needsTime));
     // An outage is sat out here, so that callers who give up meanwhile are not sent.
-    if (!hasTime || !canWrite(this.#client)) await this.#sendTimed([]);
+    if (!hasTime || !canWrite(this.#client)) {
+      await this.#sendTimed([]);
+      // A reading that has sat out an outage would make a delay longer by that.
+      if (this.time.roundTripMs > EXACT_MS) await this.#sendTimed([]);
+    }
     const draft = new Draft(this.#reader, this.time, (ops) => tryTransaction(this.#client, ops));
     const loads = batch.flatMap(({ change, conflicts }) => change.load?.(draft, conflicts > 0) ?? []);
     if (loads.length > 0) await Promise.all(loads);

@@ -6,12 +6,12 @@
  * reads is therefore refused, and made again.
  */
 import type { TransactionOp } from 'zookeeper-client-ts';
+import type { ServerTime } from '../../queue/item/server-time.ts';
 import { KeyLine, type LineScope } from './key-line.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
 import { type Claim, type FoundJob, Locator, NO_JOB, type Place } from './locate.ts';
 import type { Reader } from './reader.ts';
 import { encodeRecord, type JobRecord } from './record.ts';
-import type { ServerTime } from './server-time.ts';
 import type { Ticket } from './ticket.ts';
 
 /** A job in a draft. Only the draft changes it. */

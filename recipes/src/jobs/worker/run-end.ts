@@ -2,6 +2,7 @@
 import type { TransactionOp } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
 import { OwnershipLostError } from '../../ownership/ownership.ts';
+import type { ServerTime } from '../../queue/item/server-time.ts';
 import type { Change } from '../store/commits.ts';
 import type { Draft } from '../store/draft.ts';
 import type { JobFailure } from '../store/errors.ts';
@@ -9,7 +10,6 @@ import type { JobLayout } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
 import type { NewJob } from '../store/new-job.ts';
 import type { JobRecord } from '../store/record.ts';
-import type { ServerTime } from '../store/server-time.ts';
 import { toTicket } from '../store/ticket.ts';
 
 /** A claimed job, as it was read. */

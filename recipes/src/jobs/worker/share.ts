@@ -10,11 +10,11 @@
  * What must always hold: a worker with room sleeps only while it follows all partitions, and knows of no ticket.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import type { ServerTime } from '../../queue/item/server-time.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { sum } from '../store/listing.ts';
 import { Reader } from '../store/reader.ts';
-import type { ServerTime } from '../store/server-time.ts';
 import { readTicket } from '../store/ticket.ts';
 import type { Roster } from './roster.ts';
 import { earlierOf, type Picked, type TicketFolder } from './ticket-folder.ts';

@@ -16,9 +16,10 @@ import { removeWatcher } from '../item/child-watch.ts';
 import { decodeNotes, encodeItems, type ItemNotes } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import type { ReadItem, Settlement } from '../item/message.ts';
+import type { ServerTime } from '../item/server-time.ts';
 import { type ClaimEnd, DELETED, REMOVED } from '../view/claims.ts';
+import { askServerTime } from './ask-server-time.ts';
 import { storeItem, type Taker, type TakerScope, type WonItem } from './delivery.ts';
-import { askServersTime, type ServersTime } from './servers-time.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
 export class AtMostOnce<T> implements Taker<T> {
@@ -30,7 +31,7 @@ export class AtMostOnce<T> implements Taker<T> {
    */
   readonly #ahead = new Map<string, Promise<ZnodeData | undefined>>();
   /** Never rejects. */
-  #asking: Promise<ServersTime> | undefined;
+  #asking: Promise<ServerTime> | undefined;
   #isClosed = false;
 
   constructor(scope: TakerScope<T>) {
@@ -91,12 +92,12 @@ export class AtMostOnce<T> implements Taker<T> {
   }
 
   /** Callers share the request. */
-  async #time(): Promise<ServersTime> {
+  async #time(): Promise<ServerTime> {
     const asked = this.#asking;
     const known = asked && (await asked);
     if (known?.isFresh) return known;
     if (this.#asking === undefined || this.#asking === asked)
-      this.#asking = askServersTime(this.#scope.client, this.#scope.path);
+      this.#asking = askServerTime(this.#scope.client, this.#scope.path);
     return this.#asking;
   }
 

@@ -27,10 +27,11 @@ import type { Crashes } from '../item/crashes.ts';
 import { encodeItems, type ItemNotes, NO_NOTES } from '../item/item-format.ts';
 import type { ItemName } from '../item/item-names.ts';
 import type { Settlement } from '../item/message.ts';
+import type { ServerTime } from '../item/server-time.ts';
 import { type ClaimEnd, REMOVED, RETURNED } from '../view/claims.ts';
+import { timeOfWrite } from './ask-server-time.ts';
 import { deleteLock } from './delete-lock.ts';
 import { type HeldLock, storeAgain, type TakerScope } from './delivery.ts';
-import { ServersTime } from './servers-time.ts';
 import type { TransactionBatches } from './transaction-batches.ts';
 
 /** Reasons that end an ownership although the lock may still exist. It does if the session survives. */
@@ -80,7 +81,7 @@ export class ItemLock implements HeldLock {
   /** The item holds our note of a run. */
   #isRunNoted = false;
   readonly #sentAt: number;
-  #time: ServersTime | undefined;
+  #time: ServerTime | undefined;
   /** We may have deleted our lock already, so a lock of this name may belong to another consumer. */
   #mayBeOthers = false;
 
@@ -102,8 +103,8 @@ export class ItemLock implements HeldLock {
   }
 
   /** Present after {@link hold}. */
-  get time(): ServersTime {
-    return this.#time as ServersTime;
+  get time(): ServerTime {
+    return this.#time as ServerTime;
   }
 
   /** Whether {@link readAndWatch} was called. */
@@ -153,7 +154,7 @@ export class ItemLock implements HeldLock {
   /** Takes ownership of a lock that the server has shown to be ours. */
   hold({ stat }: ZnodeData): void {
     const { client, sessionId } = this.#scope;
-    this.#time = new ServersTime(client.clock, { time: stat.ctime, sentAt: this.#sentAt });
+    this.#time = timeOfWrite(client.clock, stat.ctime, this.#sentAt);
     this.#held = new Ownership({
       client,
       path: this.path,
@@ -198,7 +199,8 @@ export class ItemLock implements HeldLock {
   }
 
   settle(settlement: Settlement): Promise<void> {
-    return this.end(...this.#changesFor(settlement));
+    const [storing, retry] = this.#changesFor(settlement);
+    return this.end(storing, retry);
   }
 
   #changesFor(settlement: Settlement): [storing: TransactionOp[], retry?: Retry] {
