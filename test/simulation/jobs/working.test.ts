@@ -269,6 +269,19 @@ describe('control', () => {
 });
 
 describe('consuming', () => {
+  it('workers that share a client and a namespace stop one at a time', async () => {
+    const { run } = await withJobs();
+    const { jobs } = newJobs(run.client.usingNamespace('shop'));
+    const { jobs: outside } = newJobs(run.other, {}, '/shop/jobs');
+    const stop = jobs.work(() => 'first');
+    jobs.work(() => 'second');
+    await run.runFor(500);
+    await run.perform(() => stop());
+    const added = await run.performElsewhere(() => outside.addBulk(numbers(4).map((data) => ({ data, delayMs: 10 }))));
+    const results = await run.performElsewhere(() => Promise.all(added.map((job) => job.result())));
+    expect(results).toEqual(Array(4).fill('second'));
+  });
+
   it('a loop settles its jobs, and gives back the one that it leaves', async () => {
     const { run, jobs, counts } = await withJobs();
     await run.perform(() => jobs.addBulk(['complete', 'fail', 'leave'].map((data) => ({ data }))));
