@@ -19,6 +19,7 @@ export class PersistentWatchSupport {
   readonly #refusing = new Set<string>();
   /** `host:port` → the connections lost during such a request since the last reply. */
   readonly #losses = new Map<string, number>();
+  #lastLoss: object | undefined;
 
   constructor(compatibility: ZookeeperCompatibility = 'LATEST') {
     this.refused = compatibility === 'ZOOKEEPER_3_5';
@@ -42,9 +43,13 @@ export class PersistentWatchSupport {
     return refuses;
   }
 
-  /** Records that the connection ended before the reply. */
-  onLoss(server: string | undefined): void {
-    if (server === undefined) return;
+  /**
+   * Records that the connection ended before the reply.
+   * @param loss the same object for all requests that one connection has taken along, so that they count once
+   */
+  onLoss(server: string | undefined, loss: object = {}): void {
+    if (server === undefined || loss === this.#lastLoss) return;
+    this.#lastLoss = loss;
     const losses = (this.#losses.get(server) ?? 0) + 1;
     this.#losses.set(server, losses);
     if (losses >= LOSSES_MAX) this.#refusing.add(server);

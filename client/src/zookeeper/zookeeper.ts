@@ -31,6 +31,7 @@ import { fromNetwork, rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
 import {
   type AuthFailedError,
+  type ConnectionLossError,
   errorFromCode,
   hasCode,
   InvalidArgumentError,
@@ -585,7 +586,8 @@ export class ZooKeeper implements AsyncDisposable {
         },
       });
     } catch (error) {
-      if (hasCode(error, 'CONNECTION_LOSS')) this.#persistentWatches.onLoss(server);
+      if (hasCode<ConnectionLossError>(error, 'CONNECTION_LOSS'))
+        this.#persistentWatches.onLoss(server, error.failures);
       throw error;
     } finally {
       endAsking();

@@ -5,6 +5,7 @@ import { DistributedPriorityQueue, InterProcessMutex, string } from 'zookeeper-r
 import { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
+import type { MessageFault } from '../../support/simulator/message-faults.ts';
 
 it('a long queue costs its client neither the connection nor a lock', async () => {
   const met = new Set<string>();
@@ -28,6 +29,17 @@ it('a long queue costs its client neither the connection nor a lock', async () =
   }
   expect(met).toContain('a server that refuses persistent watches');
   expect(met).toContain('a server that hangs up over persistent watches');
+});
+
+it('one lost connection is no refusal, however many requests for persistent watches it takes along', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  faults.push({ direction: 'request', kind: 'cut before', message: run.wire.messages.request + 1 });
+  const heard: string[] = [];
+  const watch = (name: string) => run.client.addWatch(`/${name}`, ({ path }) => path && heard.push(path));
+  await run.perform(() => Promise.all(numbers(8).map(watch)));
+  await run.perform(() => run.client.create('/7'));
+  expect([run.states, heard]).toEqual([['CONNECTED', 'SUSPENDED', 'RECONNECTED'], ['/7']]);
 });
 
 it('the probe is repeated after a refused connection, and not after a success', async () => {
