@@ -63,7 +63,10 @@ export class JobInspector<T, Result> {
 
   async isPaused(): Promise<boolean> {
     const layout = await this.#layout();
-    return layout !== undefined && !(await this.#reader.has(layout.active));
+    if (layout === undefined) return false;
+    // A queue that was deleted has neither.
+    const [isActive, jobs] = await Promise.all([this.#reader.has(layout.active), this.#reader.data(layout.jobs)]);
+    return !isActive && jobs !== undefined;
   }
 
   /** For the metrics. In a long queue the oldest job is that of the first partitions, which are as old as the others. */

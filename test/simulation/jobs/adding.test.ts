@@ -1,5 +1,6 @@
 /** What `add` stores, and in which order jobs then run. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { UnimplementedError } from 'zookeeper-client-ts';
 import { bytes, DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
@@ -242,11 +243,22 @@ describe('add', () => {
     await expect(add('/later')).rejects.toThrow(/has layout 2.*upgrade/);
   });
 
+  it('names the version that a server without multiRead lacks, and asks it only once', async () => {
+    const { run, jobs } = await withJobs();
+    const multiRead = vi
+      .spyOn(run.client.zookeeper, 'multiRead')
+      .mockRejectedValue(new UnimplementedError('multiRead'));
+    for (const call of [() => jobs.add('job'), () => jobs.counts()])
+      await expect(run.perform<unknown>(call)).rejects.toThrow('needs ZooKeeper 3.6 or later');
+    expect([multiRead.mock.calls.length, run.textAt('/jobs')]).toEqual([1, undefined]);
+  });
+
   it('a queue that somebody deletes is created again, and its worker goes on', async () => {
     const { run, jobs } = await withJobs();
     jobs.work(({ data }) => data);
     await run.perform(async () => (await jobs.add('before')).result());
     await run.performElsewhere(() => run.other.delete('/jobs', { children: true }));
+    expect(await run.perform(() => jobs.isPaused())).toBe(false);
     expect(await run.perform(async () => (await jobs.add('after')).result())).toBe('after');
   });
 });

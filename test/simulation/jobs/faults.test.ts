@@ -10,6 +10,7 @@ import { type Actor, FAULTS, isDead, RecipeWorld } from '../recipe-faults/recipe
 import { followUpOf, JobChecker, LOG, QUEUE, type Task } from './job-checker.fixture.ts';
 
 const file = 'test/simulation/jobs/faults.test.ts';
+const SEEDS = 40;
 const POLICY = { attempts: 3, retryPauseMs: 150, timeoutMs: 6_000, maxCrashes: 2 };
 
 const hasFollowUp = (value: string) => /[05]$/.test(value);
@@ -45,7 +46,8 @@ class Service {
     const queue = new JobQueue<Task, string>(actor.client, QUEUE, { partitions, keepDone: { count: 4 } });
     queue.on('error', (error) => {
       const isExpected = hasCode(error, 'SESSION_FAILED', 'OWNERSHIP_LOST') || isRetryable(error);
-      if (!isExpected && !/planned/.test(String(error)))
+      if (/^TooManyCrashes/.test(String(error))) this.run.mark('crashed too often');
+      else if (!isExpected && !/planned/.test(String(error)))
         this.run.violation(`${actor.name} reports ${(error as Error).stack}`);
     });
     return queue;
@@ -167,14 +169,14 @@ async function runJobs(seed: number): Promise<Marks> {
 
 it(
   'a job queue loses no job, completes each once and by its holder, and keeps each key in order',
-  seeded(),
+  seeded(SEEDS),
   async () => {
     const covers = [
       ...FAULTS,
       ...['frozen while holding', 'signal fired', 'outcome unknown'],
       ...['added', 'ignored', 'replaced', 'replaced while running', 'remove', 'retry', 'promote'],
-      ...['completed', 'completed before others of its key', 'failed', 'gone'],
+      ...['completed', 'completed before others of its key', 'failed', 'gone', 'crashed too often'],
     ];
-    await runSeeds({ name: 'a job queue loses no job', file, covers, run: runJobs });
+    await runSeeds({ name: 'a job queue loses no job', file, covers, seeds: SEEDS, run: runJobs });
   },
 );
