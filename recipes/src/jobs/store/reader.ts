@@ -6,6 +6,7 @@ import {
   type MultiReadResult,
   UnimplementedError,
   type ZnodeData,
+  type ZooKeeper,
 } from 'zookeeper-client-ts';
 import { namesIn } from '../../queue/item/listing.ts';
 
@@ -20,8 +21,17 @@ const REQUEST_BYTES_MAX = 512 * 1024;
 /** A stat, and the header of a record. */
 const ZNODE_BYTES = 300;
 
-/** By connection. ZooKeeper 3.5 hangs up when it refuses a multiRead, which disturbs all recipes: we ask it once. */
-const refusals = new WeakMap<object, UnimplementedError>();
+/**
+ * The servers that lack multiRead, by connection. ZooKeeper 3.5 hangs up when it refuses one, which disturbs all recipes.
+ * So each is asked once.
+ */
+const oldServers = new WeakMap<object, Set<string | undefined>>();
+
+const tooOld = (path: string | undefined, cause?: unknown): UnimplementedError =>
+  new UnimplementedError('a JobQueue needs ZooKeeper 3.6 or later: upgrade the servers, or use DistributedQueue', {
+    path,
+    cause,
+  });
 
 export class Reader {
   readonly #client: CuratorFramework;
@@ -93,20 +103,20 @@ export class Reader {
     // Only a plain list may be longer than the limit of replies.
     if (reads.length === 1 && first?.kind === 'getChildren' && first.bytes > REQUEST_BYTES_MAX)
       return this.#list(first);
-    if (refusals.has(connection)) throw refusals.get(connection);
     const operations = reads.map(({ kind, path }) => ({ kind, path: namespace.toServer(path) }));
+    let server: string | undefined;
+    const attempt = (zk: ZooKeeper) => {
+      server = zk.server;
+      return oldServers.get(connection)?.has(server) ? Promise.reject(tooOld(first?.path)) : zk.multiRead(operations);
+    };
     try {
-      return await client.retry((zk) => zk.multiRead(operations), { signal: this.#signal });
+      return await client.retry(attempt, { signal: this.#signal });
     } catch (cause) {
       if (reads.length === 1 && first?.kind === 'getChildren' && hasCode(cause, 'FRAME_TOO_LARGE'))
         return this.#list(first);
       if (!hasCode(cause, 'UNIMPLEMENTED')) throw cause;
-      const refusal = new UnimplementedError(
-        'a JobQueue needs ZooKeeper 3.6 or later: upgrade the servers, or use DistributedQueue',
-        { path: first?.path, cause },
-      );
-      refusals.set(connection, refusal);
-      throw refusal;
+      oldServers.set(connection, new Set(oldServers.get(connection)).add(server));
+      throw tooOld(first?.path, cause);
     }
   }
 

@@ -4,7 +4,7 @@
  * What must always hold: a folder is watched before it is read, and it is read again after each change of the
  * connection, because persistent watches don't report what happened meanwhile.
  */
-import { type CuratorFramework, EventType, type WatchedEvent } from 'zookeeper-client-ts';
+import { type CuratorFramework, ErrorCode, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
 import { removeWatch } from '../../waiting/one-shot-watches.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { firstToList, NAME_BYTES } from '../store/listing.ts';
@@ -97,7 +97,16 @@ export class TicketIndex {
   }
 
   async #watch(path: string): Promise<void> {
-    await this.#client.addWatch(path, this.#onEvent, { recursive: true });
+    const client = this.#client;
+    const support = client.watchScope.persistentWatches;
+    const add = () => client.addWatch(path, this.#onEvent, { recursive: true });
+    await add().catch(async (error: unknown) => {
+      if (!hasCode(error, 'UNIMPLEMENTED') || support.refused) throw error;
+      // After several lost connections the client takes a server for ZooKeeper 3.5. One that answers a multiRead is none.
+      await this.#reader.data(path);
+      support.onAnswer(client.zookeeper.server, ErrorCode.OK);
+      await add();
+    });
     this.#watched.add(path);
   }
 
