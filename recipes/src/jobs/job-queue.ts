@@ -7,6 +7,7 @@ import {
   type ListenerOf,
   nameOfKind,
   optionNames,
+  shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { BacklogGauge } from '../queue/backlog.ts';
@@ -371,3 +372,5 @@ export class JobQueue<T = unknown, Result = unknown> implements AsyncDisposable 
     else client.reportError(error);
   };
 }
+
+shareClasses({ JobQueue });

@@ -20,8 +20,8 @@ export interface ConsumerOptions<Message> extends SlotLimits {
   readonly open: OpenSupply<Message>;
   /** Ends the consumer with its reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once, when the consumer has ended, holds no item, and has closed its supply. Never rejects. */
-  readonly onEnd: () => void | Promise<void>;
+  /** Called once, when the consumer has ended, holds no item, and has closed its supply. Its result is awaited, and never rejects. */
+  readonly onEnd: () => unknown;
 }
 
 interface Caller<Message> {
