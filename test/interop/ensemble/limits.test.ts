@@ -22,7 +22,7 @@ const IDENTITIES = Array.from({ length: 60 }, (_, i) => ({
 describe.skipIf(missing !== undefined)('members of Apache ZooKeeper', () => {
   it('follow a leader of ours through all that it proposes, and start again from their logs', async () => {
     await using ensemble = await EnsembleOfProcesses.start({
-      // The last one leads at first.
+      isLedByLast: true,
       runners: [java, java, ours],
       settings: settingsWith('tickTime=1000'),
     });

@@ -19,6 +19,8 @@ export type Runner = (zooCfg: string) => readonly string[];
 export const ours: Runner = (zooCfg) => [process.execPath, command, 'start-foreground', zooCfg];
 
 export interface EnsembleOptions {
+  /** `start` begins with a bare quorum. If all start together, the others may elect one before the last has voted. */
+  readonly isLedByLast?: boolean;
   /** Server 1, server 2, and so on. */
   readonly runners: readonly Runner[];
   /** The numbers of those who don't vote. */
@@ -180,6 +182,11 @@ export class EnsembleOfProcesses implements AsyncDisposable {
   static async start(options: EnsembleOptions): Promise<EnsembleOfProcesses> {
     const ensemble = await EnsembleOfProcesses.prepare(options);
     try {
+      if (options.isLedByLast) {
+        const quorum = ensemble.members.slice(-Math.floor(ensemble.members.length / 2) - 1);
+        await Promise.all(quorum.map((member) => ensemble.restart(member)));
+        await ensemble.untilServing(quorum);
+      }
       await ensemble.startAll();
     } catch (error) {
       await ensemble.stop();
