@@ -2,14 +2,15 @@
  * The writes of a program to a job queue. Each is applied exactly once, also after a lost reply, and they are applied
  * in the order of their calls.
  */
-import { onAbort, tryTransaction } from 'zookeeper-client-ts/internal';
+import { onAbort } from 'zookeeper-client-ts/internal';
+import { setFlag } from '../flag-znode.ts';
 import { ExactlyOnce } from '../queue/item/exactly-once.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { CHANGES_MAX, Commits } from './store/commits.ts';
 import type { Draft, DraftJob } from './store/draft.ts';
 import { JobQueueFullError } from './store/errors.ts';
 import type { JobStore } from './store/job-store.ts';
-import { createOp, type JobLayout } from './store/layout.ts';
+import type { JobLayout } from './store/layout.ts';
 import { countJobs } from './store/listing.ts';
 import type { AddOutcome, NewJob } from './store/new-job.ts';
 import { toTicket } from './store/ticket.ts';
@@ -98,12 +99,7 @@ export class JobProducer<T> {
   /** Of two calls, the later one wins. */
   setPaused(isPaused: boolean, signal: AbortSignal): Promise<void> {
     const { client, path } = this.#store;
-    const write = async (): Promise<void> => {
-      const { active } = await this.#store.open();
-      const op = isPaused ? client.op.delete(active) : createOp(active);
-      const outcome = await tryTransaction(client, [op], { signal });
-      if (outcome.kind === 'refused' && outcome.code !== (isPaused ? 'NO_NODE' : 'NODE_EXISTS')) throw outcome.error;
-    };
+    const write = async () => setFlag(client, (await this.#store.open()).active, !isPaused, signal);
     return takeTurn(client, path, write, signal);
   }
 

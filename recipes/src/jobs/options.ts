@@ -1,10 +1,11 @@
 /** The options of a job queue and of its workers, with their defaults. */
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../acquire-timeout.ts';
+import { RETRY_PAUSE_MS_MAX } from '../queue/item/attempts.ts';
 import { checkWhole } from '../recipe-arguments.ts';
 import type { Serializer } from '../serializer.ts';
 import type { Keep } from './worker/retention.ts';
-import { type FailurePolicy, RETRY_PAUSE_MS_MAX } from './worker/running-job.ts';
+import type { FailurePolicy } from './worker/running-job.ts';
 
 /** Which finished jobs stay. A job goes when either limit says so. Each may be `Infinity`. */
 export interface KeepOptions {

@@ -26,6 +26,7 @@ import {
   toEndError,
 } from '../../ownership/ownership.ts';
 import type { Place } from '../../queue/consumer/supply.ts';
+import { retryPauseAfter } from '../../queue/item/attempts.ts';
 import type { TraceHeaders } from '../../queue/item/message.ts';
 import { RecipeStateError } from '../../recipe-state.ts';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
@@ -44,8 +45,6 @@ export interface FailurePolicy {
   readonly timeoutMs: number;
   readonly maxCrashes: number;
 }
-
-export const RETRY_PAUSE_MS_MAX = 3_600_000;
 
 /** What an attempt needs of its worker. */
 export interface AttemptScope<T> {
@@ -197,8 +196,7 @@ export class RunningJob<T, Result> {
     const error = toFailure(thrown);
     // By name, so that BullMQ's class works too.
     if (attempt >= attempts || error.name === 'UnrecoverableError') return { kind: 'failed', error, wasTried: true };
-    const pauseMs = Math.min(retryPauseMs * 2 ** Math.min(attempt - 1, 32), RETRY_PAUSE_MS_MAX);
-    return { kind: 'retry', error, pauseMs };
+    return { kind: 'retry', error, pauseMs: retryPauseAfter(attempt, retryPauseMs) };
   }
 
   #end(ending: Ending): Promise<void> {

@@ -24,6 +24,10 @@ export interface AttemptLimit {
 /** The longest pause, in ms. */
 export const RETRY_PAUSE_MS_MAX = 3_600_000;
 
+/** The pause after so many failed attempts, in ms. It doubles each time; 2^22 ms are more than an hour. */
+export const retryPauseAfter = (failed: number, firstPauseMs: number): number =>
+  Math.min(firstPauseMs * 2 ** Math.min(failed - 1, 22), RETRY_PAUSE_MS_MAX);
+
 /**
  * How long the next attempt has to wait, in ms. Earlier versions wrote `retryAt` by their own clock, which may have been
  * far ahead: then the longest pause applies.
@@ -49,7 +53,6 @@ export function countAttempt(
   if (limit === undefined || requeued.length === 0) return { requeued, rejected, attempts: NO_ATTEMPTS };
   const failed = before.failed + 1;
   if (failed >= limit.maxAttempts) return { requeued: [], rejected: [...rejected, ...requeued], attempts: NO_ATTEMPTS };
-  // 2^22 ms are more than an hour.
-  const pauseMs = Math.min(limit.retryPauseMs * 2 ** Math.min(before.failed, 22), RETRY_PAUSE_MS_MAX);
+  const pauseMs = retryPauseAfter(failed, limit.retryPauseMs);
   return { requeued, rejected, attempts: { failed, retryAt: pauseMs > 0 ? Math.ceil(now + pauseMs) : 0 } };
 }
