@@ -101,8 +101,8 @@ export class Reader {
     const { connection, namespace } = client.watchScope;
     const [first] = reads;
     // Only a plain list may be longer than the limit of replies.
-    if (reads.length === 1 && first?.kind === 'getChildren' && first.bytes > REQUEST_BYTES_MAX)
-      return this.#list(first);
+    const list = reads.length === 1 && first?.kind === 'getChildren' ? first : undefined;
+    if (list !== undefined && list.bytes > REQUEST_BYTES_MAX) return this.#list(list);
     const operations = reads.map(({ kind, path }) => ({ kind, path: namespace.toServer(path) }));
     let server: string | undefined;
     const attempt = (zk: ZooKeeper) => {
@@ -112,8 +112,7 @@ export class Reader {
     try {
       return await client.retry(attempt, { signal: this.#signal });
     } catch (cause) {
-      if (reads.length === 1 && first?.kind === 'getChildren' && hasCode(cause, 'FRAME_TOO_LARGE'))
-        return this.#list(first);
+      if (list !== undefined && hasCode(cause, 'FRAME_TOO_LARGE')) return this.#list(list);
       if (!hasCode(cause, 'UNIMPLEMENTED')) throw cause;
       oldServers.set(connection, new Set(oldServers.get(connection)).add(server));
       throw tooOld(first?.path, cause);

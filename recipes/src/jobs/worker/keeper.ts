@@ -9,7 +9,7 @@ import { type JobLayout, writeOp } from '../store/layout.ts';
 import type { Roster } from './roster.ts';
 
 /** So many workers move delayed jobs and recover those of the dead. One that is frozen then stops nothing. */
-export const KEEPERS = 3;
+const KEEPERS = 3;
 /** Each of them gives the one before so much time. */
 export const HEAD_START_MS = 250;
 

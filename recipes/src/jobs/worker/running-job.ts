@@ -82,8 +82,8 @@ export class RunningJob<T, Result> {
   readonly #timer: Timer | undefined;
   #phase: Phase = RUNNING;
   #controller: AbortController | undefined;
-  #followUps: NewJob[] = [];
-  #writes: TransactionOp[] = [];
+  readonly #followUps: NewJob[] = [];
+  readonly #writes: TransactionOp[] = [];
 
   constructor(
     scope: AttemptScope<T>,
@@ -160,7 +160,6 @@ export class RunningJob<T, Result> {
 
   complete(result: Result): Promise<void> {
     if (this.#phase.kind !== 'running') return this.#repeat('complete', 'done');
-    const [followUps, writes] = [this.#followUps, this.#writes];
     let json: string | undefined;
     let error: JobFailure | undefined;
     try {
@@ -170,7 +169,7 @@ export class RunningJob<T, Result> {
       error = toFailure(problem);
       this.#scope.store.report(problem, this.job.id);
     }
-    return this.#end({ kind: 'done', result: json, error, followUps, writes });
+    return this.#end({ kind: 'done', result: json, error, followUps: this.#followUps, writes: this.#writes });
   }
 
   fail(error: unknown): Promise<void> {
