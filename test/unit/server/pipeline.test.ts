@@ -199,8 +199,10 @@ it('nothing is kept of writes that are done', () => {
     return process.memoryUsage().heapUsed;
   };
   heapAfterWrites();
-  const before = heapAfterWrites();
+  const sizes = Array.from({ length: 6 }, heapAfterWrites);
+  // A leak shows in each round. V8's own accounting moves a single one by up to a page, in either direction.
+  const growths = sizes.slice(1).map((size, index) => size - (sizes[index] ?? 0));
   // Less than an object for each.
-  expect(heapAfterWrites() - before).toBeLessThan(300_000);
-  expect(machine.server.database.lastZxid).toBe(15_002n);
+  expect(growths.sort((a, b) => a - b)[2]).toBeLessThan(300_000);
+  expect(machine.server.database.lastZxid).toBe(35_002n);
 });
