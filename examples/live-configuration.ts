@@ -1,8 +1,9 @@
 /**
  * A service whose configuration can be changed while it runs. It follows a znode, and applies each new version at once.
- * It reports unreadable data. It keeps the last good configuration then, during an outage, and when the znode is
- * deleted.
+ * It reports bad data, and keeps the last good configuration then and during an outage. Without a good one, or when the
+ * znode is deleted, it uses its default.
  *
+ *     npm install zod rxjs
  *     CONNECT=localhost:2181 node examples/dist/live-configuration.js
  *     npx zkcli -server localhost:2181 create /greeter
  *     npx zkcli -server localhost:2181 create /greeter/config '{"greeting":"good morning"}'
@@ -12,36 +13,28 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, type Znode } from 'curator-ts';
-import { watch } from 'curator-ts/rx';
-import { filter } from 'rxjs';
-
-interface Configuration {
-  readonly greeting: string;
-}
-
-/** Throws if the configuration is invalid. The last good one then stays. */
-function readConfiguration(node: Znode): Configuration {
-  const value = node.json();
-  if (typeof value === 'object' && value !== null && 'greeting' in value && typeof value.greeting === 'string')
-    return { greeting: value.greeting };
-  throw new TypeError(`${node.path}, version ${node.stat.version}, has no greeting`);
-}
+import { connect, model } from 'curator-ts';
+import { values$ } from 'curator-ts/rx';
+import { firstValueFrom, share, tap } from 'rxjs';
+import { z } from 'zod';
 
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
 const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
 });
 
-let configuration: Configuration = { greeting: 'hello' };
+const Configuration = model('/greeter/config', z.object({ greeting: z.string() }));
+let configuration = { greeting: 'hello' };
 client.on('error', (error) => console.error(String(error)));
-const subscription = watch(client, '/greeter/config')
-  .values$(readConfiguration)
-  .pipe(filter((value) => value !== undefined))
-  .subscribe((value) => {
-    configuration = value;
-    console.log(`applies ${JSON.stringify(value)}`);
-  });
+const applied$ = values$(Configuration.at(client), { default: configuration }).pipe(
+  tap((value) => console.log(`applies ${JSON.stringify(value)}`)),
+  share(),
+);
+const subscription = applied$.subscribe((value) => {
+  configuration = value;
+});
+// No request is answered before the stored configuration is known.
+await firstValueFrom(applied$);
 
 const service = createServer((_request, response) => response.end(configuration.greeting));
 service.listen(Number(process.env.PORT ?? 0), '127.0.0.1');

@@ -47,6 +47,7 @@ export {
 } from './connection/framework-connection.ts';
 export { SessionFailedError, type SessionScope, type WithSessionOptions } from './connection/with-session.ts';
 export type { ConnectionState, ConnectionStateErrorPolicy } from './connection-state.ts';
+export { DeserializationError } from './deserialization-error.ts';
 export type {
   ClientMessage,
   ConnectionStateMessage,

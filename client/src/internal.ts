@@ -4,6 +4,12 @@ export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
 export { AsyncScopes, lockScopes, outsideLocks } from './async-scopes.ts';
 export { ChurnMap } from './churn-map.ts';
 export {
+  describeIssues,
+  describeRejection,
+  type SchemaIssue,
+  toDeserializationError,
+} from './deserialization-error.ts';
+export {
   type EventArguments,
   type EventArgumentsOf,
   type EventName,
@@ -39,5 +45,8 @@ export {
   toWarning,
   warnOfMistake,
 } from './usage-warnings.ts';
+export { watchEntries } from './watch/change-stream.ts';
+export { LiveValue } from './watch/live-value.ts';
+export { isWriteMark, toContent } from './watch/write-mark.ts';
 export { isOtherData, isSameZnode } from './watch/znode-change.ts';
 export { checkMethods } from './zookeeper/arguments.ts';

@@ -93,6 +93,10 @@ export {
   type LockRequestOptions,
   lockManager,
 } from './lock/web-locks.ts';
+export { MigrationError, type MigrationStep, migrate } from './model/migrate.ts';
+export { type Model, model } from './model/model.ts';
+export type { TypedChildren } from './model/typed-children.ts';
+export type { TypedZnode } from './model/typed-znode.ts';
 export { UnknownContenderError } from './ownership/contender-names.ts';
 export { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership/ownership.ts';
 export type { QueueBacklog } from './queue/backlog.ts';

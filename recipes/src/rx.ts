@@ -1,3 +1,4 @@
 /** The entry point `…/rx`. Only programs that import it need `rxjs`. */
 export { watchLeader } from './election/watch-leader.ts';
+export { values$ } from './model/values-observable.ts';
 export { type ConsumableQueue, messages$ } from './queue/messages-observable.ts';

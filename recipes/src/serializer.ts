@@ -5,8 +5,13 @@
  * What must always hold: every recipe expects unreadable data from other clients. It causes a
  * {@link DeserializationError}, which names the znode, and never ends the recipe (CURATOR-574, 609).
  */
-import { InvalidArgumentError, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
-import { nameOfKind, shareClasses } from 'zookeeper-client-ts/internal';
+import { InvalidArgumentError, type Stat } from 'zookeeper-client-ts';
+import { describeRejection, nameOfKind, toDeserializationError } from 'zookeeper-client-ts/internal';
+import { checkReadBack } from './json/read-back.ts';
+import { isStandardSchema, type StandardSchema, validate } from './json/standard-schema.ts';
+import { withUnknownFields } from './json/unknown-fields.ts';
+
+export { DeserializationError } from 'zookeeper-client-ts';
 
 /** Both methods are synchronous, and must not keep or modify their argument. */
 export interface Serializer<T> {
@@ -47,7 +52,26 @@ function adviceFor(given: unknown): string {
 }
 
 /** The last argument of a recipe whose values are `T`: bytes need no options, others need a serializer. */
-export type OptionsFor<T, Options> = Uint8Array extends T ? [options?: Options] : [options: Options];
+export type OptionsFor<T, Options> = [T] extends [Uint8Array]
+  ? [options?: Options]
+  : [options: Options & NamedSerializer<T>];
+
+/** The same for a recipe that needs other options too. */
+export type NeededOptionsFor<T, Options> = [T] extends [Uint8Array]
+  ? [options: Options]
+  : [options: Options & NamedSerializer<T>];
+
+/** The same for a recipe that only reads. It may call its bytes `unknown`. */
+export type ReadOptionsFor<T, Options> = Uint8Array extends T ? [options?: Options] : OptionsFor<T, Options>;
+
+/** The second member admits options of a declared type such as `QueueOptions<T>`, whose serializer is optional. */
+type NamedSerializer<T> = { readonly serializer: Serializer<T> } | { readonly serializer: undefined };
+
+/**
+ * A `T` that counts less than the serializer when `T` is inferred, so that the seed `'fast'` does not widen
+ * `'fast' | 'safe'` to `string`. Unlike `NoInfer`, it still gives the type to a plain `json()`.
+ */
+export type Seed<T> = (T & object) | (T & [T][T extends unknown ? 0 : never]);
 
 /** Text in UTF-8. Invalid bytes cause an error instead of replacement characters. */
 export const string: Serializer<string> = {
@@ -56,45 +80,102 @@ export const string: Serializer<string> = {
 };
 
 /**
- * JSON in UTF-8.
- * @param parse validates and converts the parsed JSON, and throws if it is invalid (a schema's `parse`, for example).
- *   By default nothing is validated.
+ * JSON in UTF-8, validated by a schema of zod, valibot, arktype or any other Standard Schema. A write is refused with
+ * `InvalidArgumentError` unless the schema reads the same value back.
  */
-export function json<T>(parse: (value: unknown) => T = unchecked): Serializer<T> {
+export function json<T>(schema: StandardSchema<T>): Serializer<T>;
+/**
+ * JSON in UTF-8.
+ * @param parse validates and converts the parsed JSON, and throws if it is invalid. A write is refused with
+ *   `InvalidArgumentError` if it throws. By default nothing is validated.
+ */
+export function json<T>(parse?: (value: unknown) => T): Serializer<T>;
+export function json<T>(check?: StandardSchema<T> | ((value: unknown) => T)): Serializer<T> {
+  // A schema of arktype is a function too, but returns its errors.
+  if (isStandardSchema(check)) return checkedJson((value) => validate(check, value), checkReadBack);
+  if (typeof check === 'function') return checkedJson(check, ignoreResult);
+  if (check !== undefined && check !== null)
+    throw new InvalidArgumentError('schema', `json() takes a Standard Schema or a function, not ${nameOfKind(check)}`);
+  return { serialize: (value) => string.serialize(toJson(value)), deserialize: parseJson as (data: Uint8Array) => T };
+}
+
+/**
+ * The member of a validating `serialize` that puts dropped fields back. It belongs to the function, so a serializer that
+ * wraps this one in another format does not have it. All copies of this package share it.
+ */
+const KEEP_FIELDS: unique symbol = Symbol.for('curator-ts.keep-fields');
+
+type KeepFields = (stored: Uint8Array, data: Uint8Array) => Uint8Array;
+
+const keepFieldsOf = ({ serialize }: Serializer<unknown>): KeepFields | undefined => Object(serialize)[KEEP_FIELDS];
+
+function checkedJson<T>(read: (json: unknown) => T, compare: (value: T, readBack: T) => void): Serializer<T> {
+  function serialize(value: T): Uint8Array {
+    const text = toJson(value);
+    try {
+      compare(value, read(JSON.parse(text)));
+    } catch (cause) {
+      throw new InvalidArgumentError('value', `it can't be stored: ${describeRejection(cause)}`, { cause });
+    }
+    return string.serialize(text);
+  }
+  const keepFields: KeepFields = (stored, data) =>
+    string.serialize(withUnknownFields(string.deserialize(stored), string.deserialize(data), read));
   return {
-    serialize(value) {
-      const text: string | undefined = JSON.stringify(value);
-      if (text === undefined) throw new TypeError(`JSON can't represent a value of type ${typeof value}`);
-      return string.serialize(text);
-    },
-    deserialize: (data) => parse(JSON.parse(string.deserialize(data))),
+    serialize: Object.assign(serialize, { [KEEP_FIELDS]: keepFields }),
+    deserialize: (data) => read(parseJson(data)),
   };
 }
 
-/** Trusts the caller's type. */
-const unchecked = <T>(value: unknown): T => value as T;
+/** For values that are only compared, and never stored. */
+export const withoutChecks = <T>(serializer: Serializer<T>): Serializer<T> =>
+  keepFieldsOf(serializer) === undefined ? serializer : json();
+
+/** A parser may be asynchronous. Its rejection must not end the process. */
+function ignoreResult(_value: unknown, readBack: unknown): void {
+  if (readBack instanceof Promise) readBack.catch(() => undefined);
+}
+
+function toJson(value: unknown): string {
+  const text: string | undefined = JSON.stringify(value);
+  if (text === undefined) throw new TypeError(`JSON can't represent a value of type ${typeof value}`);
+  return text;
+}
+
+const parseJson = (data: Uint8Array): unknown => JSON.parse(string.deserialize(data));
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** The serializer cannot read a znode's data. `cause` says why. */
-export class DeserializationError extends ZooKeeperError {
-  override readonly name = 'DeserializationError';
-  override readonly code = 'DESERIALIZATION';
-}
-
-shareClasses({ DeserializationError });
 
 /** The value of a znode. @throws DeserializationError */
 export function deserialize<T>(serializer: Serializer<T>, path: string, data: Uint8Array, stat?: Stat): T {
   try {
     return serializer.deserialize(data);
   } catch (cause) {
-    const version = stat === undefined ? '' : `version ${stat.version}, `;
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new DeserializationError(`the data can't be read: ${path} (${version}${data.length} bytes): ${reason}`, {
-      path,
-      cause,
-    });
+    throw toDeserializationError({ path, data, stat }, cause);
+  }
+}
+
+/**
+ * The data of an update. It keeps the fields of `stored` that a newer version of the program knows, and this one doesn't.
+ * @throws InvalidArgumentError
+ */
+export function serializeOver<T>(serializer: Serializer<T>, stored: Uint8Array, value: T): Uint8Array {
+  // Its JSON would be an empty object.
+  if (value instanceof Promise) {
+    ignoreResult(undefined, value);
+    throw new InvalidArgumentError('change', 'it must return the new value, not a promise: await other work first');
+  }
+  const data = serializer.serialize(value);
+  return keepFieldsOf(serializer)?.(stored, data) ?? data;
+}
+
+/** Empty data counts as a value only if the serializer itself writes empty data. Other empty znodes are parents. */
+export function isValue(serializer: Serializer<unknown>, data: Uint8Array): boolean {
+  if (data.length > 0) return true;
+  try {
+    return serializer.serialize(serializer.deserialize(data)).length === 0;
+  } catch {
+    return false;
   }
 }

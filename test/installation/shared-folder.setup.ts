@@ -27,6 +27,7 @@ const TOOLS = {
   '@opentelemetry/api': '1',
   '@opentelemetry/sdk-trace-node': '2',
   '@types/express': '5',
+  arktype: '3',
   bun: '1',
   deno: '2',
   esbuild: '0',
@@ -34,10 +35,14 @@ const TOOLS = {
   jest: '30',
   mocha: '11',
   tsx: '4',
+  valibot: '1',
   vite: '8',
   typescript4: 'npm:typescript@4.9',
   typescript5: 'npm:typescript@5.9',
+  typescript50: 'npm:typescript@5.0',
   typescript7: 'npm:typescript@7',
+  zod: '4',
+  zod3: 'npm:zod@3',
 };
 
 export default async function install(project: TestProject): Promise<() => Promise<void>> {

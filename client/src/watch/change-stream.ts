@@ -6,9 +6,11 @@
  */
 import { onAbort } from '../on-abort.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
+import { EntriesView } from './entries-view.ts';
 import { checkSelector, type TreeSelector, TreeView } from './tree-view.ts';
 import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';
+import type { Znode } from './znode.ts';
 import type { TreeChange } from './znode-change.ts';
 import { dataAspect, ZnodeView } from './znode-view.ts';
 
@@ -42,6 +44,17 @@ export function watchChanges(
   return recursive
     ? new ChangeStream(read, () => new TreeView(read, at, { selector, keepData }), { signal })
     : new ChangeStream<TreeChange>(read, () => new ZnodeView(at, dataAspect), { signal });
+}
+
+/** The children of a znode with their data, as `entries$` emits them. @throws as {@link watchChanges} */
+export function watchEntries(
+  scope: WatchScope,
+  path: string,
+  signal: AbortSignal | undefined,
+): AsyncIterable<ReadonlyMap<string, Znode>> {
+  checkSignal(signal);
+  const at = toWatchedPath(scope, path);
+  return new ChangeStream(scope, () => new EntriesView(scope, at), { signal });
 }
 
 /**

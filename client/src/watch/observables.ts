@@ -10,6 +10,7 @@ import { onAbort } from '../on-abort.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
 import { EntriesView } from './entries-view.ts';
+import { LiveValue } from './live-value.ts';
 import { checkSelector, TreeView } from './tree-view.ts';
 import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';
@@ -26,12 +27,14 @@ export interface WatchedZnode {
   /** The znode with its data. */
   readonly data$: Observable<ZnodeChange>;
   /**
-   * The result of `read` for the znode, initially and after each write. Undefined if the znode is missing. If `read`
-   * throws, the client emits an `error` event and the stream emits nothing, so the last good value stays in effect.
+   * The result of `read` for the znode, initially and after each write. If the znode is missing, the `default` or
+   * undefined. If `read` throws, the client emits an `error` event and the last good value stays in effect. At the start
+   * there is none: the stream then gives the `default`, or fails with `DeserializationError`.
    *
    *     watch(client, '/settings').values$((node) => Settings.parse(node.json())).subscribe(apply)
    */
-  values$<T>(read: (node: Znode) => T): Observable<T | undefined>;
+  values$<T>(read: (node: Znode) => T, options: { readonly default: T }): Observable<T>;
+  values$<T>(read: (node: Znode) => T, options?: { readonly default?: T | undefined }): Observable<T | undefined>;
   /** Whether the znode exists. Reads no data. */
   readonly exists$: Observable<ExistenceChange>;
   /** The names of its children. */
@@ -49,6 +52,7 @@ export interface WatchedZnode {
 export type WatchedZnodeOptions = Pick<WatchStreamOptions, 'selector' | 'keepData' | 'decompressed'>;
 
 const OPTIONS = optionNames<keyof WatchedZnodeOptions>({ selector: true, keepData: 'flag', decompressed: 'flag' });
+const VALUES_OPTIONS = optionNames<'default'>({ default: true });
 
 /** A `CuratorFramework`, as far as it is needed here. */
 export interface WatchingClient {
@@ -68,7 +72,12 @@ export function watch(client: WatchingClient, path: string, options: WatchedZnod
   const data$ = toObservable(scope, () => new ZnodeView(at, dataAspect));
   return {
     data$,
-    values$: (read) => toValues(data$, read, (error) => scope.connection.reportError(error)),
+    values$<T>(read: (node: Znode) => T, values: { readonly default?: T | undefined } = {}) {
+      checkOptions('values$(read, options)', values, VALUES_OPTIONS);
+      const report = (error: unknown) => scope.connection.reportError(error);
+      // Only a stream without a default emits undefined, as its overload says.
+      return toValues(data$, () => new LiveValue(read, values.default, report)) as Observable<T>;
+    },
     exists$: toObservable(scope, () => new ZnodeView(at, existenceAspect)),
     children$: toObservable(scope, () => new ZnodeView(at, childrenAspect)),
     entries$: toObservable(scope, () => new EntriesView(scope, at)),
@@ -108,26 +117,22 @@ function scopeOf(client: WatchingClient): WatchScope {
   throw new InvalidArgumentError('client', `a CuratorFramework is needed, not ${nameOfKind(client)}`);
 }
 
-function toValues<T>(
-  data$: Observable<ZnodeChange>,
-  read: (node: Znode) => T,
-  report: (error: unknown) => void,
-): Observable<T | undefined> {
-  return new Observable((subscriber) =>
-    data$.subscribe({
+function toValues<T>(data$: Observable<ZnodeChange>, start: () => LiveValue<T>): Observable<T | undefined> {
+  return new Observable((subscriber) => {
+    const live = start();
+    return data$.subscribe({
       next: ({ node }) => {
-        let value: T | undefined;
         try {
-          value = node && read(node);
+          const next = live.next(node);
+          if (next !== undefined) subscriber.next(next.value);
         } catch (error) {
-          return report(error);
+          subscriber.error(error);
         }
-        subscriber.next(value);
       },
       error: (error) => subscriber.error(error),
       complete: () => subscriber.complete(),
-    }),
-  );
+    });
+  });
 }
 
 function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Change>): Observable<Change> {

@@ -20,6 +20,7 @@ import type { WatchedEvent } from '../session/watch-registry.ts';
 import { checkMethods } from '../zookeeper/arguments.ts';
 import type { WatchScope } from './watch-stream.ts';
 import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
+import { isWriteMark, toContent } from './write-mark.ts';
 import { Znode } from './znode.ts';
 import { isNextData, isOtherData, type TreeChange, toZnodeChange } from './znode-change.ts';
 import type { WatchedPath } from './znode-view.ts';
@@ -137,7 +138,7 @@ export class TreeView implements WatchView<TreeChange> {
 
   onEvent({ type, path }: WatchedEvent): void {
     try {
-      if (!this.#isWanted(path)) return;
+      if ((isWriteMark(path) && path !== this.path) || !this.#isWanted(path)) return;
     } catch {
       // The selector threw. Rereading the tree calls it again and ends the stream with its error.
       return this.onContactLost();
@@ -265,8 +266,8 @@ export class TreeView implements WatchView<TreeChange> {
       // Only the root needs a watch for its creation. Other znodes are found through their parents.
       const found = await readUnlessMissing(pass, path, { read, awaitsCreation: isRoot });
       if (found === undefined) return { kind: 'missing' };
-      const { children } = lists ? await pass.zk.getChildren(path, { watcher: pass.watcher }) : { children: undefined };
-      return { kind: 'there', ...found, children: children?.sort() };
+      const listed = lists ? await pass.zk.getChildren(path, { watcher: pass.watcher }) : undefined;
+      return { kind: 'there', ...found, children: listed && toContent(listed.children) };
     } catch (error) {
       // Gone between the two reads.
       if (hasCode(error, 'NO_NODE')) return { kind: 'missing' };

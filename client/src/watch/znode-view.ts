@@ -8,6 +8,7 @@
 import { EventType, type Stat } from 'zookeeper-protocol-ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { type Decode, type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
+import { toContent } from './write-mark.ts';
 import { Znode } from './znode.ts';
 import {
   type ChildrenChange,
@@ -166,7 +167,7 @@ export const childrenAspect: Aspect<Children, ChildrenChange> = {
   async read(pass, { server }) {
     const read = (options: Parameters<typeof pass.zk.getChildren>[1]) => pass.zk.getChildren(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
-    return found && { names: found.children.sort(), stat: found.stat };
+    return found && { names: toContent(found.children), stat: found.stat };
   },
   differs: ({ stat: old }, { stat: now }) =>
     !isSameZnode(old, now) || old.pzxid !== now.pzxid || old.cversion !== now.cversion,

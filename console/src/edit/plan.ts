@@ -1,5 +1,6 @@
 /** An edit has two steps. The user confirms a plan's effects; then a fresh plan is carried out. No write is retried. */
-import { type Acl, hasCode, Permission, parentOf, toHex, type ZooKeeper } from 'zookeeper-client-ts';
+import { type Acl, hasCode, joinPath, Permission, parentOf, toHex, type ZooKeeper } from 'zookeeper-client-ts';
+import { isWriteMark } from 'zookeeper-client-ts/internal';
 import type { Edit } from '../api.ts';
 import { isSystemPath } from '../recipe/recognize.ts';
 import { Refusal } from '../refusal.ts';
@@ -75,10 +76,6 @@ async function planDeletion(zk: ZooKeeper, { path, czxid }: EditOf<'delete'>, si
   await walk(path, visit, { signal });
   const paths = [...znodes.keys()];
   const sessions = new Set([...znodes.values()].flatMap(({ stat }) => ownerOf(stat) ?? []));
-  const remove = (each: string) =>
-    zk.delete(each).catch((error) => {
-      if (!hasCode(error, 'NO_NODE')) throw error;
-    });
   return {
     effects: [
       `This deletes ${path}${paths.length > 1 ? ` and ${counted(paths.length - 1, 'znode')} below it` : ''}.`,
@@ -86,8 +83,22 @@ async function planDeletion(zk: ZooKeeper, { path, czxid }: EditOf<'delete'>, si
       ...(sessions.size > 0 ? [`It takes ephemeral znodes from ${counted(sessions.size, 'live session')}.`] : []),
     ],
     outcome: `Deleted ${counted(paths.length, 'znode')}`,
-    carryOut: () => writeAll(paths.toReversed(), remove),
+    carryOut: () => writeAll(paths.toReversed(), (each) => remove(zk, each)),
   };
+}
+
+/** The marks of writes are in no plan, and go with their znode. */
+async function remove(zk: ZooKeeper, path: string): Promise<void> {
+  try {
+    await zk.delete(path).catch(async (error: unknown) => {
+      if (!hasCode(error, 'NOT_EMPTY')) throw error;
+      const marks = (await zk.getChildren(path)).children.filter(isWriteMark);
+      await Promise.all(marks.map((name) => remove(zk, joinPath(path, name))));
+      await zk.delete(path);
+    });
+  } catch (error) {
+    if (!hasCode(error, 'NO_NODE')) throw error;
+  }
 }
 
 async function planImport(zk: ZooKeeper, { path, file, overwrites }: EditOf<'import'>): Promise<Plan> {

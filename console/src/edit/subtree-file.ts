@@ -5,6 +5,7 @@
  *       "znodes": [{ "path": "/", "text": "…" or "base64": "…", "acl": [{ "perms": 31, "id": { "scheme": …, "id": … } }] }] }
  */
 import { type Acl, hasCode, parentOf, type ZooKeeper } from 'zookeeper-client-ts';
+import { toContent } from 'zookeeper-client-ts/internal';
 import { Fields } from '../fields.ts';
 import { isSystemPath } from '../recipe/recognize.ts';
 import { Refusal } from '../refusal.ts';
@@ -40,7 +41,7 @@ export async function exportSubtree(zk: ZooKeeper, root: string, signal: AbortSi
       bytes += Buffer.byteLength(JSON.stringify(znode));
       if (bytes > FILE_BYTES_MAX) throw new Refusal(413, `${root} needs a file of more than 64 MB. Export its parts.`);
       znodes.push(znode);
-      return stat.numChildren === 0 ? [] : (await zk.getChildren(path)).children;
+      return stat.numChildren === 0 ? [] : toContent((await zk.getChildren(path)).children);
     } catch (error) {
       if (path === root || !(hasCode(error, 'NO_AUTH') || hasCode(error, 'NO_NODE'))) throw error;
       if (hasCode(error, 'NO_AUTH')) unreadable.push(path);

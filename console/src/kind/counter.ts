@@ -17,7 +17,7 @@ export const counter: Kind = {
 const DECIMAL_COUNTER = { path: /(?<![a-z])count|counter|sequence/i, writes: 10 };
 
 function recognize({ path, stat, znode: { data, children } }: Site): Found | undefined {
-  if (data === undefined || !children.every((name) => name.endsWith('-write'))) return undefined;
+  if (data === undefined || children.length > 0) return undefined;
   if (groupNames([nameOf(path)]).items.length > 0) return undefined;
   const found = (variant: string, value: unknown): Found => ({
     ...NOBODY,

@@ -28,3 +28,20 @@ it('drops old lines, and tells a page that has missed them', () => {
   expect(texts).not.toContain('0');
   expect([texts[0], texts.at(-1)]).toEqual([expect.stringContaining('may have missed changes'), '4999']);
 });
+
+it('does not count the marks of writes as children that came and went', () => {
+  const history = new History(Object(), () => undefined);
+  const { cursor } = history;
+  const summaryAt = (version: number, cversion: number) => ({
+    ...MISSING,
+    stat: Znode.of('/a', '', { version, cversion }).stat,
+  });
+  // An update, an attempt that was overtaken, and a folder whose child came and went.
+  history.onRead('/a', summaryAt(0, 0), summaryAt(1, 4), () => undefined);
+  history.onRead('/a', summaryAt(1, 4), summaryAt(1, 6), () => undefined);
+  history.onRead('/b', summaryAt(0, 0), summaryAt(0, 2), () => undefined);
+  expect(history.since(cursor).map(({ text }) => text)).toEqual([
+    'Data changed: version 1, 0 B',
+    'One child created, one child deleted',
+  ]);
+});

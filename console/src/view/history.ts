@@ -88,7 +88,9 @@ export class History {
       } else add('Deleted and created again');
     }
     const [created, deleted] = [without(now.children, old.children), without(old.children, now.children)];
-    const unseen = Math.max(0, childChanges - created.length - deleted.length) >> 1;
+    // Below a value, the children that come and go unseen are the marks of its writes.
+    const isValue = writes > 0 || (now.stat?.version !== 0 && old.children.length + now.children.length === 0);
+    const unseen = isValue ? 0 : Math.max(0, childChanges - created.length - deleted.length) >> 1;
     const step = { writes, created: created.length + unseen, deleted: deleted.length + unseen };
     const count = writes + step.created + step.deleted;
     this.total += count;

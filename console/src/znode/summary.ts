@@ -1,12 +1,15 @@
 import { hasCode, isRetryable, type Stat, toHex, type Watcher, type ZooKeeper } from 'zookeeper-client-ts';
-import { isOtherData } from 'zookeeper-client-ts/internal';
+import { isOtherData, isWriteMark } from 'zookeeper-client-ts/internal';
 import { messageOf } from '../wording.ts';
 
 /** What the console keeps of a znode that is not selected. */
 export interface Summary {
   /** Undefined if the znode does not exist, or if the server hides it. */
   readonly stat: Stat | undefined;
-  /** Sorted. The array stays the same object while the children do. */
+  /**
+   * Sorted, and without the marks of writes, which `stat.numChildren` does not count either. The array stays the same
+   * object while the children do.
+   */
   readonly children: readonly string[];
   /** Only small data: enough for ids, counters and service instances. */
   readonly data: Buffer | undefined;
@@ -45,10 +48,12 @@ export async function readSummary(
       needsData ? zk.getData(path) : undefined,
       needsList && mayList(stat.numChildren) ? zk.getChildren(path, { watcher }) : undefined,
     ]);
-    const { pzxid, cversion, numChildren } = list?.stat ?? stat;
+    const { pzxid, cversion } = list?.stat ?? stat;
+    const names = before?.pzxid === pzxid ? old?.children : list?.children.sort().filter((name) => !isWriteMark(name));
+    const numChildren = (list && names?.length) ?? stat.numChildren;
     return {
       stat: { ...(read?.stat ?? stat), pzxid, cversion, numChildren },
-      children: (before?.pzxid === pzxid ? old?.children : list?.children.sort()) ?? MISSING.children,
+      children: names ?? MISSING.children,
       data: hasOldData ? old?.data : read && Buffer.from(read.data),
       problem: undefined,
     };

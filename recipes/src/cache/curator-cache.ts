@@ -35,7 +35,7 @@ import { warnUnlessStarted } from '../forgotten-start.ts';
 import { LimitedCalls, toStartOptions } from '../limited-call.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { Waiters } from '../waiting/waiters.ts';
@@ -139,7 +139,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, CuratorCacheOptions<T>>) {
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, CuratorCacheOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new CuratorCache(client, path, options)', options, OPTIONS);
     this.#events = eventsOf(client, ['created', 'changed', 'deleted', 'synced']);

@@ -16,7 +16,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { warnUnlessStarted } from '../forgotten-start.ts';
-import type { OptionsFor } from '../serializer.ts';
+import type { ReadOptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
@@ -55,7 +55,11 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
   /** The children, sorted by their paths. */
   readonly #children: ChildData<T>[] = [];
 
-  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, PathChildrenCacheOptions<T>>) {
+  constructor(
+    client: CuratorFramework,
+    path: string,
+    ...[options = {}]: ReadOptionsFor<T, PathChildrenCacheOptions<T>>
+  ) {
     checkOptions('new PathChildrenCache(client, path, options)', options, OPTIONS);
     const selector = { traverseChildren: (each: string) => each === path, acceptChild: () => true };
     const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, selector });

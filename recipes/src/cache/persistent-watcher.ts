@@ -13,6 +13,7 @@ import {
   checkOptions,
   type EventName,
   type EventSource,
+  isWriteMark,
   type ListenerOf,
   optionNames,
   shareClasses,
@@ -170,7 +171,7 @@ export class PersistentWatcher implements AsyncDisposable {
   readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
 
   readonly #onEvent = (event: WatchedEvent): void => {
-    if (changeTypes.has(event.type)) return this.#emit('event', event);
+    if (changeTypes.has(event.type)) return isWriteMark(event.path) ? undefined : this.#emit('event', event);
     if (event.type === EventType.None) return;
     // Somebody has removed all watches of the path.
     this.#setAt = undefined;

@@ -14,7 +14,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
-import type { OptionsFor } from '../serializer.ts';
+import type { ReadOptionsFor } from '../serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
@@ -58,7 +58,7 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
   readonly #cache: CuratorCache<T>;
   readonly #events: EventSource<TreeCacheEvents<T>>;
 
-  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, TreeCacheOptions<T>>) {
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, TreeCacheOptions<T>>) {
     checkOptions('new TreeCache(client, path, options)', options, OPTIONS);
     checkRecipe(client, path);
     const { maxDepth = Number.POSITIVE_INFINITY, selector, ...cacheOptions } = options;

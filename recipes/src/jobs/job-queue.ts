@@ -193,7 +193,7 @@ export class JobQueue<T = unknown, Result = unknown> implements AsyncDisposable 
    * Yields jobs, and waits when there is none. At most `concurrency` of them are unsettled. Each loop is a worker, which
    * starts with the first iteration. Leaving the loop gives its unsettled jobs back. Closing the queue ends it normally.
    */
-  consume(options: ConsumeJobsOptions = {}): AsyncIterable<HeldJob<T, Result>, undefined> {
+  consume(options: ConsumeJobsOptions = {}): AsyncIterable<HeldJob<T, Result>> {
     checkOptions('consume(options)', options, CONSUME_JOBS_OPTIONS);
     const settings = toWorkSettings(options);
     return {

@@ -271,7 +271,7 @@ export class ItemQueue<T> implements AsyncDisposable {
    * with the first iteration. Leaving the loop returns unsettled messages to the queue. The loop throws the signal's
    * reason, `ClientClosedError`, or a server error. Closing the queue ends it normally.
    */
-  consume(options: ConsumeOptions = {}): AsyncIterable<QueueMessage<T>, undefined> {
+  consume(options: ConsumeOptions = {}): AsyncIterable<QueueMessage<T>> {
     checkOptions('consume(options)', options, CONSUME_OPTIONS);
     return { [Symbol.asyncIterator]: () => withSpans(this.#newConsumer(options), this.#startSpan) };
   }

@@ -1,16 +1,16 @@
 /** A queue as a cold Observable: each subscription is a consumer of its own, and unsubscribing ends it. */
-import { Observable } from 'rxjs';
-import { outsideLocks } from 'zookeeper-client-ts/internal';
+import type { Observable } from 'rxjs';
+import { toObservable } from '../to-observable.ts';
 import type { QueueMessage } from './item/message.ts';
 import type { ConsumeOptions } from './item-queue.ts';
 
 /** The part of a queue that {@link messages$} uses. */
 export interface ConsumableQueue<T> {
-  consume(options?: ConsumeOptions): AsyncIterable<QueueMessage<T>, undefined>;
+  consume(options?: ConsumeOptions): AsyncIterable<QueueMessage<T>>;
 }
 
 interface Consumable<Message, Options> {
-  consume(options?: Options): AsyncIterable<Message, undefined>;
+  consume(options?: Options): AsyncIterable<Message>;
 }
 
 /**
@@ -27,18 +27,5 @@ export function messages$<Message, Options extends object>(
   options?: Options,
 ): Observable<Message>;
 export function messages$<Message>(queue: Consumable<Message, object>, options: object = {}): Observable<Message> {
-  return new Observable((subscriber) => {
-    const messages = queue.consume(options)[Symbol.asyncIterator]();
-    let isClosed = false;
-    const run = async (): Promise<void> => {
-      for (let next = await messages.next(); !next.done; next = await messages.next()) subscriber.next(next.value);
-      isClosed = true;
-      subscriber.complete();
-    };
-    outsideLocks(() => run().catch((error: unknown) => subscriber.error(error)));
-    return () => {
-      // A queue that closes decides what becomes of unsettled messages. `return` never rejects; nobody can wait for it.
-      if (!isClosed) void messages.return?.();
-    };
-  });
+  return toObservable(() => queue.consume(options));
 }

@@ -24,7 +24,7 @@ import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { checkRecipe } from '../recipe-arguments.ts';
-import { deserialize, type Serializer } from '../serializer.ts';
+import { deserialize, type Serializer, withoutChecks } from '../serializer.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
@@ -126,7 +126,7 @@ export class AtomicZnode<T, Missing> {
    * Never succeeds where there is no znode: {@link initialize} makes it.
    */
   compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
-    const { serializer } = this.#parts;
+    const serializer = withoutChecks(this.#parts.serializer);
     const wanted = Buffer.from(serializer.serialize(expected));
     return this.change((found, isThere) => {
       // The value of an existing znode is a T.

@@ -1,6 +1,6 @@
 /**
  * A write that applies only if the znode is unchanged, and whose outcome is known even after a lost reply. Atomic
- * values and `SharedValue.trySetValue` use it.
+ * values, shared values and models use it.
  *
  * A version alone is not enough. After a lost reply the client resends the write, which then conflicts with its own
  * first attempt. A client that blames another writer adds twice, as Curator's `DistributedAtomicLong` does. Finding our
@@ -14,6 +14,7 @@
  * transaction deletes the pin, and fails without it.
  *
  * The writer needs permission to create and delete children of the znode. The znode cannot be deleted during a write.
+ * An ephemeral znode can have no mark. It is written by its version alone, and a lost reply may leave the outcome unknown.
  *
  * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is
  * refused because of the mark, it was applied before. The outcome is unknown only if the retry policy ends before a
@@ -77,6 +78,29 @@ export async function writeIfUnchanged(
   path: string,
   write: ConditionalWrite,
 ): Promise<boolean> {
+  try {
+    return await writeMarked(client, path, write);
+  } catch (error) {
+    if (write.version === undefined || !hasCode(error, 'NO_CHILDREN_FOR_EPHEMERALS')) throw error;
+    return writeUnmarked(client, path, write);
+  }
+}
+
+async function writeUnmarked(client: CuratorFramework, path: string, write: ConditionalWrite): Promise<boolean> {
+  const { data, version, zxid, signal } = write;
+  if (zxid !== undefined && (await client.checkExists(path, { signal }))?.mzxid !== zxid) return false;
+  const fate = newFate();
+  try {
+    await client.setData(path, data, { version, signal, [FATE]: fate });
+    return true;
+  } catch (cause) {
+    if (!hasChanged(cause)) throw cause;
+    if (!fate.wasResent) return false;
+    throw new ConnectionLossError(`a reply was lost, so it is unknown whether ${path} was written`, { path, cause });
+  }
+}
+
+async function writeMarked(client: CuratorFramework, path: string, write: ConditionalWrite): Promise<boolean> {
   const { zxid, signal } = write;
   if (zxid === undefined) return writeOnce(client, path, write, []);
   const pin = newMark(client, path);
@@ -93,7 +117,7 @@ export async function writeIfUnchanged(
     if (!isApplied) void cleanUp(client, pin);
   }
   // A pin that has gone with its session is no conflict with another writer.
-  return isApplied || (client.sessionId !== sessionId && writeIfUnchanged(client, path, write));
+  return isApplied || (client.sessionId !== sessionId && writeMarked(client, path, write));
 }
 
 const MARK = { mode: 'EPHEMERAL', data: '', compressed: false } as const;

@@ -28,6 +28,7 @@ import {
   type ListenerOf,
   optionNames,
   shareClasses,
+  toDeserializationError,
   withJson,
 } from 'zookeeper-client-ts/internal';
 import type { ChildData } from '../cache/curator-cache.ts';
@@ -36,11 +37,18 @@ import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-ev
 import { warnUnlessStarted } from '../forgotten-start.ts';
 import { type CallLimit, LimitedCalls, toStartOptions } from '../limited-call.ts';
 import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { deserialize, type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import {
+  deserialize,
+  isValue,
+  type OptionsFor,
+  type Seed,
+  type Serializer,
+  serializeOver,
+  toSerializer,
+} from '../serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
-import { Backoff } from '../waiting/conflict-backoff.ts';
+import { untilUncontested } from '../waiting/conflict-backoff.ts';
 import { canWrite } from '../waiting/outage.ts';
-import { pauseWhileOpen } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
@@ -85,6 +93,8 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   readonly #seeding: RecipeLoop;
   readonly #events: EventSource<SharedValueEvents<T>>;
   #current: VersionedValue<T>;
+  /** The data of the current value. It may have fields that the value lacks. */
+  #stored: Uint8Array = new Uint8Array();
   /** The stat of the current value, and the session in which it was read or written. */
   #adopted: { readonly stat: Stat; readonly sessionId: SessionId } | undefined;
   /** The initial value causes no `change` event. */
@@ -94,7 +104,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
   constructor(
     client: CuratorFramework,
     path: string,
-    seed: T,
+    seed: Seed<T>,
     ...[options = {}]: OptionsFor<T, SharedValueOptions<T>>
   ) {
     checkOptions('new SharedValue(client, path, seed, options)', options, OPTIONS);
@@ -102,7 +112,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     this.#events = eventsOf(client, ['change']);
     this.#client = client;
     this.path = path;
-    this.#serializer = storedBy(toSerializer(serializer));
+    this.#serializer = toSerializer(serializer);
     this.#current = withJson({ value: seed, version: -1, zxid: toZxid(0n) });
     this.#cache = new NodeCache(client, path);
     this.#calls = new LimitedCalls(client, path);
@@ -157,7 +167,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     return this.#calls.run('setValue(value, options)', options, async (signal) => {
       this.#assertStarted();
       const data = this.#serializer.serialize(value);
-      const write = async () => this.#adopt(value, await this.#client.setData(this.path, data, { signal }));
+      const write = async () => this.#adopt(value, data, await this.#client.setData(this.path, data, { signal }));
       await takeTurn(this.#client, this.path, write, signal);
     });
   }
@@ -172,13 +182,13 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
    */
   trySetValue(previous: VersionedValue<T>, value: T, options: SharedValueCallOptions = {}): Promise<boolean> {
     return this.#calls.run('trySetValue(previous, value, options)', options, (signal) =>
-      this.#trySet(previous, value, signal),
+      this.#trySet(previous, () => this.#serializer.serialize(value), signal),
     );
   }
 
   /**
    * Writes the result of `change`, and resolves to it. After a conflict, calls `change` again with the newer value.
-   * Calls of one client take turns.
+   * Stored fields that the schema of `json` does not know are kept. Calls of one client take turns.
    * @throws the errors of {@link trySetValue}; errors of `change`, after which nothing was written
    */
   update(change: (value: T) => T, options: SharedValueCallOptions = {}): Promise<T> {
@@ -219,25 +229,20 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  async #update(change: (value: T) => T, signal: AbortSignal): Promise<T> {
-    const { clock } = this.#client;
-    const backoff = new Backoff(this.#client);
-    for (;;) {
-      signal.throwIfAborted();
-      const triedAt = clock.now();
-      const previous = this.#current;
+  #update(change: (value: T) => T, signal: AbortSignal): Promise<T> {
+    return untilUncontested(this.#client, signal, async () => {
+      const [previous, stored] = [this.#current, this.#stored];
       const value = change(previous.value);
-      if (await this.#trySet(previous, value, signal)) return value;
-      backoff.onCollision(clock.now() - triedAt);
-      await pauseWhileOpen(this.#client, backoff.drawPauseMs(), signal);
-    }
+      const toData = () => serializeOver(this.#serializer, stored, value);
+      return (await this.#trySet(previous, toData, signal)) ? { value } : undefined;
+    });
   }
 
-  async #trySet({ version, zxid }: VersionedValue<T>, value: T, signal: AbortSignal): Promise<boolean> {
+  async #trySet({ version, zxid }: VersionedValue<T>, toData: () => Uint8Array, signal: AbortSignal): Promise<boolean> {
     this.#assertStarted();
     if (zxid !== this.#current.zxid) return false;
     assertConditional(this.path, version);
-    const data = this.#serializer.serialize(value);
+    const data = toData();
     const isWritten = await writeIfUnchanged(this.#client, this.path, { data, version, zxid, signal });
     try {
       await this.#read(signal);
@@ -289,20 +294,26 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
 
   async #read(signal: AbortSignal): Promise<void> {
     const { data, stat } = await this.#client.getData(this.path, { signal });
-    this.#adopt(deserialize(this.#serializer, this.path, data, stat), stat);
+    this.#adoptStored(data, stat);
   }
 
   readonly #onNode = (node: ChildData | undefined): void => {
     if (node === undefined) return;
     const { data, stat } = node;
     try {
-      this.#adopt(deserialize(this.#serializer, this.path, data, stat), stat);
+      this.#adoptStored(data, stat);
     } catch (error) {
       if (data.length > 0) this.#report(error);
     }
   };
 
-  #adopt(value: T, stat: Stat): void {
+  #adoptStored(data: Uint8Array, stat: Stat): void {
+    if (isValue(this.#serializer, data))
+      return this.#adopt(deserialize(this.#serializer, this.path, data, stat), data, stat);
+    throw toDeserializationError({ path: this.path, data, stat }, new RangeError('nobody has stored a value there'));
+  }
+
+  #adopt(value: T, data: Uint8Array, stat: Stat): void {
     const { sessionId } = this.#client;
     const known = this.#adopted;
     const isNewer =
@@ -312,6 +323,7 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
     if (this.state === 'CLOSED') return;
     if (isNewer || known?.sessionId !== sessionId) this.#adopted = { stat, sessionId };
     if (!isNewer) return;
+    this.#stored = data;
     this.#current = withJson({ value, version: stat.version, zxid: stat.mzxid });
     if (this.#isStarted) this.#events.emit('change', this.#current);
   }
@@ -325,21 +337,3 @@ export class SharedValue<T = Uint8Array> implements AsyncDisposable {
 }
 
 shareClasses({ SharedValue });
-
-/** Empty data counts as a value only if the serializer itself writes empty data. */
-function isValue(serializer: Serializer<unknown>, data: Uint8Array): boolean {
-  if (data.length > 0) return true;
-  try {
-    return serializer.serialize(serializer.deserialize(data)).length === 0;
-  } catch {
-    return false;
-  }
-}
-
-const storedBy = <T>(serializer: Serializer<T>): Serializer<T> => ({
-  serialize: (value) => serializer.serialize(value),
-  deserialize(data) {
-    if (!isValue(serializer, data)) throw new RangeError('nobody has stored a value there');
-    return serializer.deserialize(data);
-  },
-});

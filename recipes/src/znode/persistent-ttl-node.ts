@@ -15,6 +15,7 @@ import { mayBeIgnored } from '../error-events.ts';
 import type { CallLimit } from '../limited-call.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { RecipeState } from '../recipe-state.ts';
+import type { NeededOptionsFor } from '../serializer.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 
@@ -57,7 +58,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
   readonly #loop: RecipeLoop;
   readonly #closing = new AbortController();
 
-  constructor(client: CuratorFramework, path: string, options: PersistentTtlNodeOptions<T>) {
+  constructor(client: CuratorFramework, path: string, ...[options]: NeededOptionsFor<T, PersistentTtlNodeOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new PersistentTtlNode(client, path, options)', options, OPTIONS);
     const { ttlMs, touchFactor = 2, childNodeName = 'touch', ...nodeOptions } = options;

@@ -281,13 +281,19 @@ it('the services with a live configuration apply the last good one, and go on wi
     );
   const greet = (greeting: string) => client.setData('/greeter/config', JSON.stringify({ greeting }));
 
+  // A broken value at the start is reported, and the default applies.
+  await client.create('/greeter/config', { data: '{"greting":"zero"}', parents: true });
   const [stopped, killed, frozen] = (await Promise.all(NAMES.map(start))) as [Service, Service, Service];
   await expect.poll(() => greetings()).toEqual(['hello', 'hello', 'hello']);
-  await client.create('/greeter/config', { data: '{"greeting":"one"}', parents: true });
+  for (const service of running())
+    expect(await service.printed()).toMatch(/\/greeter\/config \(version 0, .*field greeting/);
+  await greet('one');
   await expect.poll(() => greetings()).toEqual(['one', 'one', 'one']);
 
   await stop(stopped);
-  expect(await stopped.printed()).toMatch(/^listens on port \d+\napplies {"greeting":"one"}\n$/);
+  expect(await stopped.printed()).toMatch(
+    /^Deser.*\napplies {"greeting":"hello"}\nlistens.*\napplies {"greeting":"one"}\n$/,
+  );
   await kill(killed);
   await Promise.all(['delta', 'echo'].map(start));
   await expect.poll(() => greetings()).toEqual(['one', 'one', 'one']);
@@ -302,19 +308,20 @@ it('the services with a live configuration apply the last good one, and go on wi
 
   // What can't be read is reported, and changes nothing.
   for (const [data, complaint] of [
-    ['{"greeting":', 'has no JSON'],
-    ['{"greeting":4}', 'has no greeting'],
+    ['{"greeting":', 'JSON'],
+    ['{"greeting":4}', 'field greeting'],
   ] as const) {
     await client.setData('/greeter/config', data);
     for (const service of running())
-      await expect.poll(() => service.printed()).toMatch(new RegExp(`/greeter/config, version \\d+, ${complaint}`));
+      await expect.poll(() => service.printed()).toMatch(new RegExp(`/greeter/config \\(version [1-9].*${complaint}`));
   }
-  await client.delete('/greeter/config');
   expect(await greetings()).toEqual(['three', 'three', 'three']);
 
   await server.stop();
   expect(await greetings()).toEqual(['three', 'three', 'three']);
   await server.start();
+  await client.delete('/greeter/config');
+  await expect.poll(() => greetings()).toEqual(['hello', 'hello', 'hello']);
   await client.create('/greeter/config', { data: '{"greeting":"four"}' });
   await expect.poll(() => greetings()).toEqual(['four', 'four', 'four']);
   expect(await Promise.all(running().map(({ process }) => process.end('SIGTERM')))).toEqual([0, 0, 0]);

@@ -7,6 +7,7 @@ export const RUNNING_PAGES = [
   'docs/recipes.md',
   'docs/jobs.md',
   'docs/schedules.md',
+  'docs/typed-znodes.md',
   'docs/coming-from-curator.md',
   'docs/coming-from-node-zookeeper-client.md',
 ];

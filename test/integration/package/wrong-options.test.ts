@@ -82,6 +82,7 @@ afterAll(async () => {
 
 const newPath = () => `/p${count++}`;
 const nothing = async () => undefined;
+const newZnode = () => recipes.model(newPath(), recipes.bytes).at(client);
 
 /** Right arguments, by the names of parameters and of required options. */
 const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
@@ -114,6 +115,9 @@ const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
   [/^text$/, () => 'dataDir=/data\nclientPort=2181'],
   [/^operation$/, () => 'reconfig'],
   [/^locks$/, () => [newPath()]],
+  [/^steps$/, () => []],
+  [/^read$/, () => nothing],
+  [/^znode$/, newZnode],
   [/^listener$/, () => ({ takeLeadership: nothing })],
   [/^instance$/, () => recipes.makeServiceInstance({ name: 'a' })],
   [/^queue$/, (owner) => new (/Job$/.test(owner) ? recipes.JobQueue : recipes.DistributedQueue)(client, newPath())],
@@ -165,6 +169,9 @@ const INSTANCES: Record<string, () => unknown> = {
     await queue.put(Buffer.from('1'));
     return (await queue.consume()[Symbol.asyncIterator]().next()).value;
   },
+  TypedZnode: newZnode,
+  TypedChildren: () => recipes.model(`${newPath()}/{id}`, recipes.bytes).all(client),
+  WatchedZnode: () => clientRx.watch(client, newPath()),
   JobQueue: newJobQueue,
   AddedJob: () => newJobQueue().add('a'),
   Job: takeJob,

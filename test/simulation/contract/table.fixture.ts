@@ -2,11 +2,19 @@
 import { CLIENT_ROWS } from './client-rows.fixture.ts';
 import { JOB_ROWS } from './job-rows.fixture.ts';
 import { LOCK_ROWS } from './lock-rows.fixture.ts';
+import { MODEL_ROWS } from './model-rows.fixture.ts';
 import { QUEUE_ROWS } from './queue-rows.fixture.ts';
 import type { Row } from './row.fixture.ts';
 import { STATE_ROWS } from './state-rows.fixture.ts';
 
-export const ROWS: readonly Row[] = [...CLIENT_ROWS, ...LOCK_ROWS, ...QUEUE_ROWS, ...JOB_ROWS, ...STATE_ROWS];
+export const ROWS: readonly Row[] = [
+  ...CLIENT_ROWS,
+  ...LOCK_ROWS,
+  ...QUEUE_ROWS,
+  ...JOB_ROWS,
+  ...STATE_ROWS,
+  ...MODEL_ROWS,
+];
 
 const INTERFACE = 'an interface: the classes that implement it have rows';
 const LOCAL = 'it needs no server and no session';

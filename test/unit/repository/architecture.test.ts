@@ -87,7 +87,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   client: [
     'async-scopes churn-map connection-state errors limits listener-list name-suggestions',
-    'call-site logger on-abort retry usage-warnings',
+    'call-site deserialization-error logger on-abort retry usage-warnings',
     'event-source schema',
     'session',
     'diagnostics tls',
@@ -99,13 +99,14 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   recipes: [
-    'waiting',
-    'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer unknown-children znode-names',
+    'json waiting',
+    'acquire-timeout diagnostics error-events recipe-arguments recipe-state serializer to-observable unknown-children znode-names',
     'limited-call',
     'flag-znode forgotten-start ownership',
     'barrier cache election lock queue',
-    'jobs rx schedule telemetry value znode',
-    'discovery',
+    'jobs schedule telemetry value znode',
+    'discovery model',
+    'rx',
     'index opentelemetry prom-client sub-path',
   ],
   server: [

@@ -5,9 +5,9 @@ import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 export const ANY_LENGTH = { replyBytesMax: 2 ** 31 - 1 } as const;
 
 /** The children of a znode; none if it does not exist. */
-export async function namesIn(client: CuratorFramework, path: string): Promise<string[]> {
+export async function namesIn(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<string[]> {
   try {
-    return await client.getChildren(path, ANY_LENGTH);
+    return await client.getChildren(path, { ...ANY_LENGTH, signal });
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return [];
     throw error;

@@ -1,0 +1,307 @@
+/**
+ * One znode of a model.
+ *
+ * What must always hold:
+ * - Only data that the model can read back is stored.
+ * - An empty znode counts as missing, because parents are empty. Parents are persistent: one may get a value of its own
+ *   later, and the server would delete a container with that value.
+ * - One client's writes to one znode take turns, so the last call wins.
+ */
+import {
+  type Acl,
+  BadVersionError,
+  ConnectionLossError,
+  CreateMode,
+  type CuratorFramework,
+  hasCode,
+  InvalidArgumentError,
+  NoNodeError,
+  parentOf,
+  type Stat,
+  type TransactionOp,
+  type Znode,
+} from 'zookeeper-client-ts';
+import {
+  checkOptions,
+  describeRejection,
+  FATE,
+  isWriteMark,
+  LiveValue,
+  nameOfKind,
+  newFate,
+  optionNames,
+} from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { namesIn } from '../queue/item/listing.ts';
+import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
+import { deserialize, isValue, type Serializer, serializeOver } from '../serializer.ts';
+import { assertConditional, writeIfUnchanged } from '../value/conditional-write.ts';
+import { untilUncontested } from '../waiting/conflict-backoff.ts';
+import { takeTurn } from '../waiting/take-turn.ts';
+import { valueStream } from './value-stream.ts';
+
+interface IfVersion {
+  /** The `stat.version` that the znode must have. Default: any. */
+  readonly version?: number | undefined;
+}
+
+interface NewZnode {
+  /** Default: PERSISTENT. */
+  readonly mode?: 'PERSISTENT' | 'EPHEMERAL' | typeof CreateMode.PERSISTENT | typeof CreateMode.EPHEMERAL | undefined;
+  /** Default: that of the client's ACL provider. */
+  readonly acl?: readonly Acl[] | undefined;
+}
+
+interface UpdateOptions<T> extends CallLimit {
+  /** What `change` gets if the znode is missing. The znode is then created. */
+  readonly initial?: T | undefined;
+}
+
+interface WatchOptions<T> {
+  /** The value of a missing znode, and of one with bad data at the start. It is never stored. */
+  readonly default?: T | undefined;
+  /** Aborting ends the loop with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Operations for `client.transaction`, `held.transaction` and `migrate`. A bad value throws at once. */
+interface TypedOps<T> {
+  /** The parent must exist. */
+  create(value: T, options?: NewZnode): TransactionOp;
+  /** The znode must exist. */
+  set(value: T, options?: IfVersion): TransactionOp;
+  delete(options?: IfVersion): TransactionOp;
+  check(options?: IfVersion): TransactionOp;
+}
+
+const LIMIT = { signal: true, timeoutMs: true } as const;
+const VERSION_OPTIONS = optionNames<keyof (IfVersion & CallLimit)>({ ...LIMIT, version: true });
+const CREATE_OPTIONS = optionNames<keyof (NewZnode & CallLimit)>({ ...LIMIT, mode: true, acl: true });
+const UPDATE_OPTIONS = optionNames<keyof UpdateOptions<unknown>>({ ...LIMIT, initial: true });
+const WATCH_OPTIONS = optionNames<keyof WatchOptions<unknown>>({ signal: true, default: true });
+
+const MODES: ReadonlySet<unknown> = new Set(['PERSISTENT', 'EPHEMERAL', CreateMode.PERSISTENT, CreateMode.EPHEMERAL]);
+const VERSIONS = { min: -(2 ** 31), max: 2 ** 31 - 1 };
+
+/** Made by a model's `at`. Each write rejects with `InvalidArgumentError` if the model can't read the value back. */
+export class TypedZnode<T> {
+  readonly path: string;
+  readonly #client: CuratorFramework;
+  readonly #serializer: Serializer<T>;
+  readonly #calls: LimitedCalls;
+
+  constructor(client: CuratorFramework, path: string, serializer: Serializer<T>) {
+    checkRecipe(client, path);
+    this.path = path;
+    this.#client = client;
+    this.#serializer = serializer;
+    this.#calls = new LimitedCalls(client, path);
+  }
+
+  get op(): TypedOps<T> {
+    const { path } = this;
+    const { op } = this.#client;
+    return {
+      create: (value, options = {}) => {
+        checkOptions('op.create(value, options)', options, CREATE_OPTIONS);
+        return op.create(path, { ...checkMode(options), data: this.#toData(value) });
+      },
+      set: (value, options) => op.setData(path, this.#toData(value), options),
+      delete: (options) => op.delete(path, options),
+      check: (options) => op.check(path, options),
+    };
+  }
+
+  /** The value, or undefined if the znode is missing. @throws DeserializationError */
+  get(options: CallLimit = {}): Promise<T | undefined> {
+    return this.#calls.run('get(options)', options, async (signal) => (await this.#read(signal))?.value);
+  }
+
+  /** Like {@link get}, with the stat, whose `version` a later write can require. */
+  read(options: CallLimit = {}): Promise<{ readonly value: T; readonly stat: Stat } | undefined> {
+    return this.#calls.run('read(options)', options, (signal) => this.#read(signal));
+  }
+
+  /**
+   * Replaces the whole value, also a broken one. Without a `version`, it creates a missing znode and its parents. After a
+   * lost reply such a write is resent, and may then replace another client's newer value.
+   * @throws with a `version`: BadVersionError, NoNodeError; ConnectionLossError if the outcome is unknown
+   */
+  async set(value: T, options: IfVersion & CallLimit = {}): Promise<void> {
+    checkOptions('set(value, options)', options, VERSION_OPTIONS);
+    const { version } = options;
+    if (version !== undefined) checkWhole('version', version, VERSIONS);
+    const data = this.#toData(value);
+    return this.#write('set(value, options)', options, (signal) =>
+      version === undefined ? this.#overwrite(data, signal) : this.#replace(data, version, signal),
+    );
+  }
+
+  /**
+   * Creates the znode and its parents. Without `mode` and `acl`, it also fills an empty znode.
+   * @throws NodeExistsError; ConnectionLossError if the outcome is unknown
+   */
+  async create(value: T, options: NewZnode & CallLimit = {}): Promise<void> {
+    checkOptions('create(value, options)', options, CREATE_OPTIONS);
+    const kind = checkMode(options);
+    const data = this.#toData(value);
+    return this.#write('create(value, options)', options, (signal) => this.#create(data, kind, signal));
+  }
+
+  /**
+   * Deletes the znode, if it exists. Waits for updates that other clients have under way.
+   * @throws BadVersionError; NotEmptyError if it has children
+   */
+  async delete(options: IfVersion & CallLimit = {}): Promise<void> {
+    checkOptions('delete(options)', options, VERSION_OPTIONS);
+    const [client, { path }, { version }] = [this.#client, this, options];
+    return this.#write('delete(options)', options, (signal) =>
+      untilUncontested(client, signal, async () => {
+        try {
+          return { value: await client.delete(path, { version, quietly: true, signal }) };
+        } catch (error) {
+          if (hasCode(error, 'NOT_EMPTY') && (await namesIn(client, path, signal)).every(isWriteMark)) return undefined;
+          throw error;
+        }
+      }),
+    );
+  }
+
+  /**
+   * Writes the result of `change` once, and resolves to it. After a conflict, calls `change` again with the newer value.
+   * Stored fields that the schema does not know are kept.
+   * @throws NoNodeError if the znode is missing and there is no `initial`; DeserializationError; errors of `change`;
+   *   ConnectionLossError if the outcome is unknown: the change was then applied once, or not at all
+   */
+  async update(change: (value: T) => T, options: UpdateOptions<T> = {}): Promise<T> {
+    checkOptions('update(change, options)', options, UPDATE_OPTIONS);
+    if (typeof change !== 'function')
+      throw new InvalidArgumentError('change', `a function is needed, not ${nameOfKind(change)}`);
+    // Each attempt gets its own copy, because `change` may modify it.
+    const initial = options.initial === undefined ? undefined : this.#toData(options.initial);
+    return this.#write('update(change, options)', options, (signal) =>
+      untilUncontested(this.#client, signal, () => this.#tryUpdate(change, initial, signal)),
+    );
+  }
+
+  /**
+   * Gives the value at the start and after each write, across outages and sessions. For a missing znode it gives the
+   * `default`, or undefined. Bad data is an `error` event of the client, and the last good value stays in effect. At the
+   * start there is none: the loop then gets the `default`, or rejects with `DeserializationError`. It ends when the client
+   * closes.
+   */
+  watch(options: WatchOptions<T> & { readonly default: T }): AsyncIterable<T>;
+  watch(options?: WatchOptions<T>): AsyncIterable<T | undefined>;
+  watch(options: WatchOptions<T> = {}): AsyncIterable<T | undefined> {
+    checkOptions('watch(options)', options, WATCH_OPTIONS);
+    const client = this.#client;
+    const read = ({ data, stat }: Znode) =>
+      isValue(this.#serializer, data) ? deserialize(this.#serializer, this.path, data, stat) : options.default;
+    return valueStream(client.watch(this.path, { signal: options.signal }), () => {
+      const live = new LiveValue(read, options.default, (error) => client.reportError(error));
+      return ({ node }) => live.next(node);
+    });
+  }
+
+  #write<Result>(call: string, limit: CallLimit, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    return this.#calls.run(call, { signal: limit.signal, timeoutMs: limit.timeoutMs }, (signal) =>
+      takeTurn(this.#client, this.path, () => work(signal), signal),
+    );
+  }
+
+  async #read(signal: AbortSignal): Promise<{ readonly value: T; readonly stat: Stat } | undefined> {
+    const found = await this.#find(signal);
+    if (found === undefined || !isValue(this.#serializer, found.data)) return undefined;
+    return { value: deserialize(this.#serializer, this.path, found.data, found.stat), stat: found.stat };
+  }
+
+  async #find(signal: AbortSignal): Promise<{ readonly data: Buffer; readonly stat: Stat } | undefined> {
+    try {
+      return await this.#client.getData(this.path, { signal });
+    } catch (error) {
+      if (hasCode(error, 'NO_NODE')) return undefined;
+      throw error;
+    }
+  }
+
+  /** Writing comes first: it is the common case, and needs no permission of the parent. */
+  async #overwrite(data: Uint8Array, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#client.setData(this.path, data, { signal });
+    } catch (error) {
+      if (!hasCode(error, 'NO_NODE')) throw error;
+      await this.#client.create(this.path, { data, parents: true, orSetData: true, signal });
+    }
+  }
+
+  /** A plain write would be refused by its own first attempt after a lost reply, and the caller would apply it again. */
+  async #replace(data: Uint8Array, version: number, signal: AbortSignal): Promise<void> {
+    const { path } = this;
+    if (await writeIfUnchanged(this.#client, path, { data, version, signal })) return;
+    const stat = await this.#client.checkExists(path, { signal });
+    if (stat === undefined) throw new NoNodeError(`there is no znode to have version ${version}: ${path}`, { path });
+    throw new BadVersionError(`version ${version} was required, and it is ${stat.version} now: ${path}`, { path });
+  }
+
+  async #create(data: Uint8Array, kind: NewZnode, signal: AbortSignal): Promise<void> {
+    const [client, { path }, fate] = [this.#client, this, newFate()];
+    return untilUncontested(client, signal, async () => {
+      try {
+        await client.create(path, { ...kind, data, parents: true, signal, [FATE]: fate });
+        return DONE;
+      } catch (error) {
+        if (!hasCode(error, 'NODE_EXISTS')) throw error;
+        const found = await this.#find(signal);
+        if (found === undefined) return undefined;
+        const { version, mzxid: zxid, ephemeralOwner } = found.stat;
+        const isOfOthers = ephemeralOwner !== 0n && ephemeralOwner !== client.sessionId;
+        if (fate.wasResent && !isOfOthers && version === 0 && found.data.equals(data)) return DONE;
+        if (fate.wasResent && !isOfOthers && version !== 0)
+          throw new ConnectionLossError(`a reply was lost, so it is unknown who created ${path}`, { path });
+        const isPlain = kind.acl === undefined && !isEphemeralMode(kind.mode);
+        if (!isPlain || isValue(this.#serializer, found.data)) throw error;
+        return (await writeIfUnchanged(client, path, { data, version, zxid, signal })) ? DONE : undefined;
+      }
+    });
+  }
+
+  async #tryUpdate(change: (value: T) => T, initial: Uint8Array | undefined, signal: AbortSignal) {
+    const [client, { path }] = [this.#client, this];
+    const found = await this.#find(signal);
+    const stored = found !== undefined && isValue(this.#serializer, found.data) ? found.data : initial;
+    if (stored === undefined)
+      throw new NoNodeError(`there is no value to update at ${path}: set one, or pass { initial }`, { path });
+    const { version, mzxid: zxid } = found?.stat ?? {};
+    assertConditional(path, version);
+    const value = change(deserialize(this.#serializer, path, stored, found?.stat));
+    const data = this.#toData(value, stored);
+    if (found === undefined) await client.ensurePath(parentOf(path), { signal });
+    return (await writeIfUnchanged(client, path, { data, version, zxid, signal })) ? { value } : undefined;
+  }
+
+  /** @param stored the data that an update replaces */
+  #toData(value: T, stored?: Uint8Array): Uint8Array {
+    const serializer = this.#serializer;
+    try {
+      const data = stored === undefined ? serializer.serialize(value) : serializeOver(serializer, stored, value);
+      // A program's own serializer may not check what it writes.
+      serializer.deserialize(data);
+      return data;
+    } catch (error) {
+      const cause = hasCode(error, 'INVALID_ARGUMENT') ? (error.cause ?? error) : error;
+      const problem = `it can't be stored at ${this.path}: ${describeRejection(cause).replace(/^value: /, '')}`;
+      throw new InvalidArgumentError('value', problem, { path: this.path, cause });
+    }
+  }
+}
+
+const DONE = { value: undefined } as const;
+
+const isEphemeralMode = (mode: NewZnode['mode']): boolean => mode === 'EPHEMERAL' || mode === CreateMode.EPHEMERAL;
+
+/** A sequential znode would get another path, and the server deletes the other kinds with their values. */
+function checkMode({ mode, acl }: NewZnode): NewZnode {
+  if (mode === undefined || MODES.has(mode)) return { mode, acl };
+  const remedy = 'use client.create with the data from its serialize';
+  throw new InvalidArgumentError('mode', `a model takes PERSISTENT or EPHEMERAL, not ${String(mode)}: ${remedy}`);
+}
