@@ -3,7 +3,7 @@
  * It reports bad data, and keeps the last good configuration then and during an outage. Without a good one, or when the
  * znode is deleted, it uses its default.
  *
- *     npm install zod rxjs
+ *     npm install zod
  *     CONNECT=localhost:2181 node examples/dist/live-configuration.js
  *     npx zkcli -server localhost:2181 create /greeter
  *     npx zkcli -server localhost:2181 create /greeter/config '{"greeting":"good morning"}'

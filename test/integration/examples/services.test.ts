@@ -26,7 +26,7 @@ import { TestingServer } from 'zookeeper-server-ts/testing';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
-const installed = installExamples();
+const installed = installExamples(['zod']);
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
 

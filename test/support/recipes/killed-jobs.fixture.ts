@@ -14,7 +14,7 @@ const MISHAPS = ['kill', 'freeze', 'server', 'kill', 'stop'] as const;
 const JOBS_FOR_EACH = 100;
 const PATIENCE = { timeout: 60_000, interval: 10 };
 
-interface Server {
+export interface KillableServer {
   readonly connectString: string;
   kill(): Promise<void>;
   restart(): Promise<void>;
@@ -28,7 +28,7 @@ const toJob = (number: number) => ({
   data: { workMs: number % 2 === 0 ? 20 : 150, hasFollowUp: number % 5 === 0, failsOnce: number % 7 === 0 },
 });
 
-export async function checkJobsUnderKills(server: Server): Promise<void> {
+export async function checkJobsUnderKills(server: KillableServer): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'killed-jobs-'));
   await using client = await connect(server.connectString, { sessionTimeoutMs: 30_000, retry: new RetryForever(100) });
   await using jobs = new JobQueue(client, PATH);

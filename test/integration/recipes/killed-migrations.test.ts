@@ -1,0 +1,9 @@
+// @module-tag long
+import { it } from 'vitest';
+import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
+import { checkMigrationsUnderKills } from '../../support/recipes/killed-migrations.fixture.ts';
+
+it('each step and update is applied once while instances and the server are killed', { timeout: 180_000 }, async () => {
+  await using server = await ZkServerProcess.start();
+  await checkMigrationsUnderKills(server);
+});
