@@ -29,11 +29,13 @@ export function withUnknownFields(storedText: string, text: string, read: Read):
   const stored: unknown = JSON.parse(storedText);
   const dropped = new Set(Array.from(droppedFields(stored, seen, ''), ({ field }) => field));
   if (dropped.size === 0) return text;
+  const readsSameWithout = (fields: ReadonlySet<Field>): boolean =>
+    isSameJson(seen, tryRead(without(fields, storedText, seen), read));
   // A default such as the present time differs at each read, so no probe would prove anything.
-  const canProbe = isSameJson(seen, tryRead(storedText, read));
-  const isNeeded = (field: Field, index: number): boolean =>
-    canProbe && index < PROBES_MAX && !isSameJson(seen, tryRead(without(field, storedText, seen), read));
-  const unknown = new Set([...dropped].filter((field, index) => !isNeeded(field, index)));
+  const needsSome = !readsSameWithout(dropped) && readsSameWithout(new Set());
+  const probed = needsSome ? [...dropped].slice(0, PROBES_MAX) : [];
+  const unknown = new Set(dropped);
+  for (const field of probed) if (!readsSameWithout(new Set([field]))) unknown.delete(field);
   const [first] = unknown;
   if (first === undefined) return text;
   const merged = JSON.stringify(putBack({ stored, seen, next: JSON.parse(text), at: '' }, unknown));
@@ -65,9 +67,9 @@ function* droppedFields(
   }
 }
 
-function without(field: Field, storedText: string, seen: unknown): string {
+function without(fields: ReadonlySet<Field>, storedText: string, seen: unknown): string {
   const copy: unknown = JSON.parse(storedText);
-  for (const dropped of droppedFields(copy, seen, '')) if (dropped.field === field) delete dropped.holder[dropped.key];
+  for (const { field, holder, key } of droppedFields(copy, seen, '')) if (fields.has(field)) delete holder[key];
   return JSON.stringify(copy);
 }
 
