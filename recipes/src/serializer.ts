@@ -112,11 +112,7 @@ const keepFieldsOf = ({ serialize }: Serializer<unknown>): KeepFields | undefine
 function checkedJson<T>(read: (json: unknown) => T, compare: (value: T, readBack: T) => void): Serializer<T> {
   function serialize(value: T): Uint8Array {
     const text = toJson(value);
-    try {
-      compare(value, read(JSON.parse(text)));
-    } catch (cause) {
-      throw new InvalidArgumentError('value', `it can't be stored: ${describeRejection(cause)}`, { cause });
-    }
+    checkWrite(() => compare(value, read(JSON.parse(text))));
     return string.serialize(text);
   }
   const keepFields: KeepFields = (stored, data) =>
@@ -125,6 +121,15 @@ function checkedJson<T>(read: (json: unknown) => T, compare: (value: T, readBack
     serialize: Object.assign(serialize, { [KEEP_FIELDS]: keepFields }),
     deserialize: (data) => read(parseJson(data)),
   };
+}
+
+/** @param readBack reads what is about to be written @throws InvalidArgumentError if that throws */
+export function checkWrite(readBack: () => unknown): void {
+  try {
+    readBack();
+  } catch (cause) {
+    throw new InvalidArgumentError('value', `it can't be stored: ${describeRejection(cause)}`, { cause });
+  }
 }
 
 /** For values that are only compared, and never stored. */

@@ -16,7 +16,7 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { json, type Serializer } from '../serializer.ts';
+import { checkWrite, json, type Serializer } from '../serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';
 
@@ -40,7 +40,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
     this.#options = options;
   }
 
-  /** @throws InvalidArgumentError for an instance that is not enabled, if this serializer is `compatible` */
+  /** @throws InvalidArgumentError if `parsePayload` throws, or if a `compatible` serializer gets a disabled instance */
   serialize(instance: ServiceInstance<T>): Uint8Array {
     const { compatible = true } = this.#options;
     const { name, id, address, port, sslPort, registrationTimeUTC, serviceType, uriSpec, enabled } = instance;
@@ -48,7 +48,7 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
       // A missing `enabled` would mean true.
       throw new InvalidArgumentError('enabled', `false can't be stored in the compatible form: ${name}/${id}`);
     }
-    return this.#json.serialize({
+    const data = this.#json.serialize({
       name,
       id,
       address: address ?? null,
@@ -61,6 +61,8 @@ export class JsonInstanceSerializer<T = unknown> implements Serializer<ServiceIn
       ...(!compatible && { enabled }),
       ...instance.otherMembers,
     });
+    if (this.#options.parsePayload !== undefined) checkWrite(() => this.deserialize(data));
+    return data;
   }
 
   deserialize(data: Uint8Array): ServiceInstance<T> {

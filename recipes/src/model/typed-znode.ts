@@ -138,7 +138,8 @@ export class TypedZnode<T> {
   }
 
   /**
-   * Creates the znode and its parents. Without `mode` and `acl`, it also fills an empty znode.
+   * Creates the znode and its parents. Without `mode` and `acl`, it also fills an empty znode. After a lost reply, a new
+   * znode with the same data counts as ours.
    * @throws NodeExistsError; ConnectionLossError if the outcome is unknown
    */
   async create(value: T, options: NewZnode & CallLimit = {}): Promise<void> {

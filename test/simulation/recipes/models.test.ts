@@ -8,12 +8,15 @@ import {
   DistributedQueue,
   GroupMember,
   JobQueue,
+  JsonInstanceSerializer,
   json,
+  makeServiceInstance,
   model,
   NodeCache,
   PathChildrenCache,
   PersistentNode,
   PersistentWatcher,
+  ServiceDiscovery,
   SharedValue,
   string,
   TreeCache,
@@ -201,6 +204,13 @@ describe('a bad value is refused, and nothing is stored, by', () => {
       compareAndSet: (client) => atomic(client).compareAndSet(good, bad),
       put: (client) => new DistributedQueue(client, '/tenants/b', options).put(bad),
       add: (client) => new JobQueue(client, '/jobs', options).add(bad),
+      registerService(client) {
+        const serializer = new JsonInstanceSerializer({ parsePayload: schema.parse });
+        const discovery = new ServiceDiscovery(client, '/tenants', { serializer }).start();
+        return discovery.registerService(
+          makeServiceInstance({ name: 'b', id: 'b', address: 'a', registrationTimeUTC: 0, payload: bad }),
+        );
+      },
       PersistentNode: (client) => new PersistentNode(client, PATH, { ...options, data: bad }).start(),
       GroupMember: (client) => new GroupMember(client, '/tenants', 'a', { ...options, data: bad }).start(),
     }),
