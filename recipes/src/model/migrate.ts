@@ -98,7 +98,7 @@ interface MigrationRecord {
   readonly version: number | undefined;
 }
 
-/** A step that gets the same refusal this often has no conflict with another writer: it is wrong. */
+/** A step that gets the same refusal this often in a row has no conflict with another writer: it is wrong. */
 const SAME_REFUSALS_MAX = 3;
 
 /** One call of {@link migrate}. */
@@ -165,7 +165,7 @@ class Migration {
   /** Resolves when the record has changed, as a rule by this step. */
   async #apply(step: MigrationStep, record: MigrationRecord, held: Ownership, signal: AbortSignal): Promise<void> {
     const recording = this.#toRecording(record, { name: step.name, token: String(held.token) });
-    const refusals: string[] = [];
+    let last = { refusal: '', count: 0 };
     const { stateChanges } = this.#client;
     try {
       await untilUncontested(this.#client, signal, async () => {
@@ -178,8 +178,9 @@ class Migration {
           if (!isConflict(error)) throw error;
           // After a lost reply, the transaction is refused by its own first attempt.
           if ((await this.#readRecord()).version !== record.version) return { value: undefined };
-          refusals.push(JSON.stringify([error.operationCodes, ops.map((op) => [op.path, op.version])]));
-          if (refusals.filter((each) => each === refusals.at(-1)).length === SAME_REFUSALS_MAX) throw error;
+          const refusal = JSON.stringify([error.operationCodes, ops.map((op) => [op.path, op.version])]);
+          last = { refusal, count: refusal === last.refusal ? last.count + 1 : 1 };
+          if (last.count === SAME_REFUSALS_MAX) throw error;
           return undefined;
         }
         return { value: undefined };
