@@ -132,9 +132,12 @@ export function checkWrite(readBack: () => unknown): void {
   }
 }
 
+/** Whether it is `json` with a schema or a function. */
+export const checksWrites = (serializer: Serializer<unknown>): boolean => keepFieldsOf(serializer) !== undefined;
+
 /** For values that are only compared, and never stored. */
 export const withoutChecks = <T>(serializer: Serializer<T>): Serializer<T> =>
-  keepFieldsOf(serializer) === undefined ? serializer : json();
+  checksWrites(serializer) ? json() : serializer;
 
 /** A parser may be asynchronous. Its rejection must not end the process. */
 function ignoreResult(_value: unknown, readBack: unknown): void {

@@ -2,7 +2,7 @@
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import { isStandardSchema, type StandardSchema } from '../json/standard-schema.ts';
-import { json, type Serializer } from '../serializer.ts';
+import { checksWrites, checkWrite, json, type Serializer } from '../serializer.ts';
 import { type ParentTemplate, type PathParameters, PathTemplate } from './path-template.ts';
 import { TypedChildren } from './typed-children.ts';
 import { TypedZnode } from './typed-znode.ts';
@@ -57,10 +57,15 @@ function toModelSerializer<T>(schema: StandardSchema<T> | Serializer<T>): Serial
     const needed = 'a Standard Schema, or a serializer such as json(parse)';
     throw new InvalidArgumentError('schema', `${needed}, is needed, not ${nameOfKind(schema)}`);
   }
-  // The methods of a class need their `this`. Other members, such as those for traces and unknown fields, are kept.
+  if (checksWrites(schema)) return schema;
+  // The methods of a class need their `this`. Other members, such as that for traces, are kept.
   return {
     ...schema,
-    serialize: Object.assign((value: T) => schema.serialize(value), schema.serialize),
+    serialize(value) {
+      const data = schema.serialize(value);
+      checkWrite(() => schema.deserialize(data));
+      return data;
+    },
     deserialize: (data) => schema.deserialize(data),
   };
 }

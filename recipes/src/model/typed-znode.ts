@@ -284,10 +284,7 @@ export class TypedZnode<T> {
   #toData(value: T, stored?: Uint8Array): Uint8Array {
     const serializer = this.#serializer;
     try {
-      const data = stored === undefined ? serializer.serialize(value) : serializeOver(serializer, stored, value);
-      // A program's own serializer may not check what it writes.
-      serializer.deserialize(data);
-      return data;
+      return stored === undefined ? serializer.serialize(value) : serializeOver(serializer, stored, value);
     } catch (error) {
       const cause = hasCode(error, 'INVALID_ARGUMENT') ? (error.cause ?? error) : error;
       const problem = `it can't be stored at ${this.path}: ${describeRejection(cause).replace(/^value: /, '')}`;

@@ -196,6 +196,8 @@ describe('a bad value is refused, and nothing is stored, by', () => {
       'op.set': (client, limits) => client.transaction([limits.op.set(bad)]),
       'op.create': (client, limits) => client.transaction([limits.op.delete(), limits.op.create(bad)]),
       'a model whose serializer checks only reads': (client) => model(PATH, careless).at(client).set(bad),
+      'a queue with such a model': (client) =>
+        new DistributedQueue(client, '/tenants/b', { serializer: model(PATH, careless) }).put(bad),
       'a seed': (client) => new SharedValue(client, '/tenants/b', bad, options).start(),
       setValue: async (client) => (await shared(client)).setValue(bad),
       trySetValue: (client) => shared(client).then((value) => value.trySetValue(value.getVersionedValue(), bad)),
