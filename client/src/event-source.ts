@@ -119,5 +119,5 @@ export function callListener<Args extends readonly unknown[]>(
 }
 
 /** Also accepts the promises of other libraries. */
-const isPromise = (value: unknown): value is PromiseLike<unknown> =>
+export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';

@@ -14,6 +14,7 @@ export {
   type EventArgumentsOf,
   type EventName,
   EventSource,
+  isPromise,
   type ListenerOf,
 } from './event-source.ts';
 export { onAbort } from './on-abort.ts';

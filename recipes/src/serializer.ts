@@ -6,7 +6,8 @@
  * {@link DeserializationError}, which names the znode, and never ends the recipe (CURATOR-574, 609).
  */
 import { InvalidArgumentError, type Stat } from 'zookeeper-client-ts';
-import { describeRejection, nameOfKind, toDeserializationError } from 'zookeeper-client-ts/internal';
+import { describeRejection, isPromise, nameOfKind, toDeserializationError } from 'zookeeper-client-ts/internal';
+import { mayBeIgnored } from './error-events.ts';
 import { checkReadBack } from './json/read-back.ts';
 import { isStandardSchema, type StandardSchema, validate } from './json/standard-schema.ts';
 import { withUnknownFields } from './json/unknown-fields.ts';
@@ -139,9 +140,9 @@ export const checksWrites = (serializer: Serializer<unknown>): boolean => keepFi
 export const withoutChecks = <T>(serializer: Serializer<T>): Serializer<T> =>
   checksWrites(serializer) ? json() : serializer;
 
-/** A parser may be asynchronous. Its rejection must not end the process. */
+/** A parser may be asynchronous. Its rejection must not end the process; a reader gets it with the value. */
 function ignoreResult(_value: unknown, readBack: unknown): void {
-  if (readBack instanceof Promise) readBack.catch(() => undefined);
+  if (isPromise(readBack)) mayBeIgnored(Promise.resolve(readBack));
 }
 
 function toJson(value: unknown): string {
@@ -170,8 +171,8 @@ export function deserialize<T>(serializer: Serializer<T>, path: string, data: Ui
  */
 export function serializeOver<T>(serializer: Serializer<T>, stored: Uint8Array, value: T): Uint8Array {
   // Its JSON would be an empty object.
-  if (value instanceof Promise) {
-    ignoreResult(undefined, value);
+  if (isPromise(value)) {
+    mayBeIgnored(Promise.resolve(value));
     throw new InvalidArgumentError('change', 'it must return the new value, not a promise: await other work first');
   }
   const data = serializer.serialize(value);

@@ -1,5 +1,6 @@
 /** The common interface of schema libraries (https://standardschema.dev, version 1), as far as we use it. */
-import { describeIssues, type SchemaIssue } from 'zookeeper-client-ts/internal';
+import { describeIssues, isPromise, type SchemaIssue } from 'zookeeper-client-ts/internal';
+import { mayBeIgnored } from '../error-events.ts';
 
 /** A schema of zod (3.24 or later), valibot, arktype or another library. `T` is the type of its output. */
 export interface StandardSchema<T> {
@@ -17,8 +18,8 @@ export const isStandardSchema = <T>(given: StandardSchema<T> | object | undefine
 /** The schema's output. @throws TypeError that names the fields, and has the schema's `issues` */
 export function validate<T>(schema: StandardSchema<T>, value: unknown): T {
   const result = schema['~standard'].validate(value);
-  if (isPending(result)) {
-    result.then(undefined, () => undefined);
+  if (isPromise(result)) {
+    mayBeIgnored(Promise.resolve(result));
     // zod also answers with a promise if a refinement or a transform throws.
     throw new TypeError(
       'the schema is asynchronous, or one of its functions threw. Serializers are synchronous: use checks that return at once',
@@ -27,6 +28,3 @@ export function validate<T>(schema: StandardSchema<T>, value: unknown): T {
   if (result.issues === undefined) return result.value;
   throw Object.assign(new TypeError(describeIssues(result.issues)), { issues: result.issues });
 }
-
-/** A promise of any realm. */
-const isPending = <T>(result: T | Promise<T>): result is Promise<T> => typeof Object(result).then === 'function';
