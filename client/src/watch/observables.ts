@@ -2,7 +2,7 @@
  * Watch streams as cold Observables. Each subscription starts with the current state and removes its watch when it
  * ends.
  */
-import { Observable } from 'rxjs';
+import { defer, filter, map, Observable } from 'rxjs';
 import { outsideLocks } from '../async-scopes.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
@@ -117,23 +117,15 @@ function scopeOf(client: WatchingClient): WatchScope {
   throw new InvalidArgumentError('client', `a CuratorFramework is needed, not ${nameOfKind(client)}`);
 }
 
-function toValues<T>(data$: Observable<ZnodeChange>, start: () => LiveValue<T>): Observable<T | undefined> {
-  return new Observable((subscriber) => {
+const toValues = <T>(data$: Observable<ZnodeChange>, start: () => LiveValue<T>): Observable<T | undefined> =>
+  defer(() => {
     const live = start();
-    return data$.subscribe({
-      next: ({ node }) => {
-        try {
-          const next = live.next(node);
-          if (next !== undefined) subscriber.next(next.value);
-        } catch (error) {
-          subscriber.error(error);
-        }
-      },
-      error: (error) => subscriber.error(error),
-      complete: () => subscriber.complete(),
-    });
+    return data$.pipe(
+      map(({ node }) => live.next(node)),
+      filter((next) => next !== undefined),
+      map(({ value }) => value),
+    );
   });
-}
 
 function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Change>): Observable<Change> {
   return new Observable((subscriber) => {
