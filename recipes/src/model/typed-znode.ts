@@ -15,6 +15,7 @@ import {
   type CuratorFramework,
   hasCode,
   InvalidArgumentError,
+  NO_SESSION,
   NoNodeError,
   parentOf,
   type Stat,
@@ -77,6 +78,7 @@ interface TypedOps<T> {
 const LIMIT = { signal: true, timeoutMs: true } as const;
 const VERSION_OPTIONS = optionNames<keyof (IfVersion & CallLimit)>({ ...LIMIT, version: true });
 const CREATE_OPTIONS = optionNames<keyof (NewZnode & CallLimit)>({ ...LIMIT, mode: true, acl: true });
+const OP_OPTIONS = optionNames<keyof NewZnode>({ mode: true, acl: true });
 const UPDATE_OPTIONS = optionNames<keyof UpdateOptions<unknown>>({ ...LIMIT, initial: true });
 const WATCH_OPTIONS = optionNames<keyof WatchOptions<unknown>>({ signal: true, default: true });
 
@@ -103,7 +105,7 @@ export class TypedZnode<T> {
     const { op } = this.#client;
     return {
       create: (value, options = {}) => {
-        checkOptions('op.create(value, options)', options, CREATE_OPTIONS);
+        checkOptions('op.create(value, options)', options, OP_OPTIONS);
         return op.create(path, { ...checkMode(options), data: this.#toData(value) });
       },
       set: (value, options) => op.setData(path, this.#toData(value), options),
@@ -255,7 +257,7 @@ export class TypedZnode<T> {
         const found = await this.#find(signal);
         if (found === undefined) return undefined;
         const { version, mzxid: zxid, ephemeralOwner } = found.stat;
-        const isOfOthers = ephemeralOwner !== 0n && ephemeralOwner !== client.sessionId;
+        const isOfOthers = ephemeralOwner !== NO_SESSION && ephemeralOwner !== client.sessionId;
         if (fate.wasResent && !isOfOthers && version === 0 && found.data.equals(data)) return DONE;
         if (fate.wasResent && !isOfOthers && version !== 0)
           throw new ConnectionLossError(`a reply was lost, so it is unknown who created ${path}`, { path });
