@@ -20,6 +20,7 @@ const alias = {
   'zookeeper-recipes-ts/prom-client': source('./recipes/src/prom-client.ts'),
   'zookeeper-recipes-ts/opentelemetry': source('./recipes/src/opentelemetry.ts'),
   'zookeeper-recipes-ts': source('./recipes/src/index.ts'),
+  'zookeeper-server-ts/internal': source('./server/src/internal.ts'),
   'zookeeper-server-ts/testing': source('./server/src/testing/testing-server.ts'),
   'zookeeper-server-ts': source('./server/src/index.ts'),
 };
@@ -66,10 +67,14 @@ export default defineConfig({
     forceRerunTriggers: [...configDefaults.forceRerunTriggers, '**/protocol/fixtures/**'],
     projects: [
       // Nothing is shared between these files but modules without state, which need not be loaded three hundred times.
-      project('unit', ['{protocol,client,recipes,server,console}/src/**/*.test.ts', 'test/unit/**/*.test.ts'], {
-        isolate: false,
-        ...SEEDED,
-      }),
+      project(
+        'unit',
+        ['{protocol,client,recipes,server,console,simulator}/src/**/*.test.ts', 'test/unit/**/*.test.ts'],
+        {
+          isolate: false,
+          ...SEEDED,
+        },
+      ),
       project('property', ['test/property/**/*.test.ts'], { ...PATIENT, ...SEEDED }),
       project('simulation', ['test/simulation/**/*.test.ts'], {
         ...PATIENT,

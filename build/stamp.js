@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('..', import.meta.url));
 const STAMPS = join(root, 'node_modules/.cache/build');
 
-const FOLDERS = ['protocol', 'client', 'recipes', 'server', 'console', 'entry', 'build'];
+const FOLDERS = ['protocol', 'client', 'recipes', 'server', 'console', 'simulator', 'entry', 'build'];
 const FILES = ['package.json', 'package-lock.json', 'tsconfig.base.json'];
 const NO_SOURCE = /^(dist|node_modules|fixtures)$|\.(test|fixture)\.ts$|\.(tsbuildinfo|md)$/;
 

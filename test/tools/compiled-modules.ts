@@ -15,7 +15,7 @@ import type { Plugin } from 'vitest/config';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const OUTPUT = join(root, 'test/dist/modules');
 const FOLDERS = [
-  ...['protocol', 'client', 'recipes', 'server', 'console'].map((name) => `${name}/src`),
+  ...['protocol', 'client', 'recipes', 'server', 'console', 'simulator'].map((name) => `${name}/src`),
   ...['support', 'unit', 'property', 'simulation', 'integration', 'interop'].map((name) => `test/${name}`),
 ];
 /** These load large libraries or the shell, or are no part of a package. */

@@ -33,6 +33,7 @@ import {
   snapshotsIn,
 } from '../../../server/src/storage/snapshot-format.ts';
 import { readSnapshot, type Snapshot } from '../../../server/src/storage/snapshot-reader.ts';
+import { Draws } from '../../../simulator/src/machine/random.ts';
 import {
   type ApacheZooKeeper,
   startApacheZooKeeper,
@@ -40,7 +41,6 @@ import {
 } from '../../support/apache/apache-zookeeper.ts';
 import { interopDir } from '../../support/apache/scripts.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
-import { Draws } from '../../support/simulator/random.ts';
 
 const SESSION_MS = 10_000;
 const OPERATIONS = 400;

@@ -23,9 +23,9 @@ import {
   type WatchedEvent,
 } from 'zookeeper-client-ts';
 import type { SessionId } from 'zookeeper-protocol-ts';
+import { Draws } from '../../../simulator/src/machine/random.ts';
 import { ClientWorld, FORGOTTEN_MS, QUIET_MS, TOLD_WITHIN_MS } from '../../support/client/client-world.fixture.ts';
 import { type Direction, FAULT_KINDS, type MessageFault } from '../../support/simulator/message-faults.ts';
-import { Draws } from '../../support/simulator/random.ts';
 
 type Outcome<T> =
   | { readonly kind: 'resolved'; readonly value: T }

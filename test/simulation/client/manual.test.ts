@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { type ConnectOptions, connect, EventType, type RequestMessage, SchemaSet } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 async function connected(options: ConnectOptions = {}, server = new FakeServer()) {

@@ -4,6 +4,8 @@
  */
 import { type ConnectOptions, type CuratorFramework, connect, type ZooKeeper } from 'zookeeper-client-ts';
 import type { Server } from 'zookeeper-server-ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { CountedClock } from '../../support/client/client-world.fixture.ts';
 import {
   type Direction,
@@ -11,8 +13,6 @@ import {
   FaultyTransport,
   type MessageFault,
 } from '../../support/simulator/message-faults.ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 export const SERVER = 's1:2181';

@@ -10,8 +10,8 @@ import { makeZxid, type ServerId, toEpoch, toServerId } from 'zookeeper-protocol
 import type { Notification } from '../../../server/src/election/notification.ts';
 import { Ensemble, type Member } from '../../../server/src/ensemble.ts';
 import type { LinkId } from '../../../server/src/zab/contract.ts';
-import { EventQueue } from '../../support/simulator/event-queue.ts';
-import { SeededRandom } from '../../support/simulator/random.ts';
+import { EventQueue } from '../../../simulator/src/machine/event-queue.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { AgreementChecker } from './agreement-checkers.fixture.ts';
 import { AgreementPeer, type Parcel, type Surroundings } from './agreement-peer.fixture.ts';
 

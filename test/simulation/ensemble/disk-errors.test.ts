@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { Server } from 'zookeeper-server-ts';
+import { CONFIG_FOLDER, startServer } from '../../../simulator/src/machine/start-server.ts';
 import { DATA_FOLDER, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
-import { CONFIG_FOLDER, startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const NAMES = ['s1', 's2', 's3'];

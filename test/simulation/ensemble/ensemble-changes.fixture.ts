@@ -5,10 +5,10 @@ import type { Ensemble } from '../../../server/src/ensemble.ts';
 import { proposedTexts } from '../../../server/src/quorum/membership/ensemble-text.ts';
 import { Batch } from '../../../server/src/zab/batch.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { listOf, MembershipChecker } from '../../support/simulator/checkers/membership.ts';
 import type { ObservedServer, Onlooker, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { LEADER_DEATHS, LeaderDeaths } from '../../support/simulator/leader-deaths.ts';
-import { SeededRandom } from '../../support/simulator/random.ts';
 import type { World } from '../../support/simulator/world.ts';
 
 /** What a committed change can do. */

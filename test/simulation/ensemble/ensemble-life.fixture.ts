@@ -4,19 +4,19 @@
  */
 import { toHex } from 'zookeeper-protocol-ts';
 import { StorageError } from '../../../server/src/storage/storage-error.ts';
+import type { DiskOptions } from '../../../simulator/src/machine/disk.ts';
+import type { Observation } from '../../../simulator/src/machine/observation.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
+import { SystemError } from '../../../simulator/src/machine/system-error.ts';
 import { CallChecker } from '../../support/simulator/checkers/calls.ts';
 import { DurabilityChecker } from '../../support/simulator/checkers/durability.ts';
 import { ExpiryChecker } from '../../support/simulator/checkers/expiry.ts';
 import { HistoryChecker } from '../../support/simulator/checkers/history.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
-import type { DiskOptions } from '../../support/simulator/disk.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { EnsembleMarks } from '../../support/simulator/ensemble-marks.ts';
 import { Faults } from '../../support/simulator/faults.ts';
-import type { Observation } from '../../support/simulator/observation.ts';
-import { SeededRandom } from '../../support/simulator/random.ts';
 import { drawStory, type Story } from '../../support/simulator/stories.ts';
-import { SystemError } from '../../support/simulator/system-error.ts';
 import { operationsPerTurn, WorkloadClient } from '../../support/simulator/workload/client.ts';
 import { drawHabits, drawValueBytesMax } from '../../support/simulator/workload/habits.ts';
 import { Records } from '../../support/simulator/workload/records.ts';

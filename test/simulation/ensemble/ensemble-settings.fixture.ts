@@ -1,5 +1,5 @@
 /** Settings from their whole allowed range. The checks must hold with any of them. */
-import type { SeededRandom } from '../../support/simulator/random.ts';
+import type { SeededRandom } from '../../../simulator/src/machine/random.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 

@@ -1,7 +1,7 @@
 /** How soon an ensemble serves after a partition, on a network whose retransmissions back off as TCP's do. */
 import { describe, expect, it } from 'vitest';
 import { parseZooCfg, Server, type ServerOptions } from 'zookeeper-server-ts';
-import type { NetworkOptions } from '../../support/simulator/network.ts';
+import type { NetworkOptions } from '../../../simulator/src/machine/network.ts';
 import { World } from '../../support/simulator/world.ts';
 import { type MemberOptions, MixedEnsemble } from './versions.fixture.ts';
 

@@ -6,9 +6,9 @@
  */
 import { CuratorFramework, ExponentialBackoffRetry, ZooKeeperError } from 'zookeeper-client-ts';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { SeededRandom } from '../../support/simulator/random.ts';
-import type { ServerProgram } from '../../support/simulator/start-server.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
+import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
 

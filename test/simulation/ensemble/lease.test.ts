@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { CreateMode } from 'zookeeper-protocol-ts';
+import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
 import { QUORUM_PORT, QuorumWire } from '../../support/simulator/quorum-wire.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import type { ServerProgram } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
 import { likeApache, loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';

@@ -6,9 +6,9 @@ import { type Network, Server, type ServerOptions, type StreamHandler } from 'zo
 import { answerFourLetterWord } from '../../../server/src/admin/four-letter-words.ts';
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { QUORUM_PORT, QuorumWire, type SeenPacket } from '../../support/simulator/quorum-wire.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { liveEnsemble, QUICK } from './ensemble-life.fixture.ts';
 import { likeApache, loadReleasedServer, type MemberOptions, MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';

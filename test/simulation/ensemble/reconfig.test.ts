@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { CreateMode, type ReconfigOptions, SessionExpiredError, ZooKeeper } from 'zookeeper-client-ts';
 import { Server, type ServerConfig } from 'zookeeper-server-ts';
 import { constantPasswordOf } from '../../../server/src/session/session-password.ts';
-import { CONFIG_FOLDER, startServer } from '../../support/simulator/start-server.ts';
+import { CONFIG_FOLDER, startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const line = (id: number, role = 'participant'): string => `server.${id}=s${id}:2888:3888:${role};0.0.0.0:2181`;

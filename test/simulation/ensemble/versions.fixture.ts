@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseZooCfg, Server, type ServerOptions, type Stream } from 'zookeeper-server-ts';
-import type { ClockOptions } from '../../support/simulator/clock.ts';
-import { type ServerProgram, startServer } from '../../support/simulator/start-server.ts';
+import type { ClockOptions } from '../../../simulator/src/machine/clock.ts';
+import { type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
 import type { World } from '../../support/simulator/world.ts';
 
 /** The server of commit 0102efa, as it was published. */

@@ -2,8 +2,8 @@
 import { CuratorFramework, ExponentialBackoffRetry, ZooKeeper, type ZooKeeperOptions } from 'zookeeper-client-ts';
 import { parseZooCfg, Server } from 'zookeeper-server-ts';
 import { answerFourLetterWord } from '../../../server/src/admin/four-letter-words.ts';
-import type { Process } from '../../support/simulator/process.ts';
-import type { ServerProgram } from '../../support/simulator/start-server.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 import { type MemberOptions, MixedEnsemble } from '../ensemble/versions.fixture.ts';
 

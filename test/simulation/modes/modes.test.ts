@@ -9,7 +9,7 @@
 import { expect, it } from 'vitest';
 import { type CuratorFramework, hasCode, isRetryable } from 'zookeeper-client-ts';
 import { InterProcessMutex, InterProcessSemaphoreMutex, LeaderLatch, type Ownership } from 'zookeeper-recipes-ts';
-import { SeededRandom } from '../../support/simulator/random.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { codesOf, LOCAL, Stage, UPGRADING, WITH_READ_ONLY } from './modes.fixture.ts';
 

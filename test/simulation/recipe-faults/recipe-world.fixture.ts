@@ -12,11 +12,11 @@
 import { CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { Draws, type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { ConnectionOrder } from '../../support/client/connection-order.fixture.ts';
 import { FAULT_KINDS, FaultyTransport, type MessageFault } from '../../support/simulator/message-faults.ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { Draws, type Range, SeededRandom } from '../../support/simulator/random.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const TICK_MS = 500;
@@ -296,7 +296,7 @@ export class RecipeWorld {
 
   /**
    * Runs on until it holds.
-   * @throws SimulationError that has `what` if it doesn't become true
+   * @throws WorldError that has `what` if it doesn't become true
    */
   async until(what: string, condition: () => boolean): Promise<void> {
     try {

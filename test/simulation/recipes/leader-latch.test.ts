@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import { LeaderLatch } from 'zookeeper-recipes-ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const TICK_MS = 1000;

@@ -14,9 +14,9 @@ import {
   TreeCache,
 } from 'zookeeper-recipes-ts';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
 
 describe('recipes', () => {
   it('an atomic change is tried 100 times by default', async () => {

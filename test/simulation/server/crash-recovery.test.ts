@@ -21,9 +21,9 @@ import {
   ZERO_ZXID,
 } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { Draws } from '../../support/simulator/random.ts';
-import { startServer } from '../../support/simulator/start-server.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { Draws } from '../../../simulator/src/machine/random.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const ROUNDS = Number(process.env.CRASH_ROUNDS ?? 300);

@@ -9,10 +9,10 @@
 import { type Clock, type ConnectionState, CuratorFramework, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
 import type { SessionId } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { ClientSurroundings } from '../simulator/client-surroundings.ts';
 import { FaultyTransport, type MessageFault } from '../simulator/message-faults.ts';
-import type { Process } from '../simulator/process.ts';
-import { startServer } from '../simulator/start-server.ts';
 import { World } from '../simulator/world.ts';
 import { ConnectionOrder } from './connection-order.fixture.ts';
 

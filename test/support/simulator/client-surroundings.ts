@@ -8,7 +8,7 @@
 
 import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
 import { JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
-import { Draws } from './random.ts';
+import { Draws } from '../../../simulator/src/machine/random.ts';
 
 /**
  * How the server handles persistent watches: as the newest, or as one before 3.6, whose refusal may get lost with the

@@ -4,7 +4,7 @@
  */
 import { counterOf, epochOf, type Zxid } from 'zookeeper-protocol-ts';
 import type { Role } from '../../../server/src/quorum-peer.ts';
-import type { Observation } from './observation.ts';
+import type { Observation } from '../../../simulator/src/machine/observation.ts';
 import { ELECTION_PORT, QUORUM_PORT, QuorumWire, type SeenNotification, type SeenPacket } from './quorum-wire.ts';
 
 /** The situations that lines of the run log indicate. */

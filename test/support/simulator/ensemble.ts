@@ -11,10 +11,10 @@ import { readEpochs, type SavedEpochs } from '../../../server/src/storage/epoch-
 import type { LinkId } from '../../../server/src/zab/contract.ts';
 import type { TouchedSession } from '../../../server/src/zab/messages.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
-import type { ClockOptions } from './clock.ts';
-import type { SimulatedDisk } from './disk.ts';
-import type { Process } from './process.ts';
-import { CONFIG_FOLDER, type StartServerOptions, startServer } from './start-server.ts';
+import type { ClockOptions } from '../../../simulator/src/machine/clock.ts';
+import type { SimulatedDisk } from '../../../simulator/src/machine/disk.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { CONFIG_FOLDER, type StartServerOptions, startServer } from '../../../simulator/src/machine/start-server.ts';
 import type { World } from './world.ts';
 
 /** A listener for server events. All handlers are optional, and listeners are called in order. */

@@ -2,10 +2,10 @@
  * Injects faults into an ensemble, at random times and at protocol events (`triggers.ts`). Each kind is enabled in half
  * of the seeds, because some rare states occur only without other faults. All faults heal at the end.
  */
-import type { DiskOperation } from './disk.ts';
+import type { DiskOperation } from '../../../simulator/src/machine/disk.ts';
+import type { LinkOptions } from '../../../simulator/src/machine/link.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { SimulatedEnsemble } from './ensemble.ts';
-import type { LinkOptions } from './link.ts';
-import { SeededRandom } from './random.ts';
 import type { Story } from './stories.ts';
 import { type Struck, Triggers } from './triggers.ts';
 import type { World } from './world.ts';

@@ -4,9 +4,9 @@
  */
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { changeOf } from './checkers/membership.ts';
 import type { ObservedServer, Onlooker, SimulatedEnsemble } from './ensemble.ts';
-import { SeededRandom } from './random.ts';
 import type { World } from './world.ts';
 
 export const LEADER_DEATHS = {

@@ -8,6 +8,8 @@
  * as they are, because their order is fixed.
  */
 import { createRequire, syncBuiltinESMExports } from 'node:module';
+import type { EventOwner } from '../../../simulator/src/machine/event-queue.ts';
+import type { Guard } from '../../../simulator/src/machine/world.ts';
 
 /** Code under simulation used something that differs from run to run. */
 export class NondeterminismError extends Error {
@@ -34,26 +36,34 @@ const MODULES: readonly [module: string, functions: readonly string[]][] = [
 
 const UNWRITTEN_BYTE = 0xa5;
 
-export class NondeterminismTrap {
+export class NondeterminismTrap implements Guard {
   /** True while simulated code runs. */
   #armed = false;
+  /** The first error thrown. It is kept here, because simulated code may swallow it. */
   #caught: NondeterminismError | undefined;
   readonly #restore: (() => void)[] = [];
 
-  /** The first error thrown. It is kept here, because simulated code may swallow it. */
-  get caught(): NondeterminismError | undefined {
-    return this.#caught;
+  begin(): () => void {
+    this.#install();
+    return () => this.#remove();
   }
 
-  arm(): void {
+  run(_owner: EventOwner | undefined, code: () => void): void {
     this.#armed = true;
+    code();
   }
 
-  disarm(): void {
+  forgives(): boolean {
+    this.#armed = false; // Node uses a timer of its own to go on
+    return false;
+  }
+
+  settle(): undefined {
     this.#armed = false;
+    if (this.#caught !== undefined) throw this.#caught;
   }
 
-  install(): void {
+  #install(): void {
     const global = globalThis as unknown as Holder;
     for (const name of ['setTimeout', 'setInterval', 'setImmediate']) this.#trap(global, name, name);
     this.#trap(Math as unknown as Holder, 'random', 'Math.random');
@@ -75,8 +85,8 @@ export class NondeterminismTrap {
   }
 
   /** Puts all originals back. */
-  remove(): void {
-    this.disarm();
+  #remove(): void {
+    this.#armed = false;
     for (const restore of this.#restore.splice(0).reverse()) restore();
     syncBuiltinESMExports();
   }

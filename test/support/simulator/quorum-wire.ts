@@ -4,7 +4,7 @@
  */
 import { QuorumPacketType, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import { type Notification, readNotification } from '../../../server/src/election/notification.ts';
-import type { Observation } from './observation.ts';
+import type { Observation } from '../../../simulator/src/machine/observation.ts';
 
 export const QUORUM_PORT = 2888;
 export const ELECTION_PORT = 3888;

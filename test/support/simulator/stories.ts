@@ -5,8 +5,8 @@
 import { type Epoch, makeZxid, toEpoch, type Zxid } from 'zookeeper-protocol-ts';
 import { Database } from '../../../server/src/database.ts';
 import { snapshotOf } from '../../../server/src/storage/snapshot.fixture.ts';
+import type { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { FaultKind } from './faults.ts';
-import type { SeededRandom } from './random.ts';
 
 export interface Story {
   readonly name: string;

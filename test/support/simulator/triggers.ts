@@ -3,9 +3,9 @@
  * picks the active triggers of each run.
  */
 import type { Role } from '../../../server/src/quorum-peer.ts';
-import type { Observation } from './observation.ts';
+import type { Observation } from '../../../simulator/src/machine/observation.ts';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { PacketName, SeenPacket } from './quorum-wire.ts';
-import { SeededRandom } from './random.ts';
 
 /** A fault and its target. `from` and `to` are the two ends of a message. */
 export type Strike =

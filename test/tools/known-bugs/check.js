@@ -20,6 +20,7 @@ const COPIED = [
   'recipes',
   'server',
   'console',
+  'simulator',
   'test',
   'package.json',
   'tsconfig.base.json',
@@ -117,8 +118,7 @@ async function checkBug(tree, { changes, by }, seed) {
 function checkerOf(text) {
   const what = text.slice(text.indexOf('seed '));
   const [line = ''] = what.split('\n');
-  const checker =
-    CHECKER.exec(what)?.[1] ?? line.replace(/^seed \d+[:,] (Error: |SimulationError: )*/, '').slice(0, 100);
+  const checker = CHECKER.exec(what)?.[1] ?? line.replace(/^seed \d+[:,] (Error: |WorldError: )*/, '').slice(0, 100);
   return `seed ${/\d+/.exec(line)?.[0]}: ${checker}`;
 }
 

@@ -124,7 +124,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'pipeline',
     'server',
     'node',
-    'index testing zkserver',
+    'index internal testing zkserver',
   ],
   console: [
     'api refusal wording',

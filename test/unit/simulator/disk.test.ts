@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk, DiskFile, Done } from 'zookeeper-server-ts';
-import type { CrashImage } from '../../support/simulator/disk.ts';
+import type { CrashImage } from '../../../simulator/src/machine/disk.ts';
 import { World } from '../../support/simulator/world.ts';
 
 interface Machine {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Connection } from 'zookeeper-client-ts';
 import type { Address, Closeable, Stream } from 'zookeeper-server-ts';
-import type { NetworkOptions } from '../../support/simulator/network.ts';
-import type { Process } from '../../support/simulator/process.ts';
-import type { Chop } from '../../support/simulator/stream-end.ts';
+import type { NetworkOptions } from '../../../simulator/src/machine/network.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import type { Chop } from '../../../simulator/src/machine/stream-end.ts';
 import { World } from '../../support/simulator/world.ts';
 
 /** Both ends of a connection to s1:2181 and all that they were told. */

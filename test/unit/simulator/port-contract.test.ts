@@ -1,10 +1,10 @@
 /** The simulated ports do what every implementation does; the suites are those that the real ones pass. */
 import type { Address } from 'zookeeper-server-ts';
+import type { NetworkOptions } from '../../../simulator/src/machine/network.ts';
 import { clockConformance } from '../../support/port-contract/clock.ts';
 import { diskConformance } from '../../support/port-contract/disk.ts';
 import type { Machine } from '../../support/port-contract/machine.ts';
 import { networkConformance, type Peer } from '../../support/port-contract/network.ts';
-import type { NetworkOptions } from '../../support/simulator/network.ts';
 import { World } from '../../support/simulator/world.ts';
 
 const PATIENCE_MS = 60_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Draws, draw, SeededRandom, wordOf } from '../../support/simulator/random.ts';
+import { Draws, draw, SeededRandom, wordOf } from '../../../simulator/src/machine/random.ts';
 
 describe('Draws', () => {
   it('gives the same value for the same key and counter, in whatever order it is asked', () => {

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { Stream } from 'zookeeper-server-ts';
-import type { Process } from '../../support/simulator/process.ts';
-import { SimulationError, World } from '../../support/simulator/world.ts';
+import type { Process } from '../../../simulator/src/machine/process.ts';
+import { WorldError } from '../../../simulator/src/machine/world.ts';
+import { World } from '../../support/simulator/world.ts';
 
 /** A toy server: sends back what it gets, appends it to a log, and answers only when that is synced. */
 const serveEcho = (process: Process): void => {
@@ -197,7 +198,7 @@ describe('a run fails', () => {
       throw cause;
     });
     const failure = await world.runFor(100).catch((error: unknown) => error);
-    expect(failure).toBeInstanceOf(SimulationError);
+    expect(failure).toBeInstanceOf(WorldError);
     expect(failure).toMatchObject({ message: 'seed 5 at 7 ms: s1 threw in timer: RangeError: broken', cause });
   });
 

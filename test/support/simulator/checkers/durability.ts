@@ -3,7 +3,7 @@
  * the simulated media: only logs and snapshots whose bytes and names would survive a power loss count.
  */
 import { type Txn, toHex, type Zxid } from 'zookeeper-protocol-ts';
-import type { DurableFile, SimulatedDisk } from '../disk.ts';
+import type { DurableFile, SimulatedDisk } from '../../../../simulator/src/machine/disk.ts';
 import { DATA_FOLDER, type ObservedServer, type Onlooker } from '../ensemble.ts';
 import type { World } from '../world.ts';
 

@@ -21,8 +21,8 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import type { Process } from '../process.ts';
-import { SeededRandom } from '../random.ts';
+import type { Process } from '../../../../simulator/src/machine/process.ts';
+import { SeededRandom } from '../../../../simulator/src/machine/random.ts';
 import type { Habits } from './habits.ts';
 import { type Attachment, type Call, isWrite, type Records, type Request, type Watch, watchLeftBy } from './records.ts';
 import { frameOf, frameOfRequest, readAnswer } from './wire.ts';

@@ -1,5 +1,5 @@
 /** What clients of other libraries do, and ours doesn't. Each seed draws habits for each client. */
-import type { SeededRandom } from '../random.ts';
+import type { SeededRandom } from '../../../../simulator/src/machine/random.ts';
 
 export interface Habits {
   /** The xids start at 1 on each connection, as kazoo's do. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, type Txn, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import { writeLogEntry, writeLogHeader } from '../../../../server/src/storage/txn-log-format.ts';
+import type { SimulatedDisk } from '../../../../simulator/src/machine/disk.ts';
 import { DurabilityChecker } from '../../../support/simulator/checkers/durability.ts';
-import type { SimulatedDisk } from '../../../support/simulator/disk.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
 
 /** The bytes of a log with these transactions. */

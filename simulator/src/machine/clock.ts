@@ -82,8 +82,7 @@ export class ProcessClock implements ServerClock, ClientClock {
 
   after(ms: Millis, run: () => void): Timer {
     const timer: PendingTimer = { dueUs: this.#worldUs(this.now() + Math.max(ms, 0)), run };
-    const later = this.#timers.findIndex((other) => other.dueUs > timer.dueUs);
-    this.#timers.splice(later < 0 ? this.#timers.length : later, 0, timer);
+    this.#timers.splice(this.#countDueBy(timer.dueUs), 0, timer);
     this.#armTimers();
     return { cancel: () => this.#cancel(timer) };
   }
@@ -100,10 +99,20 @@ export class ProcessClock implements ServerClock, ClientClock {
   }
 
   #cancel(timer: PendingTimer): void {
-    const index = this.#timers.indexOf(timer);
+    const index = this.#timers.indexOf(timer, this.#countDueBy(timer.dueUs - 1));
     if (index < 0) return;
     this.#timers.splice(index, 1);
     this.#armTimers();
+  }
+
+  #countDueBy(us: number): number {
+    let [low, high] = [0, this.#timers.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#timers[middle]?.dueUs ?? us) <= us) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /** Keeps exactly the first timer in the queue. */

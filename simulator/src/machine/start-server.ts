@@ -1,7 +1,7 @@
 /** Runs the shipped server in a simulated process. */
 import { basename } from 'node:path';
 import { type Disk, parseZooCfg, Server, type ServerOptions } from 'zookeeper-server-ts';
-import { systemHash } from '../../../server/src/node/system-hash.ts';
+import { systemHash } from 'zookeeper-server-ts/internal';
 import type { Process } from './process.ts';
 
 export const CONFIG_FOLDER = 'conf';
