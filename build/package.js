@@ -15,8 +15,9 @@ import { rolldown } from 'rolldown';
 import { buildConsolePage } from './console-page.js';
 import { droppable } from './droppable.js';
 import { droppableCroner } from './droppable-croner.js';
-import { functionsLast } from './functions-last.js';
+import { functionsAsArrows } from './functions-as-arrows.js';
 import { inlineConstants } from './inline-constants.js';
+import { inlineNumbers } from './inline-numbers.js';
 
 /** Paths in this file start at the root of the repository and have slashes. */
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -87,7 +88,7 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    plugins: [inlineConstants(protocol), droppable, droppableCroner, functionsLast],
+    plugins: [inlineConstants(protocol), inlineNumbers, droppable, droppableCroner, functionsAsArrows],
     // On a busy machine, it would advise those who install the package to tune these plugins.
     checks: { bundlerTimings: false },
     external: [/^(croner|debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
