@@ -23,6 +23,20 @@ const leftOut = new Map([
     'test/integration/close-on-signals.test.ts > closeOnSignals > lets a second signal end what hangs',
     'its second signal comes within half a second, and so counts as a copy of the first',
   ],
+  // Corrections too: a client no longer pauses after the loss of a connection. These tests relied on that pause, and are
+  // races now. `corrections.json` takes only tests that always fail.
+  [
+    'test/integration/recipes-queues.test.ts > delivery at-least-once > passes over what somebody else has in hand, and gets it when the session of that one expires',
+    'the expired consumer is back at once, and may win the item again',
+  ],
+  [
+    'test/integration/testing-faults.test.ts > the answer to the next request > is lost of a queue that puts once, in a transaction',
+    'the producer may be back, and find its item, before the test has reset the tree',
+  ],
+  [
+    'test/integration/client-network-outages.test.ts > a client of our server > a network that > breaks connections again and again: each time SUSPENDED, RECONNECTED, in the same session',
+    'it polls for SUSPENDED, which may be over between two polls',
+  ],
 ]);
 
 /** What this file needs of a test, or of the file or block around it. */

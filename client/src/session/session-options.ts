@@ -7,6 +7,7 @@ import type {
   WatcherEvent,
   Zxid,
 } from 'zookeeper-protocol-ts';
+import type { Backoff } from './reconnect-and-ping-timing.ts';
 import type { HostAddress, Ports } from './transport.ts';
 
 /** Callbacks to the owner of the session. */
@@ -50,6 +51,8 @@ export interface SessionOptions {
   readonly session?: SessionKey | undefined;
   /** A session to close on the servers before this one is opened. */
   readonly former?: SessionKey | undefined;
+  /** That of the session before this one. */
+  readonly backoff?: Backoff | undefined;
   /** The largest request sent, bytes. */
   readonly frameBytesMax?: number | undefined;
   /**

@@ -499,7 +499,7 @@ describe('time', () => {
     const { machine, session } = startConnected();
     machine.freeze(31_000);
     machine.advance(0);
-    expect(session.state).toBe('NOT_CONNECTED');
+    expect([session.state, machine.links[0]?.closed]).toEqual(['CONNECTING', true]);
   });
 
   test.each([
@@ -634,7 +634,7 @@ describe('leaseEnd', () => {
     }
     expect(session.state).toBe('CONNECTED');
     machine.advance(1000);
-    expect(session.state).toBe('NOT_CONNECTED');
+    expect([session.state, machine.links[0]?.closed]).toEqual(['CONNECTING', true]);
   });
 });
 
@@ -663,7 +663,7 @@ describe('reconnecting', () => {
   test('spreads over a second once a server has been reached', () => {
     const { machine } = startSession({ hosts: THREE_HOSTS });
     machine.random = 0.5;
-    machine.link.accept();
+    machine.link.open();
     machine.link.fail();
     machine.advance(599);
     expect(machine.links).toHaveLength(1);

@@ -52,9 +52,9 @@ import { LeaseClock } from './lease-clock.ts';
 import { toCloseRequest, toWatchRequest } from './own-requests.ts';
 import { ReadWriteProbe } from './read-write-probe.ts';
 import {
+  Backoff,
   CLOSING_SILENCE_MS_MAX,
   graceAfterStallMs,
-  pauseBeforeMs,
   pingAfterMs,
   readTimeoutMs,
   STALL_MS_MIN,
@@ -102,6 +102,8 @@ const bytesOfWaiting = ({ path, dataBytes = 0 }: SessionRequest): number =>
 const bytesOfSent = ({ bytes }: InFlight): number => bytes;
 
 export class Session {
+  /** For the session after this one. */
+  readonly backoff: Backoff;
   readonly #options: SessionOptions;
   readonly #hosts: HostList;
   readonly #ports: Ports;
@@ -156,6 +158,7 @@ export class Session {
   constructor(options: SessionOptions) {
     this.#options = options;
     this.#ports = options.ports;
+    this.backoff = options.backoff ?? new Backoff();
     this.#leaseClock = new LeaseClock(this.#ports.clock);
     this.#dialer = new Dialer(options.ports);
     this.#handler = options.handler;
@@ -172,7 +175,7 @@ export class Session {
     this.#writer = new RequestWriter(frameBytesMax);
     this.#replyBytesMax = options.replyBytesMax ?? frameBytesMax + REPLY_ENVELOPE_BYTES;
     this.#canBeReadOnly = options.canBeReadOnly ?? false;
-    this.#phase = this.#connect(this.#nextHost().address);
+    this.#phase = this.#connect(this.#hosts.next().address);
     this.#arm();
   }
 
@@ -254,7 +257,7 @@ export class Session {
     if (this.#phase.kind !== 'connected' || this.#closing !== undefined) return undefined;
     const { address } = this.#phase.link;
     const ports = { ...this.#ports, transport: this.#dialer.pinnedTo(address.host, this.#ports.clock) };
-    const fresh = { namedHosts: undefined, session: undefined, former: undefined };
+    const fresh = { namedHosts: undefined, session: undefined, former: undefined, backoff: undefined };
     const sibling = new Session({ ...this.#options, ...fresh, hosts: [address], ports, handler });
     for (const { scheme, auth } of this.#credentials) {
       sibling.addCredential({ scheme, auth, onAccepted: () => undefined, onFailure: () => undefined });
@@ -450,8 +453,12 @@ export class Session {
   #onConnectResponse(link: Link, sentAt: number, frame: JuteReader): void {
     link.replies.requireWhole();
     const response = readConnectResponse(frame);
-    this.#isKnownExpired = response.timeoutMs <= 0 || response.sessionId === NO_SESSION;
-    if (this.#isKnownExpired) return this.#end('expired');
+    if (response.timeoutMs <= 0 || response.sessionId === NO_SESSION) {
+      // Nothing has expired here. As an expiry, it would make the owner ask for one session after another without a pause.
+      if (this.#sessionId === NO_SESSION) throw new Error('the server refused a new session');
+      this.#isKnownExpired = true;
+      return this.#end('expired');
+    }
     if (this.#isEnsembleSession && response.sessionId !== this.#sessionId) {
       throw new Error('the server answered for another session');
     }
@@ -490,6 +497,7 @@ export class Session {
     this.#timeoutMs = response.timeoutMs;
     this.#isEnsembleSession ||= !readOnly;
     this.#hosts.onConnected(link.address);
+    this.backoff.onConnected(now);
     this.#failures.clear();
     this.#hasRepeatedHandshake = false;
     const connected: Connected = {
@@ -849,11 +857,9 @@ export class Session {
     const { address } = next;
     const isRound = next.isRound && !this.#dialer.hasUntried(address.host);
     const hasReachedServer = this.#hasReachedServer;
-    const { random } = this.#ports;
-    return {
-      address,
-      delayMs: pauseBeforeMs({ hasReachedServer, isRound, sessionTimeoutMs: this.#timeoutMs, random }),
-    };
+    const { clock, random } = this.#ports;
+    const situation = { now: clock.now(), hasReachedServer, isRound, sessionTimeoutMs: this.#timeoutMs, random };
+    return { address, delayMs: this.backoff.nextPauseMs(situation) };
   }
 
   // Starts looking for a server with a quorum while connected to a read-only one.

@@ -249,6 +249,7 @@ export class ZooKeeper implements AsyncDisposable {
       session: session && checkSession(session),
       sasl: toSaslMechanism(options.sasl),
       former: after === undefined || session !== undefined ? undefined : after.#session.leftover,
+      backoff: after === undefined ? undefined : after.#session.backoff,
       frameBytesMax: checkFrameBytes(options.frameBytesMax, 'frameBytesMax'),
       replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
       canBeReadOnly,

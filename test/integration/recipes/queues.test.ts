@@ -354,7 +354,8 @@ describe('put', () => {
 
 describe('delivery at-least-once', () => {
   it('passes over what somebody else has in hand, and gets it when the session of that one expires', async () => {
-    const [a, b] = [await newClient(), await newClient()];
+    const transport = new LossyTransport();
+    const [a, b] = [await newClient({ transport }), await newClient()];
     const queue = newQueue(b);
     await queue.put('job');
     const first = await takeOne(consumerOf(newQueue(a)));
@@ -362,8 +363,11 @@ describe('delivery at-least-once', () => {
     const consumer = consumerOf(queue, { prefetch: 2 });
     expect((await takeOne(consumer)).value).toBe('other');
     const waiting = takeOne(consumer);
+    // The first consumer is still open, and would compete for the item in its next session.
+    transport.deafen();
     await server.expireSession(a.sessionId);
     const second = await waiting;
+    transport.hear();
     expect(second.value).toBe('job');
     expect(second.held?.token).toBeGreaterThan(first.held?.token ?? 0n);
     await expect.poll(() => first.held?.signal.aborted).toBe(true);

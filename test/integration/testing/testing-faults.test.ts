@@ -45,7 +45,8 @@ describe('the answer to the next request', () => {
     // Its znode goes with the tree, and with it the only proof that the last one was stored.
     server.next('create', { path: '/queue' }).loseAnswer();
     const unknown = queue.put('third');
-    await expect.poll(() => client.getChildren('/queue')).toHaveLength(3);
+    await patient.waitForState('SUSPENDED');
+    expect(server.snapshot().znodes.filter(({ path }) => path.startsWith('/queue/'))).toHaveLength(3);
     await server.reset();
     await expect(unknown).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
   });

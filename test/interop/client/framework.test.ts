@@ -163,7 +163,7 @@ describe.skipIf(missing !== undefined)('CuratorFramework with Apache ZooKeeper',
     const { zookeeper } = client;
     network.loseNextAnswer = true;
     const creating = client.create(`${root}/n-`, { protect: true, mode: 'EPHEMERAL_SEQUENTIAL' });
-    await expect.poll(() => client.state, POLL).toBe('SUSPENDED');
+    await client.waitForState('SUSPENDED');
     // As if the lease had ended: the server still holds the old session and its znode.
     zookeeper.abandon();
     const path = await creating;

@@ -2,14 +2,7 @@
 
 import type { Observable, Subscription } from 'rxjs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import {
-  type CuratorFramework,
-  connect,
-  ExponentialBackoffRetry,
-  KeeperState,
-  type TreeChange,
-  ZooKeeper,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, ExponentialBackoffRetry, type TreeChange } from 'zookeeper-client-ts';
 import { states, watch } from 'zookeeper-client-ts/rx';
 import {
   type ApacheZooKeeper,
@@ -17,9 +10,12 @@ import {
   startApacheZooKeeper,
   whyNoApacheZooKeeper,
 } from '../../support/apache/apache-zookeeper.ts';
+import { SessionEnder } from '../../support/client/session-ender.fixture.ts';
 
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${missing}`);
+
+const ender = new SessionEnder();
 
 const POLL = { interval: 20, timeout: 30_000 };
 
@@ -54,6 +50,7 @@ describe.skipIf(missing !== undefined)('watch streams with Apache ZooKeeper', ()
 
   async function connected(options: { namespace?: string } = {}): Promise<CuratorFramework> {
     const client = await connect(server.connectString, {
+      ports: ender.ports,
       sessionTimeoutMs: OUTLASTS_RESTART_MS,
       retry: new ExponentialBackoffRetry(100, 8),
       // It keeps a watch of its own.
@@ -125,14 +122,9 @@ describe.skipIf(missing !== undefined)('watch streams with Apache ZooKeeper', ()
     const heardStates = follow(states(client));
 
     // What happens while the stream is cut off must be found by itself.
-    const { sessionId: id, sessionPassword: password } = client.zookeeper;
+    const { sessionId: id } = client.zookeeper;
     if (outage === 'session expiry') {
-      await using twin = new ZooKeeper({ connectString: server.connectString, session: { id, password } });
-      await new Promise<void>((resolve) => {
-        twin.on('session', (state) => {
-          if (state === KeeperState.SyncConnected) resolve();
-        });
-      });
+      await ender.end(server.connectString, client.zookeeper);
     } else {
       if (outage === 'kill') await server.kill();
       await server.restart();

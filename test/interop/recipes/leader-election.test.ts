@@ -7,14 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import {
-  CuratorFramework,
-  connect,
-  ExponentialBackoffRetry,
-  type FrameworkOptions,
-  KeeperState,
-  ZooKeeper,
-} from 'zookeeper-client-ts';
+import { CuratorFramework, connect, ExponentialBackoffRetry, type FrameworkOptions } from 'zookeeper-client-ts';
 import { LeaderLatch, LeaderSelector, type Ownership } from 'zookeeper-recipes-ts';
 import {
   type ApacheZooKeeper,
@@ -23,6 +16,7 @@ import {
   whyNoApacheZooKeeper,
 } from '../../support/apache/apache-zookeeper.ts';
 import { interopDir } from '../../support/apache/scripts.ts';
+import { SessionEnder } from '../../support/client/session-ender.fixture.ts';
 
 const crossPeer = `${interopDir}/cross-peer.sh`;
 
@@ -36,13 +30,15 @@ const opened: (() => unknown)[] = [];
 
 const POLL = { interval: 10, timeout: 20_000 };
 
+const ender = new SessionEnder();
+
 const OPTIONS: FrameworkOptions = { sessionTimeoutMs: OUTLASTS_RESTART_MS, retry: new ExponentialBackoffRetry(100, 3) };
 
 async function newClient(
   connectString = server.connectString,
   options: FrameworkOptions = OPTIONS,
 ): Promise<CuratorFramework> {
-  const client = await connect(connectString, options);
+  const client = await connect(connectString, { ports: ender.ports, ...options });
   opened.push(() => client.close());
   return client;
 }
@@ -63,16 +59,7 @@ async function newLatch(
 }
 
 /** Ends a session as its owner would, behind its client's back. */
-async function killSession(client: CuratorFramework): Promise<void> {
-  const { sessionId: id, sessionPassword: password } = client.zookeeper;
-  const twin = new ZooKeeper({ connectString: server.connectString, session: { id, password } });
-  await new Promise<void>((resolve) => {
-    twin.on('session', (state) => {
-      if (state === KeeperState.SyncConnected) resolve();
-    });
-  });
-  await twin.close();
-}
+const killSession = (client: CuratorFramework) => ender.end(server.connectString, client.zookeeper);
 
 const aborted = ({ signal }: Ownership): Promise<void> =>
   new Promise((resolve) => {

@@ -146,8 +146,8 @@ export function describeNetworkOutages(
         const { sessionId } = client;
         for (const breakIt of [() => proxy.reset(), () => proxy.end(), () => proxy.reset()]) {
           breakIt();
-          await expect.poll(() => client.state, POLL).toBe('SUSPENDED');
-          await expect.poll(() => client.state, POLL).toBe('RECONNECTED');
+          await client.waitForState('SUSPENDED');
+          await client.waitForState('RECONNECTED');
         }
         expect(client.sessionId).toBe(sessionId);
         expect(states).toEqual(Array.from({ length: 3 }, () => ['SUSPENDED', 'RECONNECTED']).flat());

@@ -11,11 +11,11 @@ import {
   EventType,
   ExponentialBackoffRetry,
   type FrameworkOptions,
-  KeeperState,
   type WatchedEvent,
-  ZooKeeper,
+  type ZooKeeper,
 } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
+import { SessionEnder } from './session-ender.fixture.ts';
 import { TcpProxy } from './tcp-proxy.fixture.ts';
 
 /** A server that grants session timeouts from 1 s to 10 s or more. */
@@ -43,6 +43,7 @@ export class Guests implements AsyncDisposable {
   readonly #server: OutageServer;
   readonly #clients: CuratorFramework[] = [];
   readonly #proxies: TcpProxy[] = [];
+  readonly #ender = new SessionEnder();
 
   constructor(server: OutageServer) {
     this.#server = server;
@@ -60,6 +61,7 @@ export class Guests implements AsyncDisposable {
     const client = await connect(via.connectString, {
       sessionTimeoutMs: SURVIVES_MS,
       retry: new ExponentialBackoffRetry(50, 10),
+      ports: this.#ender.ports,
       ...options,
     });
     return { client, states: this.own(client) };
@@ -74,13 +76,8 @@ export class Guests implements AsyncDisposable {
   }
 
   /** Ends a session from a second connection, as its owner would. */
-  async endSession({ sessionId: id, sessionPassword: password }: ZooKeeper): Promise<void> {
-    await using twin = new ZooKeeper({ connectString: this.#server.connectString, session: { id, password } });
-    await new Promise<void>((resolve) => {
-      twin.on('session', (state) => {
-        if (state === KeeperState.SyncConnected) resolve();
-      });
-    });
+  endSession(zookeeper: ZooKeeper): Promise<void> {
+    return this.#ender.end(this.#server.connectString, zookeeper);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,0 +1,32 @@
+import { KeeperState, type Ports, systemPorts, ZooKeeper } from 'zookeeper-client-ts';
+
+/**
+ * Ends sessions on any server from a second connection, behind their clients' backs. The server closes the first
+ * connection when the second one joins, and its client dials again at once. It could take the session back before the
+ * end. So clients with these `ports` send no handshake meanwhile.
+ */
+export class SessionEnder {
+  #ending: Promise<void> | undefined;
+
+  readonly ports: Ports = {
+    ...systemPorts(),
+    transport: {
+      connect: (address, handler) =>
+        systemPorts().transport.connect(address, {
+          onOpen: () =>
+            this.#ending === undefined ? handler.onOpen() : void this.#ending.then(() => handler.onOpen()),
+          onBytes: (bytes) => handler.onBytes(bytes),
+          onClose: (error) => handler.onClose(error),
+        }),
+    },
+  };
+
+  async end(connectString: string, { sessionId: id, sessionPassword: password }: ZooKeeper): Promise<void> {
+    const twin = new ZooKeeper({ connectString, session: { id, password } });
+    this.#ending = new Promise<void>((resolve) => {
+      twin.on('session', (state) => state === KeeperState.SyncConnected && resolve(twin.close()));
+    });
+    await this.#ending;
+    this.#ending = undefined;
+  }
+}
