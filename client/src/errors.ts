@@ -238,6 +238,9 @@ export class ClientClosedError extends ZooKeeperError {
   override readonly code = 'CLIENT_CLOSED';
 }
 
+/** The error for what was still waiting when its client was closed. */
+export const closedMeanwhile = (): ClientClosedError => new ClientClosedError('the client was closed');
+
 /** The server did not accept the credentials. Final for this session. */
 export class AuthFailedError extends ZooKeeperError {
   override readonly name = 'AuthFailedError';

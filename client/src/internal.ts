@@ -17,6 +17,7 @@ export {
   isPromise,
   type ListenerOf,
 } from './event-source.ts';
+export { getOrCreate } from './get-or-create.ts';
 export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,

@@ -26,6 +26,7 @@ import {
   AuthFailedError,
   ClientClosedError,
   ConnectionLossError,
+  closedMeanwhile,
   hasCode,
   SessionExpiredError,
   type TlsError,
@@ -621,8 +622,7 @@ export class FrameworkConnection {
         cleanUp();
         return true;
       };
-      const onClose = () =>
-        finish() && void this.whenClosed().then(() => reject(new ClientClosedError('the client was closed')));
+      const onClose = () => finish() && void this.whenClosed().then(() => reject(closedMeanwhile()));
       const onAborted = () => finish() && reject(signal?.reason);
       const cleanUp = begin((value) => finish() && resolve(value));
       const interruption = this.#closeListeners.add(onClose);

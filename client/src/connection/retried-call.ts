@@ -12,8 +12,8 @@
 import type { ConnectionState } from '../connection-state.ts';
 import { publishRetry } from '../diagnostics.ts';
 import {
-  ClientClosedError,
   ConnectionLossError,
+  closedMeanwhile,
   hasCode,
   InvalidArgumentError,
   isZooKeeperError,
@@ -178,8 +178,7 @@ class RetriedCall<T> implements Caller, PendingCall {
     const { host } = this.#calls;
     if (host.lifecycle === 'STOPPED') {
       // Requests that were made before `close()` are still sent.
-      if (this.#settle())
-        void host.whenClosed().then(() => this.#reject(new ClientClosedError('the client was closed')));
+      if (this.#settle()) void host.whenClosed().then(() => this.#reject(closedMeanwhile()));
     } else if (this.#hasOutlivedSession()) {
       return;
     } else if (this.#isReady()) {

@@ -7,11 +7,11 @@
 
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { rejectAtCallSite } from '../call-site.ts';
-import { ClientClosedError, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
+import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { callListener } from '../event-source.ts';
 import { type AbortSignalWith, onAbort } from '../on-abort.ts';
-import type { OperationOptions } from '../operations/operation-options.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { type OperationOptions, operationOptionNames } from '../operations/operation-options.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
 import type { CallTerms } from './retried-call.ts';
@@ -56,7 +56,7 @@ export interface WithSessionOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof WithSessionOptions>({ mode: true, signal: true, timeoutMs: true });
+const OPTIONS = operationOptionNames<keyof WithSessionOptions>({ mode: true });
 
 /** One session, for as long as the work runs. */
 export class BoundSession {
@@ -135,7 +135,7 @@ export class BoundSession {
   }
 
   #onState(state: KeeperState): void {
-    if (state === KeeperState.Closed) this.#over.abort(new ClientClosedError('the client was closed'));
+    if (state === KeeperState.Closed) this.#over.abort(closedMeanwhile());
     else if (state === KeeperState.Expired || state === KeeperState.AuthFailed) this.#end();
     // A session of a read-only server is replaced by one of the ensemble.
     else this.#endUnlessIn(this.zookeeper);

@@ -5,6 +5,7 @@ import type { Authorization } from '../connection/credentials.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkLogger } from '../logger.ts';
+import { operationOptionNames } from '../operations/operation-options.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import {
@@ -18,7 +19,7 @@ import {
 } from '../zookeeper/arguments.ts';
 import type { ConnectOptions, Ensemble, FrameworkOptions } from './options.ts';
 
-const OPTIONS = optionNames<keyof ConnectOptions>({
+const OPTIONS = operationOptionNames<keyof ConnectOptions>({
   sessionTimeoutMs: true,
   connectionTimeoutMs: true,
   operationTimeoutMs: true,
@@ -46,8 +47,6 @@ const OPTIONS = optionNames<keyof ConnectOptions>({
   ports: true,
   clock: true,
   tls: true,
-  signal: true,
-  timeoutMs: true,
 });
 
 const BOOLEANS = [
@@ -140,7 +139,7 @@ interface WaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const WAIT_OPTIONS = optionNames<keyof WaitOptions>({ timeoutMs: true, signal: true });
+const WAIT_OPTIONS = operationOptionNames<keyof WaitOptions>({});
 
 /** Validates the options of a wait. `timeoutMs` may be 0. */
 export function checkWait(call: string, options: WaitOptions): WaitOptions {

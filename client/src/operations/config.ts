@@ -4,18 +4,18 @@
  */
 
 import { WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';
 import { CallModifiers } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { type ReadOptions, readZnode } from './read-options.ts';
 
-const READ_OPTIONS = optionNames<keyof ReadOptions>({ watcher: true, watched: 'flag', signal: true, timeoutMs: true });
+const READ_OPTIONS = operationOptionNames<keyof ReadOptions>({ watcher: true, watched: 'flag' });
 
 /** The text of the configuration, and its `Stat`. */
 export async function getEnsembleConfig(scope: OperationScope, options: ReadOptions): Promise<ZnodeData> {
@@ -27,13 +27,11 @@ export async function getEnsembleConfig(scope: OperationScope, options: ReadOpti
 /** How to change the members of the ensemble. */
 export interface ReconfigOptions extends Reconfiguration, OperationOptions {}
 
-const OPTIONS = optionNames<keyof ReconfigOptions>({
+const OPTIONS = operationOptionNames<keyof ReconfigOptions>({
   joining: true,
   leaving: true,
   newMembers: true,
   fromConfig: true,
-  signal: true,
-  timeoutMs: true,
 });
 
 /**

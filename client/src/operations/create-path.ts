@@ -62,7 +62,7 @@ async function createEmpty(
   path: string,
   { containers, aclOf, caller }: CreatePathOptions,
 ): Promise<void> {
-  const options = { acl: aclOf(path), data: EMPTY, [CALLER]: caller };
+  const options = { acl: aclOf(path), [CALLER]: caller };
   if (containers !== undefined && !containers.refused) {
     try {
       await zk.create(path, { ...options, mode: CreateMode.CONTAINER });
@@ -74,5 +74,3 @@ async function createEmpty(
   }
   await zk.create(path, { ...options, mode: CreateMode.PERSISTENT });
 }
-
-const EMPTY = new Uint8Array(0);

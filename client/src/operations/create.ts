@@ -21,7 +21,7 @@ import { PROTECTED_ID } from './call-fate.ts';
 import { toGiven, toStored } from './compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
 import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteIfExists, deleteProtected, findProtected, randomUuid, toProtectedPath } from './protection.ts';
 
@@ -55,7 +55,7 @@ export interface CreateOptions extends NewZnodeOptions, OperationOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof CreateOptions | 'storingStat'>({
+const OPTIONS = operationOptionNames<keyof CreateOptions | 'storingStat'>({
   mode: true,
   data: true,
   compressed: 'flag',
@@ -67,8 +67,6 @@ const OPTIONS = optionNames<keyof CreateOptions | 'storingStat'>({
   orSetData: true,
   idempotent: 'flag',
   ttlMs: true,
-  signal: true,
-  timeoutMs: true,
   storingStat: 'flag',
 });
 

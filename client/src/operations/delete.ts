@@ -5,12 +5,12 @@ import { hasCode } from '../errors.ts';
 import { isRefused } from '../retry.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
 import { LONGEST_REPLY_BYTES } from '../session/reply-reader.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { CallModifiers } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to delete a znode. */
@@ -29,13 +29,11 @@ export interface DeleteOptions extends OperationOptions {
   readonly guaranteed?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof DeleteOptions>({
+const OPTIONS = operationOptionNames<keyof DeleteOptions>({
   version: true,
   children: 'flag',
   quietly: 'flag',
   guaranteed: 'flag',
-  signal: true,
-  timeoutMs: true,
 });
 
 /**

@@ -1,11 +1,11 @@
 /** ensurePath: creates what is missing of a path (Curator's `ZKPaths.mkdirs`, `mkdirp` of node-zookeeper-client). */
 
 import { type Acl, CreateMode } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
-import { checkAcl } from '../zookeeper/arguments.ts';
+import { checkOptions } from '../usage-warnings.ts';
+import { checkAcl, EMPTY } from '../zookeeper/arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to create the missing znodes of a path. */
@@ -16,7 +16,7 @@ export interface EnsurePathOptions extends OperationOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = optionNames<keyof EnsurePathOptions>({ acl: true, signal: true, timeoutMs: true });
+const OPTIONS = operationOptionNames<keyof EnsurePathOptions>({ acl: true });
 
 /** New znodes are persistent and empty; existing ones stay as they are. Safe to repeat. */
 export async function ensurePath(scope: OperationScope, path: string, options: EnsurePathOptions): Promise<void> {
@@ -25,6 +25,6 @@ export async function ensurePath(scope: OperationScope, path: string, options: E
   const target = scope.namespace.toServer(path);
   if (acl !== undefined) checkAcl(acl);
   const aclOf = (znode: string) => acl ?? aclFor(scope.aclProvider, znode);
-  scope.schemaSet?.checkCreate({ path, data: new Uint8Array(0), acl: aclOf(target) }, CreateMode.PERSISTENT);
+  scope.schemaSet?.checkCreate({ path, data: EMPTY, acl: aclOf(target) }, CreateMode.PERSISTENT);
   await scope.call((zk, caller) => createPath(zk, target, { containers: undefined, aclOf, caller }), options);
 }

@@ -1,9 +1,10 @@
 import { type Acl, parentOf, type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { checkAcl } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
+import { operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
@@ -18,14 +19,12 @@ export interface ExistsOptions extends ReadOptions {
   readonly acl?: readonly Acl[] | undefined;
 }
 
-const OPTIONS = optionNames<keyof ExistsOptions>({
+const OPTIONS = operationOptionNames<keyof ExistsOptions>({
   watcher: true,
   watched: 'flag',
   parents: 'flag',
   containers: 'flag',
   acl: true,
-  signal: true,
-  timeoutMs: true,
 });
 
 /** Its `Stat`, or undefined if there is no such znode. A watcher is set in both cases. */

@@ -1,9 +1,9 @@
 /** getACL: reads a znode's ACL (Curator's `GetACLBuilder`). */
 
 import type { Acl, Stat } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { CALLER } from '../zookeeper/call.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** A znode's ACL and `Stat`, read atomically. */
@@ -14,7 +14,7 @@ export interface ZnodeAcl {
 
 export interface GetAclOptions extends OperationOptions {}
 
-const OPTIONS = optionNames<keyof GetAclOptions>({ signal: true, timeoutMs: true });
+const OPTIONS = operationOptionNames<keyof GetAclOptions>({});
 
 /** Needs the READ or ADMIN permission. Without ADMIN, password hashes are masked. */
 export async function getZnodeAcl(scope: OperationScope, path: string, options: GetAclOptions): Promise<ZnodeAcl> {

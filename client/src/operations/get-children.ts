@@ -1,6 +1,7 @@
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { CALLER } from '../zookeeper/call.ts';
+import { operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
@@ -18,13 +19,11 @@ export interface GetChildrenOptions extends ReadOptions {
   readonly replyBytesMax?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof GetChildrenOptions | 'storingStat'>({
+const OPTIONS = operationOptionNames<keyof GetChildrenOptions | 'storingStat'>({
   replyBytesMax: true,
   watcher: true,
   watched: 'flag',
   storingStat: 'flag',
-  signal: true,
-  timeoutMs: true,
 });
 
 /** Rejects with `NoNodeError`, and sets no watch, if there is no such znode. */

@@ -1,7 +1,8 @@
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { fromStored } from './compression.ts';
+import { operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { isWatching, type ReadOptions, readZnode } from './read-options.ts';
@@ -22,12 +23,10 @@ export interface GetDataOptions extends ReadOptions {
   readonly decompressed?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof GetDataOptions>({
+const OPTIONS = operationOptionNames<keyof GetDataOptions>({
   watcher: true,
   watched: 'flag',
   decompressed: 'flag',
-  signal: true,
-  timeoutMs: true,
 });
 
 /** Rejects with `NoNodeError`, and sets no watch, if there is no such znode. */

@@ -5,7 +5,9 @@
  * Invariant: only this class adds and removes the prefix, once in each direction (CURATOR-666). It matches whole
  * components: `/foobar` is not in the namespace `foo` (CURATOR-236).
  */
+
 import { InvalidArgumentError } from '../errors.ts';
+import { getOrCreate } from '../get-or-create.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkPath } from '../zookeeper/arguments.ts';
 
@@ -55,12 +57,7 @@ export class Namespace {
   /** Wraps `watcher` so that it receives the user's paths. Returns the same wrapper each time. */
   toServerWatcher(watcher: Watcher): Watcher {
     if (this.root === '') return watcher;
-    const byRoot = wrappedWatchers.get(watcher) ?? new Map<string, Watcher>();
-    wrappedWatchers.set(watcher, byRoot);
-    const known = byRoot.get(this.root);
-    if (known !== undefined) return known;
-    const wrapped: Watcher = (event) => watcher({ ...event, path: this.toUser(event.path) });
-    byRoot.set(this.root, wrapped);
-    return wrapped;
+    const byRoot = getOrCreate(wrappedWatchers, watcher, () => new Map());
+    return getOrCreate(byRoot, this.root, () => (event) => watcher({ ...event, path: this.toUser(event.path) }));
   }
 }

@@ -1,4 +1,4 @@
-import { optionNames } from '../usage-warnings.ts';
+import { type OptionNames, optionNames } from '../usage-warnings.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';
@@ -18,7 +18,12 @@ export interface OperationOptions {
   readonly [ONE_ATTEMPT]?: unknown;
 }
 
-export const OPERATION_OPTIONS = optionNames<keyof OperationOptions>({ signal: true, timeoutMs: true });
+/** Like `optionNames`, and adds the options that every operation has. */
+export const operationOptionNames = <Name extends PropertyKey>(
+  own: Readonly<Record<Exclude<Name, symbol | keyof OperationOptions>, true | 'flag'>>,
+): OptionNames => optionNames<string>({ ...own, signal: true, timeoutMs: true });
+
+export const OPERATION_OPTIONS = operationOptionNames<keyof OperationOptions>({});
 
 /** One attempt of an operation. It makes one request at a time, and names `caller` in each. */
 export type CallAttempt<T> = (zk: ZooKeeper, caller: Caller) => Promise<T>;

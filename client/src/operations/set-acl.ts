@@ -1,11 +1,11 @@
 /** setACL: replaces a znode's ACL (Curator's `SetACLBuilder`). */
 
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { CallModifiers } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's ACL. */
@@ -14,7 +14,7 @@ export interface SetAclOptions extends OperationOptions {
   readonly version?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof SetAclOptions>({ version: true, signal: true, timeoutMs: true });
+const OPTIONS = operationOptionNames<keyof SetAclOptions>({ version: true });
 
 /** Replaces a znode's ACL, of that znode alone: nothing is inherited. Resolves to its new `Stat`. */
 export async function setZnodeAcl(

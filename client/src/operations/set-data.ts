@@ -2,13 +2,13 @@
 
 import type { Stat } from 'zookeeper-protocol-ts';
 import { type BadVersionError, hasCode } from '../errors.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toGiven, toStored } from './compression.ts';
 import { type NewDataOptions, SetDataModifiers } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's data. */
@@ -20,12 +20,10 @@ export interface SetDataOptions extends NewDataOptions, OperationOptions {
   readonly idempotent?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof SetDataOptions>({
+const OPTIONS = operationOptionNames<keyof SetDataOptions>({
   version: true,
   compressed: 'flag',
   idempotent: 'flag',
-  signal: true,
-  timeoutMs: true,
 });
 
 /**

@@ -6,11 +6,11 @@ import { AddWatchMode, WatcherType } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type { Watcher } from '../session/watch-registry.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions } from '../usage-warnings.ts';
 import { checkSignal, checkWatcher } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { CallModifiers } from './modifiers.ts';
-import type { OperationOptions } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { toServerWatcher } from './read-options.ts';
 
@@ -20,7 +20,7 @@ export interface AddWatchOptions extends OperationOptions {
   readonly recursive?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof AddWatchOptions>({ recursive: 'flag', signal: true, timeoutMs: true });
+const OPTIONS = operationOptionNames<keyof AddWatchOptions>({ recursive: 'flag' });
 
 /**
  * Sets a persistent watch (ZooKeeper 3.6). It outlives connections, but not the session: on LOST it is gone, and it
@@ -74,13 +74,11 @@ export interface RemoveWatchesOptions extends OperationOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const REMOVE_OPTIONS = optionNames<keyof RemoveWatchesOptions>({
+const REMOVE_OPTIONS = operationOptionNames<keyof RemoveWatchesOptions>({
   watcher: true,
   type: true,
   local: true,
   quietly: 'flag',
-  signal: true,
-  timeoutMs: true,
 });
 
 /**

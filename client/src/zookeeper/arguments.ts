@@ -50,7 +50,7 @@ export interface ReconfigOptions {
 
 /** 40 bits on disk. */
 const TTL_MS_MAX = 0xff_ffff_ffff;
-const EMPTY = Buffer.alloc(0);
+export const EMPTY = Buffer.alloc(0);
 
 export function checkPath(path: string, argument = 'path', { sequential = false } = {}): string {
   try {

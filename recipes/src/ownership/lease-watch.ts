@@ -3,7 +3,7 @@
  * ends. They share one timer and one pair of listeners, which exist only while something is held.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { EventSource } from 'zookeeper-client-ts/internal';
+import { EventSource, getOrCreate } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 
@@ -21,12 +21,7 @@ export class LeaseWatch {
   }
 
   static of(client: CuratorFramework): LeaseWatch {
-    let watch = watches.get(client);
-    if (watch === undefined) {
-      watch = new LeaseWatch(client);
-      watches.set(client, watch);
-    }
-    return watch;
+    return getOrCreate(watches, client, () => new LeaseWatch(client));
   }
 
   /** Returns a function that removes `check`. A check must call it once the lease has ended. */

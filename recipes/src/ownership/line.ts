@@ -12,7 +12,7 @@
  * release of the first then grants without a request.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
 import { isBefore, kindOf, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
@@ -78,11 +78,7 @@ export class Line {
 
   /** Returns the line at the start of an acquire. Call {@link exit} at its end. */
   static enter(client: CuratorFramework, path: string, naming: Naming): Line {
-    let ofClient = lines.get(client);
-    if (ofClient === undefined) {
-      ofClient = new ChurnMap();
-      lines.set(client, ofClient);
-    }
+    const ofClient = getOrCreate(lines, client, () => new ChurnMap());
     const line = ofClient.get(naming.key) ?? new Line(client, path, naming);
     if (++line.#users > 1) line.#isShared = true;
     else ofClient.set(naming.key, line);

@@ -1,6 +1,6 @@
 /** Signals that waits share or reuse. On Node 20, a new one costs a fifth of the CPU time of a whole lock. */
 import type { Clock } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
 
 interface Signals {
   readonly silent: AbortSignal;
@@ -24,12 +24,7 @@ export function keepSpare(clock: Clock, controller: AbortController): void {
 }
 
 function signalsOf(clock: Clock): Signals {
-  let signals = signalsByClock.get(clock);
-  if (signals === undefined) {
-    signals = { silent: newController().signal, spares: [] };
-    signalsByClock.set(clock, signals);
-  }
-  return signals;
+  return getOrCreate(signalsByClock, clock, () => ({ silent: newController().signal, spares: [] }));
 }
 
 function newController(): AbortController {

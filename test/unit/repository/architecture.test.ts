@@ -86,7 +86,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index internal tls',
   ],
   client: [
-    'async-scopes churn-map connection-state errors limits listener-list name-suggestions',
+    'async-scopes churn-map connection-state errors get-or-create limits listener-list name-suggestions',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'event-source schema',
     'session',
