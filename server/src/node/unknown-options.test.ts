@@ -28,7 +28,7 @@ it('is told of a cluster and of a server with a folder, too, and nothing of thos
   await (await TestingCluster.start(1, { observers: 0, maxSessionTimeoutMs: 1 } as never)).close();
   await expect(ZooKeeperServer.start({ dataDir: '\0', clientPort: 0, snapcount: 5 } as never)).rejects.toThrow();
   expect(told()).toEqual([
-    'TestingCluster.start(voters, options) has no option "maxSessionTimeoutMs", which is ignored: there are observers, dataDir, tickTimeMs, runLog, clock',
+    'TestingCluster.start(voters, options) has no option "maxSessionTimeoutMs", which is ignored',
     'ZooKeeperServer.start(options) has no option "snapcount", which is ignored: did you mean snapCount?',
   ]);
 });

@@ -26,6 +26,8 @@ export class PeerWires {
 
   partition(groups: readonly (readonly number[])[]): void {
     this.#sides = new Map(groups.flatMap((group, side) => group.map((server) => [server, side] as const)));
+    // The previous partition may have held back data between servers that are on one side now.
+    for (const end of this.#ends) this.#soon(() => end.deliver());
   }
 
   heal(): void {

@@ -3,23 +3,15 @@ import { shareClasses } from 'zookeeper-protocol-ts';
 import type { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { completeConfig, type ServerConfig } from '../config/config.ts';
 import type { ServerTlsOptions } from '../config/tls-options.ts';
-import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
-import { nodeGzip } from '../node/gzip.ts';
-import { withoutFailures } from '../node/run-log.ts';
-import { systemHash } from '../node/system-hash.ts';
-import { SystemMachine } from '../node/system-machine.ts';
-import { SystemRandom } from '../node/system-random.ts';
-import { TcpNetwork } from '../node/tcp.ts';
+import type { OpenFolders } from '../node/data-folders.ts';
 import { endWithTestRun } from '../node/test-run.ts';
-import { TlsContexts } from '../node/tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from '../node/unknown-options.ts';
 import type { Address, Clock, RunLog } from '../ports.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
-import { Server } from '../server.ts';
 import { Faults, type FaultyRequests, type TestingOperation, type TestingRequests } from './faults.ts';
 import { withFaults } from './faulty-clients.ts';
-import { foldersInMemory, IN_MEMORY } from './memory-folders.ts';
-import { PausableMachine } from './pausable-machine.ts';
+import { foldersInMemory } from './memory-folders.ts';
+import { type ServerRun, startServerRun, testingDefaults } from './server-run.ts';
 import { type TestingTls, withCertificate } from './testing-certificates.ts';
 import { clocksFor, type TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
@@ -40,18 +32,7 @@ export class TestingServerStateError extends Error {
   readonly code = 'TESTING_SERVER_STATE';
 }
 
-type State =
-  | {
-      readonly kind: 'running';
-      readonly server: Server;
-      readonly machine: PausableMachine;
-      readonly folders: OpenFolders;
-      readonly tls: TlsContexts;
-    }
-  | { readonly kind: 'stopped' }
-  | { readonly kind: 'closed' };
-
-const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
+type State = ({ readonly kind: 'running' } & ServerRun) | { readonly kind: 'stopped' } | { readonly kind: 'closed' };
 
 /**
  * A ZooKeeper server for tests (Curator's `TestingServer`). It runs the real server in this process on a free loopback
@@ -69,13 +50,13 @@ const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: ()
  */
 export class TestingServer implements AsyncDisposable {
   readonly #config: ServerConfig;
-  readonly #runLog: RunLog;
+  readonly #runLog: RunLog | undefined;
   readonly #newClock: () => Clock;
   readonly #clock: Clock;
   readonly #authority: CertificateAuthority | undefined;
   readonly #faults = new Faults();
-  /** Called for each start. It retains the in-memory data until the server is closed. */
-  #openFolders: () => Promise<OpenFolders>;
+  /** In-memory data, which survives restarts. Undefined with a `dataDir`, and after the server is closed. */
+  #memory: OpenFolders | undefined;
   #state: State = { kind: 'stopped' };
   #address: Address;
   /** Serializes state changes. */
@@ -87,27 +68,13 @@ export class TestingServer implements AsyncDisposable {
     this.#reportFailure = resolve;
   });
 
-  private constructor({ runLog = SILENT, clock, ...options }: TestingServerOptions, { tls, authority }: TestingTls) {
+  private constructor({ runLog, clock, ...options }: TestingServerOptions, { tls, authority }: TestingTls) {
     this.#authority = authority;
     this.#newClock = clocksFor({ clock, dataDir: options.dataDir });
     this.#clock = this.#newClock();
-    this.#config = completeConfig({
-      dataDir: 'memory',
-      clientPort: 0,
-      clientPortAddress: '127.0.0.1',
-      tickTimeMs: 100,
-      maxSessionTimeoutMs: 60_000,
-      maxClientCnxns: 0,
-      fourLetterWords: new Set(['*']),
-      endsSessionsAhead: true,
-      ...(options.dataDir === undefined ? IN_MEMORY : {}),
-      ...options,
-      tls,
-    });
-    this.#runLog = withoutFailures(runLog);
-    const memory = foldersInMemory(this.#clock);
-    this.#openFolders =
-      options.dataDir === undefined ? async () => memory : () => DataFolders.open(this.#config, this.#runLog);
+    this.#config = completeConfig({ ...testingDefaults(options.dataDir), endsSessionsAhead: true, ...options, tls });
+    this.#runLog = runLog;
+    this.#memory = options.dataDir === undefined ? foldersInMemory(this.#clock) : undefined;
     this.#address = { host: this.#config.clientPortAddress, port: this.#config.clientPort };
   }
 
@@ -275,7 +242,7 @@ export class TestingServer implements AsyncDisposable {
       async () => {
         await this.#stop();
         this.#state = { kind: 'closed' };
-        this.#openFolders = () => Promise.reject(new TestingServerStateError('the testing server is closed'));
+        this.#memory = undefined;
       },
       { orClosed: true },
     );
@@ -307,52 +274,23 @@ export class TestingServer implements AsyncDisposable {
 
   async #start(): Promise<void> {
     if (this.#state.kind === 'running') return;
-    const tls = await TlsContexts.load(this.#config, this.#runLog);
-    const folders = await this.#openFolders();
-    const machine = new PausableMachine({
-      clock: this.#clock,
-      network: withFaults(new TcpNetwork({ tls }), this.#faults, this.#newClock),
-    });
-    const server = new Server({
+    const run = await startServerRun({
       config: { ...this.#config, clientPort: this.#address.port },
-      clock: machine.clock,
-      network: machine.network,
-      ...folders.disks,
-      gzip: nodeGzip,
-      random: new SystemRandom(),
-      hash: systemHash,
       runLog: this.#runLog,
-      machine: new SystemMachine(),
-      onFailure: (error) => {
-        void folders.close();
-        this.#reportFailure(error);
-      },
+      clock: this.#clock,
+      memory: this.#memory,
+      toNetwork: (tcp) => withFaults(tcp, this.#faults, this.#newClock),
+      onFailure: (error) => this.#reportFailure(error),
     });
-    try {
-      this.#address = await new Promise<Address>((resolve, reject) => {
-        server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));
-      });
-    } catch (error) {
-      tls.close();
-      await folders.close();
-      throw error;
-    }
-    this.#state = { kind: 'running', server, machine, folders, tls };
+    this.#address = run.address;
+    this.#state = { kind: 'running', ...run };
   }
 
   async #stop(): Promise<void> {
     const state = this.#state;
     if (state.kind !== 'running') return;
     this.#state = { kind: 'stopped' };
-    state.machine.resume();
-    try {
-      await new Promise<void>((resolve, reject) => {
-        state.server.close((error) => (error === null ? resolve() : reject(error)));
-      });
-    } finally {
-      state.tls.close();
-      await state.folders.close();
-    }
+    await state.stop();
   }
 }
 

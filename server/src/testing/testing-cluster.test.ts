@@ -94,6 +94,58 @@ describe('a testing cluster', () => {
     expect(() => cluster.partition([4])).toThrow('the testing cluster has no server 4');
   });
 
+  it.each([
+    [[0], 'voters: a whole number of at least 1 is needed, not 0'],
+    [[0, { observers: 1 }], 'voters: a whole number of at least 1'],
+    [[-1], 'not -1'],
+    [[2.5], 'not 2.5'],
+    [[Number.NaN], 'not NaN'],
+    [[Number.POSITIVE_INFINITY], 'not Infinity'],
+    [['3'], 'voters: a number is needed, not a value of type string'],
+    [[{ observers: 1 }], 'type object. Call it like TestingCluster.start(3, { observers: 1 })'],
+    [[3, { observers: -1 }], 'observers: a whole number of at least 0 is needed, not -1'],
+    [[3, { observers: 0.5 }], 'not 0.5'],
+    [[3, { observers: '1' }], 'observers: a number is needed'],
+    [[2181], '2181 servers are too many: start at most 255'],
+    [[3, { observers: 253 }], '256 servers are too many'],
+  ])('refuses the size %j', async (args, message) => {
+    const started = TestingCluster.start(...(args as [number]));
+    await expect(started).rejects.toMatchObject({ code: 'CONFIG', message: expect.stringContaining(message) });
+  });
+
+  it('refuses impossible partitions, and stays as it was', async () => {
+    await using cluster = await TestingCluster.start(3);
+    const { leader } = cluster;
+    for (const [groups, code, message] of [
+      [[[1], [1, 2, 3]], 'CONFIG', 'server 1 is in two groups'],
+      [[[1], [2, 3], [3]], 'CONFIG', 'server 3 is in two groups'],
+      [[[1], []], 'CONFIG', 'group 2 is empty'],
+      [[1, 2], 'CONFIG', 'group 1 is not a list of server numbers'],
+      [[[[1], [2, 3]]], 'CONFIG', 'partition([1], [2, 3])'],
+      [[[1], ['2', '3']], 'CONFIG', 'group 2 is not a list of server numbers'],
+      [[[undefined]], 'CONFIG', 'group 1 is not a list of server numbers'],
+      [[[0], [1, 2]], 'TESTING_CLUSTER_STATE', 'no server 0: use 1 to 3'],
+      [[[1.5]], 'TESTING_CLUSTER_STATE', 'no server 1.5'],
+    ] as const) {
+      expect(() => cluster.partition(...(groups as unknown as number[][]))).toThrow(
+        expect.objectContaining({ code, message: expect.stringContaining(message) }),
+      );
+    }
+    await cluster.established([1, 2, 3]);
+    expect(cluster.leader).toBe(leader);
+  });
+
+  it('delivers what a partition held back when the next one joins the servers', async () => {
+    // No ping comes in time to push the data through.
+    await using cluster = await TestingCluster.start(3, { tickTimeMs: 20_000 });
+    cluster.partition();
+    const reset = cluster.reset({ '/held': '' });
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    expect(cluster.snapshot().znodes.map(({ path }) => path)).not.toContain('/held');
+    cluster.partition([1, 2, 3]);
+    await reset;
+  });
+
   it('may be closed twice, and starts nothing afterwards', async () => {
     const cluster = await TestingCluster.start(1);
     await cluster.close();

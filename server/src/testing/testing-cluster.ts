@@ -1,41 +1,23 @@
 import { type SessionId, shareClasses, toServerId } from 'zookeeper-protocol-ts';
+import type { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { ConfigError, completeConfig, type ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
-import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
-import { nodeGzip } from '../node/gzip.ts';
-import { withoutFailures } from '../node/run-log.ts';
-import { systemHash } from '../node/system-hash.ts';
-import { SystemMachine } from '../node/system-machine.ts';
-import { SystemRandom } from '../node/system-random.ts';
-import { TcpNetwork } from '../node/tcp.ts';
+import type { OpenFolders } from '../node/data-folders.ts';
 import { SystemClock } from '../node/time/system-clock.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
-import type { Address, Clock, Network, RunLog } from '../ports.ts';
+import type { Address, Clock, Network } from '../ports.ts';
 import type { Role } from '../quorum-peer.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
-import { Server } from '../server.ts';
+import { CLUSTER_OPTIONS, checkGroups, checkSize, securityOf, type TestingClusterOptions } from './cluster-options.ts';
 import { Faults, type FaultyRequests, type TestingOperation, type TestingRequests } from './faults.ts';
 import { withFaults } from './faulty-clients.ts';
-import { foldersInMemory, IN_MEMORY } from './memory-folders.ts';
-import { PausableMachine } from './pausable-machine.ts';
+import { foldersInMemory } from './memory-folders.ts';
 import { PeerWires } from './peer-wires.ts';
-import { clocksFor, type TestingClock } from './testing-clock.ts';
+import { type ServerRun, startServerRun, testingDefaults } from './server-run.ts';
+import { type TestingTls, withCertificate } from './testing-certificates.ts';
+import { clocksFor } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
-
-/** The options of a testing cluster. */
-export interface TestingClusterOptions {
-  /** The number of non-voting servers. Their ids follow those of the voters. Default: 0. */
-  readonly observers?: number;
-  /** A folder for the data, with one folder for each server in it. Default: the data is in memory. */
-  readonly dataDir?: string;
-  /** Default: 100 ms. A leader that is cut off gives up within 5 ticks. */
-  readonly tickTimeMs?: number;
-  /** Returns the log for each server. Default: log lines are discarded. */
-  readonly runLog?: (server: number) => RunLog;
-  /** A clock that the test advances; not with a `dataDir`. Default: the real one. */
-  readonly clock?: TestingClock | undefined;
-}
 
 /** The cluster or one of its servers is in the wrong state for the call. */
 export class TestingClusterStateError extends Error {
@@ -48,12 +30,9 @@ interface ClusterServer {
   /** In-memory data, which survives restarts. Undefined with a `dataDir`, and after the cluster is closed. */
   memory: OpenFolders | undefined;
   address: Address;
-  running: { readonly server: Server; readonly machine: PausableMachine; readonly folders: OpenFolders } | undefined;
+  running: ServerRun | undefined;
 }
 
-const OPTIONS = new Set<keyof TestingClusterOptions>(['observers', 'dataDir', 'tickTimeMs', 'runLog', 'clock']);
-
-const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 const CHECK_EVERY_MS = 5;
 
 const nextPoll = (): Promise<void> =>
@@ -61,6 +40,12 @@ const nextPoll = (): Promise<void> =>
     const clock = new SystemClock();
     clock.setAlarm(clock.now() + CHECK_EVERY_MS, resolve);
   });
+
+/**
+ * For this long, a change is checked in every turn of the event loop. The call then returns before a client can react
+ * to the change, and the test can still wait for that reaction.
+ */
+const CLOSE_WATCH_MS = 250;
 
 /** An election among servers of one process takes half a second. */
 const ESTABLISHED_MS_MAX = 30_000;
@@ -80,6 +65,7 @@ const ESTABLISHED_MS_MAX = 30_000;
  */
 export class TestingCluster implements AsyncDisposable {
   readonly #options: TestingClusterOptions;
+  readonly #certificates: TestingTls;
   readonly #newClock: () => Clock;
   readonly #clock: Clock;
   readonly #faults = new Faults();
@@ -94,8 +80,9 @@ export class TestingCluster implements AsyncDisposable {
     this.#reportFailure = resolve;
   });
 
-  private constructor(voters: number, options: TestingClusterOptions) {
+  private constructor(voters: number, options: TestingClusterOptions, certificates: TestingTls) {
     this.#options = options;
+    this.#certificates = certificates;
     this.#newClock = clocksFor(options);
     this.#clock = this.#newClock();
     const members = Array.from({ length: voters + (options.observers ?? 0) }, (_, index) =>
@@ -113,19 +100,15 @@ export class TestingCluster implements AsyncDisposable {
   /**
    * @param voters how many servers vote, at least 1
    * @returns when all of them serve
-   * @throws ConfigError, StorageError as a server does
+   * @throws ConfigError for an impossible number of servers; ConfigError, StorageError as a server does
    */
   static async start(voters = 3, options: TestingClusterOptions = {}): Promise<TestingCluster> {
     warnOfUnknownOptions('TestingCluster.start(voters, options)', options, {
-      names: OPTIONS,
+      names: CLUSTER_OPTIONS,
       start: TestingCluster.start,
     });
-    for (const [name, count] of Object.entries({ voters, observers: options.observers ?? 0 })) {
-      // `3 + '1'` would start 31 servers.
-      if (typeof count !== 'number')
-        throw new ConfigError(`${name}: a number is needed, not a value of type ${typeof count}`);
-    }
-    const cluster = new TestingCluster(voters, options);
+    checkSize(voters, options.observers ?? 0);
+    const cluster = new TestingCluster(voters, options, await withCertificate(options.tls, undefined));
     try {
       await Promise.all(cluster.#servers.map((server) => cluster.#start(server)));
       await cluster.established();
@@ -134,6 +117,17 @@ export class TestingCluster implements AsyncDisposable {
       throw error;
     }
     return cluster;
+  }
+
+  /**
+   * The issuer of the certificate that all servers share. `issue({ subject: 'CN=app' })` returns the option `tls` for a
+   * client.
+   * @throws TestingClusterStateError unless the cluster has created its own certificate
+   */
+  get certificateAuthority(): CertificateAuthority {
+    const { authority } = this.#certificates;
+    if (authority !== undefined) return authority;
+    throw new TestingClusterStateError('the testing cluster has no certificate authority: start it with tls: true');
   }
 
   /** The connect string for all servers, including stopped ones. */
@@ -249,14 +243,8 @@ export class TestingCluster implements AsyncDisposable {
     killed.running = undefined;
     running.machine.resume();
     running.machine.dropConnections();
-    this.#wires.drop(server);
-    try {
-      await new Promise<void>((resolve, reject) => {
-        running.server.close((error) => (error === null ? resolve() : reject(error)));
-      });
-    } finally {
-      await running.folders.close();
-    }
+    this.#wires.drop(killed.id);
+    await running.stop();
   }
 
   /**
@@ -271,8 +259,10 @@ export class TestingCluster implements AsyncDisposable {
   /**
    * Cuts the network between groups of servers: `partition([1], [2, 3])`. A server in no group is isolated. Clients can
    * still reach all servers. A new partition replaces the previous one.
+   * @throws ConfigError for an empty group, or a server in two; TestingClusterStateError for an unknown server
    */
   partition(...groups: readonly (readonly number[])[]): void {
+    checkGroups(groups);
     for (const server of groups.flat()) this.#server(server);
     this.#wires.partition(groups);
   }
@@ -352,7 +342,10 @@ export class TestingCluster implements AsyncDisposable {
       !running.machine.isPaused &&
       this.roleOf(id) !== undefined &&
       !condition(running.server.database);
-    while (this.#servers.some(isBehind)) await nextPoll();
+    const closelyUntil = this.#clock.now() + CLOSE_WATCH_MS;
+    while (this.#servers.some(isBehind)) {
+      await (this.#clock.now() < closelyUntil ? new Promise<void>((resolve) => this.#clock.soon(resolve)) : nextPoll());
+    }
   }
 
   /** Stops all servers permanently. In-memory data is lost, and a `dataDir` stays. May be called twice. */
@@ -368,11 +361,11 @@ export class TestingCluster implements AsyncDisposable {
 
   #server(id: number): ClusterServer {
     const server = this.#servers[id - 1];
-    if (server === undefined) throw new TestingClusterStateError(`the testing cluster has no server ${id}`);
-    return server;
+    if (server !== undefined) return server;
+    throw new TestingClusterStateError(`the testing cluster has no server ${id}: use 1 to ${this.#servers.length}`);
   }
 
-  #running(id: number): NonNullable<ClusterServer['running']> {
+  #running(id: number): ServerRun {
     const { running } = this.#server(id);
     if (running === undefined) throw new TestingClusterStateError(`server ${id} of the testing cluster does not run`);
     return running;
@@ -381,60 +374,41 @@ export class TestingCluster implements AsyncDisposable {
   async #start(member: ClusterServer): Promise<void> {
     if (this.#isClosed) throw new TestingClusterStateError('the testing cluster is closed');
     const { id } = member;
-    const machine = new PausableMachine({ clock: this.#newClock(), network: this.#networkOf(id) });
-    const config = this.#configOf(member);
-    const runLog = withoutFailures(this.#options.runLog?.(id) ?? SILENT);
-    const folders = member.memory ?? (await DataFolders.open(config, runLog));
-    const server = new Server({
-      config,
-      clock: machine.clock,
-      network: machine.network,
-      ...folders.disks,
-      gzip: nodeGzip,
-      random: new SystemRandom(),
-      hash: systemHash,
-      runLog,
-      machine: new SystemMachine(),
-      onFailure: (error) => {
+    const run = await startServerRun({
+      config: this.#configOf(member),
+      runLog: this.#options.runLog?.(id),
+      clock: this.#newClock(),
+      memory: member.memory,
+      toNetwork: (tcp) => this.#networkOf(id, withFaults(tcp, this.#faults, this.#newClock)),
+      onFailure: (error, server) => {
         if (member.running?.server === server) member.running = undefined;
-        void folders.close();
         this.#reportFailure(error);
       },
     });
-    try {
-      member.address = await new Promise<Address>((resolve, reject) => {
-        server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));
-      });
-    } catch (error) {
-      await folders.close();
-      throw error;
-    }
-    member.running = { server, machine, folders };
+    member.address = run.address;
+    member.running = run;
     // The cluster was closed while this server was starting.
     if (this.#isClosed) await this.kill(id);
   }
 
   #configOf({ id, address }: ClusterServer): ServerConfig {
-    const { dataDir, tickTimeMs = 100 } = this.#options;
+    const { dataDir, tickTimeMs } = this.#options;
+    const defaults = testingDefaults(dataDir === undefined ? undefined : `${dataDir}/${id}`);
     return completeConfig({
+      ...defaults,
+      ...securityOf(this.#options),
+      tls: this.#certificates.tls,
       serverId: id,
       ensemble: this.#ensemble,
-      dataDir: dataDir === undefined ? 'memory' : `${dataDir}/${id}`,
       clientPort: address.port,
-      clientPortAddress: address.host,
-      tickTimeMs,
+      tickTimeMs: tickTimeMs ?? defaults.tickTimeMs,
       initLimit: 50,
       syncLimit: 5,
-      maxSessionTimeoutMs: 60_000,
-      maxClientCnxns: 0,
-      fourLetterWords: new Set(['*']),
-      ...(dataDir === undefined ? IN_MEMORY : {}),
     });
   }
 
   /** Clients connect over TCP, and peers in memory. */
-  #networkOf(id: number): Network {
-    const tcp = withFaults(new TcpNetwork(), this.#faults, this.#newClock);
+  #networkOf(id: number, tcp: Network): Network {
     const wires = this.#wires.networkOf(id);
     return {
       listen: (address, handler) => (isPeer(address) ? wires : tcp).listen(address, handler),

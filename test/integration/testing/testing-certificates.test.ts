@@ -1,6 +1,6 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { connect, Permission, ZooKeeper } from 'zookeeper-client-ts';
-import { createCertificateAuthority, TestingCluster, TestingServer } from 'zookeeper-server-ts/testing';
+import { createCertificateAuthority, TestingServer } from 'zookeeper-server-ts/testing';
 
 it('a testing server issues certificates that ACLs tell apart, also after a restart', async () => {
   await using server = await TestingServer.start({ tls: true });
@@ -41,10 +41,4 @@ it('it uses a given certificate, and then has no authority', async () => {
   await using server = await TestingServer.start({ tls });
   await expect(connect(server.connectString, { tls })).rejects.toThrow('"CN=zk" expired on 2020-01-02');
   expect(() => server.certificateAuthority).toThrow('tls: true');
-});
-
-it.each(['tls', 'sasl'])('a testing cluster warns that it has no option %s', async (name) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await using _cluster = await TestingCluster.start(3, { [name]: true });
-  expect(warn.mock.calls.join()).toContain(`has no option "${name}"`);
 });
