@@ -122,7 +122,6 @@ describe.skipIf(missing !== undefined)('watch streams with Apache ZooKeeper', ()
     const heardStates = follow(states(client));
 
     // What happens while the stream is cut off must be found by itself.
-    const { sessionId: id } = client.zookeeper;
     if (outage === 'session expiry') {
       await ender.end(server.connectString, client.zookeeper);
     } else {

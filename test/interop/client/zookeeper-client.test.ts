@@ -24,6 +24,7 @@ import {
   startApacheZooKeeper,
   whyNoApacheZooKeeper,
 } from '../../support/apache/apache-zookeeper.ts';
+import { SessionEnder } from '../../support/client/session-ender.fixture.ts';
 
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${missing}`);
@@ -284,15 +285,19 @@ describe.skipIf(missing !== undefined)('with Apache ZooKeeper', () => {
   });
 
   test('a session can be taken over, and the one who lost it finds out', async () => {
-    const zk = await connected();
+    const ender = new SessionEnder();
+    const zk = await connected({ ports: ender.ports });
     const path = newPath();
     await zk.create(path, { mode: CreateMode.EPHEMERAL });
     const session = { id: zk.sessionId, password: zk.sessionPassword };
     const lost = until(zk, KeeperState.Disconnected);
-    const heir = await connected({ session });
-    expect(heir.sessionId).toBe(zk.sessionId);
-    await lost;
-    await heir.close();
+    const takeOver = async (): Promise<void> => {
+      const heir = await connected({ session });
+      expect(heir.sessionId).toBe(zk.sessionId);
+      await lost;
+      await heir.close();
+    };
+    await ender.holdBackUntil(takeOver());
     await until(zk, KeeperState.Expired);
     expect(zk.state).toBe('CLOSED');
     expect(zk.leaseEnd).toBe(Number.NEGATIVE_INFINITY);

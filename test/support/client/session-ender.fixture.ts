@@ -21,12 +21,20 @@ export class SessionEnder {
     },
   };
 
-  async end(connectString: string, { sessionId: id, sessionPassword: password }: ZooKeeper): Promise<void> {
+  end(connectString: string, { sessionId: id, sessionPassword: password }: ZooKeeper): Promise<void> {
     const twin = new ZooKeeper({ connectString, session: { id, password } });
-    this.#ending = new Promise<void>((resolve) => {
-      twin.on('session', (state) => state === KeeperState.SyncConnected && resolve(twin.close()));
+    return this.holdBackUntil(
+      new Promise((resolve) => {
+        twin.on('session', (state) => state === KeeperState.SyncConnected && resolve(twin.close()));
+      }),
+    );
+  }
+
+  /** For a test that ends the session by itself. */
+  async holdBackUntil(ending: Promise<void>): Promise<void> {
+    this.#ending = ending.catch(() => undefined);
+    await ending.finally(() => {
+      this.#ending = undefined;
     });
-    await this.#ending;
-    this.#ending = undefined;
   }
 }
