@@ -20,6 +20,7 @@ const alias = {
   'zookeeper-recipes-ts/prom-client': source('./recipes/src/prom-client.ts'),
   'zookeeper-recipes-ts/opentelemetry': source('./recipes/src/opentelemetry.ts'),
   'zookeeper-recipes-ts': source('./recipes/src/index.ts'),
+  'zookeeper-simulator-ts': source('./simulator/src/index.ts'),
   'zookeeper-server-ts/internal': source('./server/src/internal.ts'),
   'zookeeper-server-ts/testing': source('./server/src/testing/testing-server.ts'),
   'zookeeper-server-ts': source('./server/src/index.ts'),

@@ -33,7 +33,17 @@ const PACKAGES = Object.fromEntries(
     join(COMPILED, 'entry', source.replace(/\.ts$/, '')),
   ]),
 );
-const ENTRY_POINTS = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
+const ENTRY_POINTS = [
+  'index',
+  'server',
+  'testing',
+  'testing-setup',
+  'testing-simulate',
+  'rx',
+  'prom-client',
+  'opentelemetry',
+  'protocol',
+];
 /** These stay out of the shared files, so that only the commands and programs with TLS load them. */
 const RARELY_NEEDED = /client.src.cli[\\/]|protocol.src.tls[\\/]|node.tls.credentials\.js$/;
 const PACKAGE_COMMANDS = {

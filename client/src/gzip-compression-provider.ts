@@ -1,13 +1,11 @@
 /** Compression with gzip, by node:zlib (Curator's `GzipCompressionProvider`; each reads what the other wrote). */
 import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
+// Its functions are looked up at each call, because the simulator may wrap them later.
+import zlib from 'node:zlib';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { CompressionProvider } from './operations/compression.ts';
 import { checkOptions, optionNames } from './usage-warnings.ts';
-
-const compress = promisify(gzip);
-const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer>(gunzip);
 
 /** A few compressed kilobytes can expand to gigabytes. */
 const DATA_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
@@ -28,11 +26,11 @@ export class GzipCompressionProvider implements CompressionProvider {
   }
 
   compress(_path: string, data: Uint8Array): Promise<Uint8Array> {
-    return compress(data);
+    return promisify(zlib.gzip)(data);
   }
 
   decompress(_path: string, data: Uint8Array): Promise<Uint8Array> {
-    return decompress(data, { maxOutputLength: this.#dataBytesMax });
+    return promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gunzip)(data, { maxOutputLength: this.#dataBytesMax });
   }
 }
 

@@ -121,8 +121,8 @@ export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'):
   return toLogger(
     (level, line) => {
       if (isSelected()) return write('%s', line);
-      if (level !== alwaysShown || line === latestShown) return;
-      latestShown = line;
+      if (level !== alwaysShown || line === shown[LATEST]) return;
+      shown[LATEST] = line;
       process.stderr.write(`${namespace} ${line.replace(STACK_FRAME, '')}\n`);
     },
     (level) => level === alwaysShown || isSelected(),
@@ -132,8 +132,9 @@ export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'):
 const MISSED_MIN = 1_000;
 const MISSED_STEP = 32;
 
-/** A line that repeats is written once. */
-let latestShown: string | undefined;
+/** A line that repeats is written once. Each simulated process has its own property of this name. */
+const LATEST = Symbol.for('curator-ts.latest-error');
+const shown: { [LATEST]?: string } = process as object;
 
 /** As V8 writes it. A message may have indented lines that begin with "at" too, but they end in no position. */
 const STACK_FRAME = /\n {4}at .*(?::\d+:\d+\)?|\((?:<anonymous>|native|index \d+)\)|<anonymous>)$/gm;

@@ -182,13 +182,12 @@ function withMessage(error: Error): Error {
   return error.message !== '' || messages.length === 0 ? error : new Error(messages.join('; '), { cause: error });
 }
 
+/** Set by `curator-ts/testing/simulate` inside its processes, for every copy of this package. */
+export const simulatedPorts = (): Ports | undefined => Reflect.get(process, Symbol.for('curator-ts.ports'));
+
 /** The default ports of a client. */
-export const systemPorts = (): Ports => ({
-  clock: systemClock,
-  transport: tcpTransport,
-  random: Math.random,
-  processName: processName(),
-});
+export const systemPorts = (): Ports =>
+  simulatedPorts() ?? { clock: systemClock, transport: tcpTransport, random: Math.random, processName: processName() };
 
 function processName(): string {
   try {

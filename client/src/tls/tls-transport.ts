@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
-import { SocketConnection, systemClock, tcpTransport } from '../session/tcp-transport.ts';
+import { SocketConnection, simulatedPorts, systemClock, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';
 import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions } from './tls-options.ts';
@@ -13,7 +13,8 @@ import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions } from '.
  * @throws InvalidArgumentError
  */
 export function withTls(transport: Transport, tls: ClientTls | undefined): Transport {
-  if (tls === undefined || tls === false) return transport;
+  // Nobody can listen in on a simulated network.
+  if (tls === undefined || tls === false || transport === simulatedPorts()?.transport) return transport;
   if (transport.connect !== tcpTransport.connect) {
     throw new InvalidArgumentError('tls', 'it cannot be combined with a custom ports.transport');
   }

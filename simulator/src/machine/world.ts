@@ -273,8 +273,8 @@ export class World {
         if (turnsLeft-- <= 0) return;
         if (this.#skipsTurn) {
           this.#skipsTurn = false;
-          turnsLeft++;
-          return void realSetImmediate(turn);
+          if (turnsLeft === 0) end(undefined);
+          return;
         }
         try {
           const waiting = this.#settle();

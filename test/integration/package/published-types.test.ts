@@ -4,7 +4,17 @@ import { expect, it } from 'vitest';
 import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
 
 const dist = fileURLToPath(new URL('../../../dist/', import.meta.url));
-const ENTRIES = ['index', 'server', 'testing', 'testing-setup', 'rx', 'prom-client', 'opentelemetry', 'protocol'];
+const ENTRIES = [
+  'index',
+  'server',
+  'testing',
+  'testing-setup',
+  'testing-simulate',
+  'rx',
+  'prom-client',
+  'opentelemetry',
+  'protocol',
+];
 const MAIN = `${dist}main.ts`;
 const PROGRAM = `
 import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, LeaderLatch, NodeCache, onAbort } from './index.js';

@@ -1,0 +1,94 @@
+/** What a test sees of the simulator. All times are simulated, except `budgetMs`. */
+
+export interface SimulateOptions {
+  /** The number of runs. Each has other faults, delays and random numbers. Default: 100. */
+  readonly seeds?: number | undefined;
+  /** The seed of the first run. Default: 1. */
+  readonly firstSeed?: number | undefined;
+  /**
+   * Real time for the whole call. The search ends early, and prints how far it got. Default: 80 % of the test's time
+   * limit in vitest and jest, and no limit elsewhere.
+   */
+  readonly budgetMs?: number | undefined;
+  /** A run fails if the body has not ended after this time. Default: 24 hours. */
+  readonly limitMs?: number | undefined;
+}
+
+export interface SimulatedWorld {
+  /** The seed of this run. */
+  readonly seed: number;
+  /** Starts 1 to 9 servers. Resolves with their connect string when they serve. A world has one ensemble. */
+  ensemble(size: number): Promise<string>;
+  /**
+   * Turns an object into a remote system, such as a database. Request, effect and answer are three events, and faults
+   * strike between them. The service itself never fails.
+   */
+  service<T extends object>(name: string, methods: T): Remote<T>;
+  /**
+   * Starts a process, and starts it again after each kill.
+   * @param main a function, or the URL of an ES module that is a whole program
+   */
+  process(name: string, main: (() => unknown) | URL, options?: SimulatedProcessOptions): SimulatedProcess;
+  /** The run fails as soon as the condition is false. It is checked after each event of a process or a service. */
+  always(name: string, condition: () => boolean): void;
+  /** Waits until the condition holds. The run fails if it doesn't within `withinMs`: two minutes by default. */
+  eventually(name: string, condition: () => boolean | PromiseLike<boolean>, withinMs?: number): Promise<void>;
+  /** The simulation fails if the condition holds in none of its runs. This shows that the faults reach a situation. */
+  sometimes(name: string, condition: () => boolean): void;
+  /** Lets faults strike processes and servers. Resolves when the time is over, and the last fault has healed. */
+  faults(options: FaultOptions): Promise<void>;
+}
+
+/** The methods of a service, as its callers see them. */
+export type Remote<T> = {
+  readonly [Name in keyof T as T[Name] extends (...args: never[]) => unknown ? Name : never]: T[Name] extends (
+    ...args: infer Arguments
+  ) => infer Result
+    ? (...args: Arguments) => Promise<Awaited<Result>>
+    : never;
+};
+
+export interface SimulatedProcessOptions {
+  /** Added to its own copy of `process.env`. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Its `process.argv.slice(2)`. */
+  readonly args?: readonly string[] | undefined;
+  /** Start it again after an uncaught error. By default that fails the run. */
+  readonly restartOnCrash?: boolean | undefined;
+  /** Its HTTP and TCP servers seem to listen, and get no connections. By default `listen` is refused. */
+  readonly mayListen?: boolean | undefined;
+}
+
+/** Each method strikes at once, and resolves when the fault has healed. With `Infinity` it never heals. */
+export interface SimulatedProcess {
+  readonly name: string;
+  /** `down`: it will be started again. `exited`: it has finished its work. */
+  readonly state: 'running' | 'frozen' | 'down' | 'exited';
+  /** The lines that it has printed, over all its starts. */
+  readonly output: readonly string[];
+  /** Stops it, as SIGSTOP or a long garbage collection does. Its clocks go on. */
+  freeze(ms: number): Promise<void>;
+  /** Blocks its network to the servers. It still reaches the services. */
+  cutOff(ms: number): Promise<void>;
+  /** Ends it as `kill -9` does, and starts it again after `downMs`: a second by default. */
+  kill(downMs?: number): Promise<void>;
+  /** Sends SIGTERM, and kills it if it still runs after 30 seconds. It starts again `downMs` after its end. */
+  sigterm(downMs?: number): Promise<void>;
+}
+
+export type FaultKind =
+  | 'freeze'
+  | 'kill'
+  | 'sigterm'
+  | 'cutOff'
+  | 'disconnect'
+  | 'slowCall'
+  | 'serverCrash'
+  | 'serverSplit';
+
+export interface FaultOptions {
+  /** Faults begin within this time. */
+  readonly forMs: number;
+  /** Default: all. */
+  readonly kinds?: readonly FaultKind[] | undefined;
+}

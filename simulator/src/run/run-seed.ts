@@ -1,0 +1,86 @@
+/** One run: a new world, in which the body runs until it ends or something fails. */
+import type { SimulatedWorld } from '../api.ts';
+import { spendRandomPools } from '../globals/randomness.ts';
+import { Checks } from './checks.ts';
+import { type Failure, thrownFailure } from './failure.ts';
+import type { Selection } from './faults.ts';
+import { narrate } from './narrator.ts';
+import { Scene } from './scene.ts';
+import { type Line, toSeconds } from './story.ts';
+import { worldOf } from './world-of.ts';
+
+/** The real clock is read once in this many events. */
+const EVENTS_PER_LOOK = 1_000;
+
+export interface Test {
+  readonly body: (world: SimulatedWorld) => unknown;
+  readonly env: Readonly<NodeJS.ProcessEnv>;
+  readonly limitMs: number;
+}
+
+export interface RunOptions {
+  readonly seed: number;
+  /** Default: all planned faults. */
+  readonly selection?: Selection;
+  /** Gives up the run. */
+  readonly isLate: () => boolean;
+}
+
+export interface Outcome {
+  readonly seed: number;
+  /** `late`: it was given up, and proves nothing. */
+  readonly end: 'passed' | 'late' | Failure;
+  readonly endedAtMs: number;
+  readonly story: readonly Line[];
+  /** Of all events. */
+  readonly hash: string;
+  readonly struck: readonly string[];
+  readonly reached: ReadonlyMap<string, boolean>;
+  readonly hasLoaded: boolean;
+}
+
+export async function runSeed({ body, env, limitMs }: Test, { seed, selection, isLate }: RunOptions): Promise<Outcome> {
+  const scene = new Scene({ seed, env });
+  const checks = new Checks(scene);
+  const { world, faults } = worldOf(scene, checks, selection);
+  let end: 'passed' | 'late' | undefined;
+  const runBody = async () => {
+    try {
+      await body(world);
+      end = 'passed';
+    } catch (error) {
+      scene.fail(thrownFailure('CHECK_FAILED', 'the test throws', error));
+    }
+  };
+  scene.body.process.clock.soon(() => void runBody());
+  scene.later(limitMs, () => {
+    const text = `the test still waits after ${toSeconds(limitMs)}. Wait with world.eventually, or raise limitMs.`;
+    scene.fail({ code: 'STUCK', text, signature: 'limit' });
+  });
+  let eventCount = 0;
+  const isOver = () => {
+    if (++eventCount % EVENTS_PER_LOOK === 0 && isLate()) end ??= 'late';
+    return end !== undefined || scene.failure !== undefined;
+  };
+  const stopNarrating = narrate(scene);
+  spendRandomPools();
+  try {
+    await scene.world.runUntil(isOver, { withinMs: limitMs + 1 });
+  } catch (error) {
+    scene.fail(thrownFailure('STUCK', 'the simulation stops with', error));
+  }
+  const outcome: Outcome = {
+    seed,
+    end: scene.failure ?? end ?? 'late',
+    endedAtMs: scene.world.nowMs,
+    story: scene.story,
+    hash: scene.world.trace.hash,
+    struck: faults.struck,
+    reached: checks.reached,
+    hasLoaded: scene.realWork.hasLoaded,
+  };
+  scene.end();
+  spendRandomPools();
+  stopNarrating();
+  return outcome;
+}

@@ -1,0 +1,87 @@
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import type { SimulatedWorld, SimulateOptions } from './api.ts';
+import { checkFunction, checkInteger, checkMs } from './arguments.ts';
+import { wrapGlobals } from './globals/globals.ts';
+import { bypassHook } from './globals/real-io.ts';
+import { hasFakeTimers } from './globals/timers.ts';
+import { currentGuest } from './guest/guest.ts';
+import { shared } from './guest/shared-state.ts';
+import { Budget } from './search/budget.ts';
+import { Progress } from './search/progress.ts';
+import { SEED_VARIABLE } from './search/report.ts';
+import { type Search, search } from './search/search.ts';
+import { SimulationError } from './simulation-error.ts';
+
+const OPTIONS = optionNames<keyof SimulateOptions>({ seeds: true, firstSeed: true, budgetMs: true, limitMs: true });
+const SEED_MAX = 2 ** 32 - 1;
+const DAY_MS = 86_400_000;
+
+// Libraries copy functions such as `setTimeout` when they are loaded. So this can't wait for the first call.
+wrapGlobals();
+
+/**
+ * Runs `body` once for each seed, each time in a new simulated world. Rejects with a {@link SimulationError} that tells
+ * the story of the first failure. The environment variable `CURATOR_SEED` replays one seed.
+ *
+ *     await simulate({ seeds: 200 }, async (world) => {
+ *       const hosts = await world.ensemble(3);
+ *       for (const name of ['a', 'b', 'c']) world.process(name, () => startWorker(hosts));
+ *       await world.faults({ forMs: 300_000 });
+ *     });
+ */
+export async function simulate(options: SimulateOptions, body: (world: SimulatedWorld) => unknown): Promise<void> {
+  const planned = toSearch(options, body);
+  if (currentGuest() !== undefined)
+    throw new SimulationError('REFUSED', 'simulations do not nest: call simulate from a test');
+  // A simulation takes over the handling of uncaught errors, so concurrent tests take turns.
+  const run = () => runAlone(planned);
+  const running = Promise.resolve(shared.latestSimulation).then(run, run);
+  shared.latestSimulation = running.catch(() => undefined);
+  await running;
+}
+
+async function runAlone(planned: Search): Promise<void> {
+  if (hasFakeTimers()) {
+    throw new SimulationError(
+      'REFUSED',
+      'fake timers are on. A simulation has its own clock: use real timers around it.',
+    );
+  }
+  wrapGlobals();
+  bypassHook.enable();
+  try {
+    const notice = await search(planned);
+    planned.progress.clear();
+    if (notice !== undefined) console.warn(`simulate: ${notice}`);
+  } finally {
+    planned.progress.clear();
+    bypassHook.disable();
+  }
+}
+
+function toSearch(options: SimulateOptions, body: Search['test']['body']): Search {
+  checkOptions('simulate(options, body)', options, OPTIONS);
+  const { firstSeed = 1, seeds = 100, budgetMs, limitMs = DAY_MS } = options;
+  checkInteger('firstSeed', firstSeed, [0, SEED_MAX]);
+  checkInteger('seeds', seeds, [1, SEED_MAX - firstSeed + 1]);
+  const replayed = replayedSeed();
+  return {
+    test: { body: checkFunction('body', body), env: { ...process.env }, limitMs: checkMs('limitMs', limitMs) },
+    firstSeed: replayed ?? firstSeed,
+    seeds: replayed === undefined ? seeds : 1,
+    isReplay: replayed !== undefined,
+    budget: new Budget(budgetMs === undefined ? undefined : checkMs('budgetMs', budgetMs, { mayBeEndless: true })),
+    progress: new Progress(),
+  };
+}
+
+function replayedSeed(): number | undefined {
+  const text = process.env[SEED_VARIABLE]?.trim() ?? '';
+  if (text === '') return undefined;
+  if (/^\d+$/.test(text) && Number(text) <= SEED_MAX) return Number(text);
+  throw new InvalidArgumentError(
+    SEED_VARIABLE,
+    `${JSON.stringify(text)} is no seed: use the number that a failure names`,
+  );
+}
