@@ -4,6 +4,7 @@ import type { SimulatedWorld, SimulateOptions } from './api.ts';
 import { checkFunction, checkInteger, checkMs } from './arguments.ts';
 import { wrapGlobals } from './globals/globals.ts';
 import { bypassHook } from './globals/real-io.ts';
+import { steadyStacks } from './globals/stacks.ts';
 import { hasFakeTimers } from './globals/timers.ts';
 import { currentGuest } from './guest/guest.ts';
 import { shared } from './guest/shared-state.ts';
@@ -50,6 +51,7 @@ async function runAlone(planned: Search): Promise<void> {
   }
   wrapGlobals();
   bypassHook.enable();
+  const restoreStacks = steadyStacks();
   try {
     const notice = await search(planned);
     planned.progress.clear();
@@ -57,6 +59,7 @@ async function runAlone(planned: Search): Promise<void> {
   } finally {
     planned.progress.clear();
     bypassHook.disable();
+    restoreStacks();
   }
 }
 

@@ -26,9 +26,6 @@ const LOOKS_UP = /^(lookup|resolve|reverse)/;
 const READS = /^(access|exists|[lf]?stat(fs)?|read(v|dir|link|File)?|realpath|opendir|glob|close)Sync$/;
 const PRINTS = /^(writev?|writeFile|appendFile|fsync)(Sync)?$/;
 
-const matching = (holder: object, pattern: RegExp): string[] =>
-  functionsOf(holder).filter((name) => pattern.test(name));
-
 /** The name that users know, the object, and its functions. The prototypes also catch copies of the others. */
 const NETWORK_AND_PROCESSES: readonly [string, object, readonly string[]][] = [
   ['', globalThis, ['fetch', 'WebSocket', 'EventSource']],
@@ -40,10 +37,10 @@ const NETWORK_AND_PROCESSES: readonly [string, object, readonly string[]][] = [
   ['tls.', tls, ['connect']],
   ['net.Socket.', net.Socket.prototype, ['connect', 'write', 'end']],
   ['dgram.Socket.', dgram.Socket.prototype, ['bind', 'connect', 'send']],
-  ['dns.', dns, matching(dns, LOOKS_UP)],
-  ['dns.promises.', dns.promises, matching(dns.promises, LOOKS_UP)],
-  ['dns.Resolver.', dns.Resolver.prototype, matching(dns.Resolver.prototype, LOOKS_UP)],
-  ['dns.promises.Resolver.', dns.promises.Resolver.prototype, matching(dns.promises.Resolver.prototype, LOOKS_UP)],
+  ['dns.', dns, functionsOf(dns, LOOKS_UP)],
+  ['dns.promises.', dns.promises, functionsOf(dns.promises, LOOKS_UP)],
+  ['dns.Resolver.', dns.Resolver.prototype, functionsOf(dns.Resolver.prototype, LOOKS_UP)],
+  ['dns.promises.Resolver.', dns.promises.Resolver.prototype, functionsOf(dns.promises.Resolver.prototype, LOOKS_UP)],
   ['child_process.', childProcess, functionsOf(childProcess)],
   ['child_process.', childProcess.ChildProcess.prototype, ['spawn']],
   ['worker_threads.', workerThreads, ['Worker']],
@@ -58,7 +55,7 @@ export function wrapRealIo(): void {
     const remedy = 'Give world.process the option mayListen, or put the server behind world.service.';
     throw guest.refuse('calls net.Server.listen', remedy, call.frames());
   });
-  for (const name of matching(zlib, /^create/)) {
+  for (const name of functionsOf(zlib, /^create/)) {
     wrap(zlib, name, (guest, { frames }) => {
       const remedy = 'Use the functions that take a whole buffer, or put the stream behind world.service.';
       throw guest.refuse(`calls zlib.${name}`, remedy, frames());

@@ -7,8 +7,7 @@ import { type Call, functionsOf, wrap } from './wrap.ts';
 
 export function wrapThreadPool(): void {
   for (const holder of [zlib, crypto]) {
-    const names = functionsOf(holder).filter((name) => `${name}Sync` in holder && !name.startsWith('random'));
-    for (const name of names) wrap(holder, name, withCallback);
+    for (const name of functionsOf(holder, /^(?!random).*Sync$/)) wrap(holder, name.replace(/Sync$/, ''), withCallback);
   }
   for (const name of ['sign', 'verify']) wrap(crypto, name, withCallback);
   const subtle: object = Object.getPrototypeOf(crypto.subtle);

@@ -58,11 +58,11 @@ export function wrapProperty(
   });
 }
 
-/** The names of an object's own functions. */
-export const functionsOf = (holder: object): string[] =>
-  Object.getOwnPropertyNames(holder).filter(
-    (name) => /^[a-z]/.test(name) && name !== 'constructor' && typeof Reflect.get(holder, name) === 'function',
-  );
+/** The names of an object's own functions. It reads only those that match, because a getter may warn. */
+export const functionsOf = (holder: object, pattern = /^/): string[] =>
+  Object.getOwnPropertyNames(holder)
+    .filter((name) => /^[a-z]/.test(name) && name !== 'constructor' && pattern.test(name))
+    .filter((name) => typeof Reflect.get(holder, name) === 'function');
 
 /** Those of this copy of the simulator. */
 const ownWrappers = new WeakSet<object>();

@@ -18,9 +18,18 @@ const FAULT_EVERY_MS = 25_000;
 const SHORT = [0.005, 1] as const;
 const LONG = [1, 2.5] as const;
 
+/** One call of `faults`. */
+export interface Round {
+  /** Counts the calls of its run. */
+  readonly index: number;
+  readonly forMs: number;
+  /** Those that the test allows, and that can occur in its world. */
+  readonly kinds: readonly FaultKind[];
+  readonly hasServices: boolean;
+}
+
 export interface PlannedFault {
-  /** Unique in its run. */
-  readonly id: string;
+  readonly round: Round;
   readonly kind: FaultKind;
   /** From the call of `faults`. */
   readonly afterMs: number;
@@ -32,17 +41,9 @@ export interface PlannedFault {
   readonly aim: { readonly at: 'call' | 'request'; readonly skips: number } | undefined;
 }
 
-export interface PlanOptions {
-  readonly seed: number;
-  /** Counts the run's calls of `faults`. */
-  readonly round: number;
-  readonly forMs: number;
-  readonly kinds: readonly FaultKind[];
-  readonly hasServices: boolean;
-}
-
-export function planFaults({ seed, round, forMs, kinds, hasServices }: PlanOptions): PlannedFault[] {
-  const draws = new Draws(seed, `faults/${round}`);
+export function planFaults(seed: number, round: Round): PlannedFault[] {
+  const { forMs, kinds, hasServices } = round;
+  const draws = new Draws(seed, `faults/${round.index}`);
   // A bug that needs one kind twice is found sooner in a run with few kinds.
   const drawn = kinds.filter((kind) => draws.chance(0.5, wordOf(kind)));
   const enabled = drawn.length > 0 ? drawn : kinds;
@@ -57,7 +58,7 @@ export function planFaults({ seed, round, forMs, kinds, hasServices }: PlanOptio
       kind === 'slowCall' || (hasServices && kind !== 'disconnect' && fraction('at') < 0.7) ? 'call' : 'request';
     return [
       {
-        id: `${round}.${index}`,
+        round,
         kind,
         afterMs: Math.floor(fraction('time') * forMs),
         // No `**`: its last digit differs between versions of Node.

@@ -8,9 +8,6 @@ import type { Services } from './services.ts';
 import { toSeconds } from './story.ts';
 import type { Supervisor } from './supervisor.ts';
 
-/** The planned faults that may strike, by id, each with a factor for its length. */
-export type Selection = ReadonlyMap<string, number>;
-
 export type ProcessFault = 'freeze' | 'kill' | 'sigterm' | 'cutOff';
 
 /** Lengths are measured in this where no client has named a session timeout. */
@@ -23,13 +20,13 @@ interface Parts {
   readonly servers: Servers;
   readonly services: Services;
   readonly supervisors: readonly Supervisor[];
-  /** Default: all. */
-  readonly selection: Selection | undefined;
+  /** Strikes instead of the drawn faults. */
+  readonly plan: readonly PlannedFault[] | undefined;
 }
 
 export class Faults {
-  /** The ids of the planned faults that have struck. */
-  readonly struck: string[] = [];
+  /** The planned faults that have struck, in that order. */
+  readonly struck: PlannedFault[] = [];
   readonly #parts: Parts;
   #roundCount = 0;
   #activeCount = 0;
@@ -48,13 +45,14 @@ export class Faults {
 
   /** Calls back when `forMs` is over, and the planned faults have healed. */
   unleash(forMs: number, kinds: readonly FaultKind[], done: () => void): void {
-    const { scene, servers, services, selection } = this.#parts;
+    const { scene, servers, services, plan } = this.#parts;
     const hasServices = services.count > 0;
     const serversMin: Partial<Record<FaultKind, number>> = { cutOff: 1, disconnect: 1, serverCrash: 1, serverSplit: 2 };
     const possible = kinds.filter(
       (kind) => servers.names.length >= (serversMin[kind] ?? 0) && (hasServices || kind !== 'slowCall'),
     );
-    const plan = planFaults({ seed: scene.world.seed, round: this.#roundCount++, forMs, kinds: possible, hasServices });
+    const round = { index: this.#roundCount++, forMs, kinds: possible, hasServices };
+    const planned = plan?.filter((fault) => fault.round.index === round.index) ?? planFaults(scene.world.seed, round);
     let openCount = 1;
     const onEnded = () => {
       if (--openCount === 0) done();
@@ -63,10 +61,7 @@ export class Faults {
       openCount++;
       return onEnded;
     };
-    const armed = plan.flatMap((fault) => {
-      const factor = selection === undefined ? 1 : selection.get(fault.id);
-      return factor === undefined ? [] : { ...fault, length: fault.length * factor, hold };
-    });
+    const armed = planned.map((fault) => ({ ...fault, hold }));
     for (const fault of armed) scene.later(fault.afterMs, () => this.#onDue(fault));
     scene.later(forMs, () => {
       for (const fault of armed) this.#lurking.delete(fault);
@@ -151,9 +146,9 @@ export class Faults {
     this.#last(name, `${what} for ${toSeconds(ms)}`, { ms, heal, healed: this.#count(fault) });
   }
 
-  #count(fault: Armed): () => void {
-    this.struck.push(fault.id);
-    return fault.hold();
+  #count({ hold, ...fault }: Armed): () => void {
+    this.struck.push(fault);
+    return hold();
   }
 
   #lengthMs({ length }: Armed, victim: string | undefined): number {
@@ -166,7 +161,7 @@ export class Faults {
     const { scene } = this.#parts;
     const end = this.#begin(who, text, healed);
     scene.later(ms, () => {
-      if (heal !== undefined) scene.tell(who, 'life', 'is back from its fault');
+      if (heal !== undefined) scene.tell(who, 'healing', 'is back to normal');
       heal?.();
       end();
     });

@@ -3,7 +3,7 @@ import type { SimulatedWorld } from '../api.ts';
 import { spendRandomPools } from '../globals/randomness.ts';
 import { Checks } from './checks.ts';
 import { type Failure, thrownFailure } from './failure.ts';
-import type { Selection } from './faults.ts';
+import type { PlannedFault } from './fault-plan.ts';
 import { narrate } from './narrator.ts';
 import { Scene } from './scene.ts';
 import { type Line, toSeconds } from './story.ts';
@@ -20,8 +20,8 @@ export interface Test {
 
 export interface RunOptions {
   readonly seed: number;
-  /** Default: all planned faults. */
-  readonly selection?: Selection;
+  /** Default: the faults that the seed draws. */
+  readonly plan?: readonly PlannedFault[];
   /** Gives up the run. */
   readonly isLate: () => boolean;
 }
@@ -34,15 +34,15 @@ export interface Outcome {
   readonly story: readonly Line[];
   /** Of all events. */
   readonly hash: string;
-  readonly struck: readonly string[];
+  readonly struck: readonly PlannedFault[];
   readonly reached: ReadonlyMap<string, boolean>;
   readonly hasLoaded: boolean;
 }
 
-export async function runSeed({ body, env, limitMs }: Test, { seed, selection, isLate }: RunOptions): Promise<Outcome> {
+export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate }: RunOptions): Promise<Outcome> {
   const scene = new Scene({ seed, env });
   const checks = new Checks(scene);
-  const { world, faults } = worldOf(scene, checks, selection);
+  const { world, faults } = worldOf(scene, checks, plan);
   let end: 'passed' | 'late' | undefined;
   const runBody = async () => {
     try {

@@ -156,7 +156,8 @@ export class Scene implements Guard, Stage, ClientObserver {
 
   onPrinted(guest: Guest, line: string): void {
     guest.parent?.output.push(line);
-    if (withoutStack(line) !== '') this.tell(guest.name, 'action', `prints ${line}`);
+    if (withoutStack(line) === '') return;
+    this.tell(guest.name, line.startsWith('zookeeper:') ? 'log' : 'action', `prints ${line}`);
   }
 
   onSessionTimeout(guest: Guest, ms: number): void {

@@ -7,11 +7,13 @@ export interface Line {
   /** A process, a service or a server. */
   readonly who: string;
   /**
+   * - `healing`: the end of a fault.
    * - `life`: a start, an end, a connection state or an ownership.
    * - `action`: a call of a service, or a printed line.
+   * - `log`: a line that our client has printed.
    * - `request`: a request to the servers. It is shown only where two runs differ in it.
    */
-  readonly kind: 'fault' | 'life' | 'action' | 'request';
+  readonly kind: 'fault' | 'healing' | 'life' | 'action' | 'log' | 'request';
   /** A call gets its result later. */
   text: string;
 }
@@ -60,7 +62,7 @@ export function shortStory(story: readonly Line[]): string[] {
   const latestActions = new Map<string, Line>();
   let actors = new Set<string>();
   for (const line of lines) {
-    if (line.kind === 'fault') {
+    if (line.kind === 'fault' || line.kind === 'healing') {
       shown.add(line).add(latestActions.get(line.who) ?? line);
       actors = new Set();
     } else if (line.kind === 'action') {

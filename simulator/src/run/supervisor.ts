@@ -202,5 +202,5 @@ export class Supervisor implements Parent {
 
 function importAnew(program: URL, guest: Guest): Promise<unknown> {
   guest.realWork.hasLoaded = true;
-  return import(`${program.href}${program.search === '' ? '?' : '&'}start=${++programCount}`);
+  return import(`${program.href}${program.search === '' ? '?' : '&'}simulated-start=${++programCount}`);
 }

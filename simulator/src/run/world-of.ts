@@ -5,8 +5,8 @@ import type { FaultOptions, Remote, SimulatedProcess, SimulatedProcessOptions, S
 import { checkMs } from '../arguments.ts';
 import { SimulationError } from '../simulation-error.ts';
 import type { Checks } from './checks.ts';
-import { FAULT_KINDS } from './fault-plan.ts';
-import { Faults, type ProcessFault, type Selection } from './faults.ts';
+import { FAULT_KINDS, type PlannedFault } from './fault-plan.ts';
+import { Faults, type ProcessFault } from './faults.ts';
 import type { Scene } from './scene.ts';
 import { Servers } from './servers.ts';
 import { Services } from './services.ts';
@@ -24,12 +24,12 @@ const PROCESS_OPTIONS = optionNames<keyof SimulatedProcessOptions>({
 export function worldOf(
   scene: Scene,
   checks: Checks,
-  selection: Selection | undefined,
+  plan: readonly PlannedFault[] | undefined,
 ): { readonly world: SimulatedWorld; readonly faults: Faults } {
   const servers = new Servers(scene);
   const services = new Services(scene);
   const supervisors: Supervisor[] = [];
-  const faults = new Faults({ scene, servers, services, supervisors, selection });
+  const faults = new Faults({ scene, servers, services, supervisors, plan });
   /** A promise of an ended run would never settle. */
   const whileRunning =
     <Arguments extends unknown[], Result>(call: (...args: Arguments) => Result) =>

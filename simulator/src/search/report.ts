@@ -13,7 +13,7 @@ export function toFailedError(found: Outcome, { outcome, isComplete }: Shrunk, i
   const { seed } = found;
   const { code, text, cause } = outcome.end as Failure; // shrinking keeps only failures
   const [all, needed] = [found.struck.length, outcome.struck.length];
-  const suffice = `${needed} of its ${all} faults ${needed === 1 ? 'suffices' : 'suffice'}`;
+  const suffice = `It met ${all} drawn ${all === 1 ? 'fault' : 'faults'}, and ${needed} ${needed === 1 ? 'suffices' : 'suffice'}`;
   const faults = needed === 0 ? 'It needs no drawn fault' : `${suffice}${isComplete ? '' : ', perhaps fewer'}`;
   const lines = [
     `seed ${seed} fails: ${text}`,

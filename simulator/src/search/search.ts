@@ -65,9 +65,9 @@ async function repeat({ test, budget }: Search, first: Outcome): Promise<Outcome
 }
 
 async function explain({ test, budget, progress, isReplay }: Search, failed: Outcome): Promise<SimulationError> {
-  const shrunk = await shrink(failed, (selection) => {
-    progress.show(`seed ${failed.seed} fails; trying ${selection.size} of its ${failed.struck.length} faults`);
-    return runSeed(test, { seed: failed.seed, selection, isLate: budget.isOver });
+  const shrunk = await shrink(failed, (plan) => {
+    progress.show(`seed ${failed.seed} fails; trying ${plan.length} of its ${failed.struck.length} faults`);
+    return runSeed(test, { seed: failed.seed, plan, isLate: budget.isOver });
   });
   return toFailedError(failed, shrunk, isReplay);
 }
