@@ -13,6 +13,7 @@ export class LiveValue<T> {
   readonly #fallback: T | undefined;
   readonly #report: (error: unknown) => void;
   #isStart = true;
+  #isMissing = false;
 
   /** @param fallback the value of a missing znode, and of bad data at the start */
   constructor(read: (node: Znode) => T, fallback: T | undefined, report: (error: unknown) => void) {
@@ -25,7 +26,10 @@ export class LiveValue<T> {
   next(node: Znode | undefined): { readonly value: T | undefined } | undefined {
     const isStart = this.#isStart;
     this.#isStart = false;
-    if (node === undefined) return { value: this.#fallback };
+    const wasMissing = this.#isMissing;
+    this.#isMissing = node === undefined;
+    // After each outage, a stream reports that a missing znode may have come and gone. That is no new value.
+    if (node === undefined) return wasMissing ? undefined : { value: this.#fallback };
     try {
       return { value: this.#read(node) };
     } catch (cause) {

@@ -258,6 +258,16 @@ describe.each([
     expect(test.errors).toEqual(Array(2).fill(expect.stringContaining('field rate')));
   });
 
+  it('does not repeat the default after an outage while the znode is missing', async () => {
+    const test = await start();
+    const seen = await test.follow(() => stream(test, fallback));
+    test.run.world.network.resetConnections('c1');
+    await test.run.runFor(5_000);
+    await test.store(GOOD);
+    expect(test.run.states).toContain('RECONNECTED');
+    expect(seen).toEqual([{ rate: 9 }, { rate: 1 }]);
+  });
+
   it('gives the default for bad data at the start, reports it, and goes on', async () => {
     const test = await start(BAD);
     const seen = await test.follow(() => stream(test, fallback));
