@@ -21,9 +21,11 @@ async function send({ id, data: to, attempt, signal }: Job<string>): Promise<str
 const [command, delayMs = '0'] = process.argv.slice(2);
 const client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
 const mails = new JobQueue<string, string>(client, '/jobs/mail');
-closeOnSignals(client, mails);
-if (command === undefined) mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });
-else {
+if (command === undefined) {
+  mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });
+  closeOnSignals(client, mails);
+} else {
+  // A command has nothing to finish, so a signal ends it at once. Repeating it is safe: the id names the mail.
   if (command === 'retry') for (const { id } of await mails.getJobs('failed')) await mails.retry(id);
   else {
     const job = await mails.add(command, { id: `welcome-${command}`, delayMs: Number(delayMs) });

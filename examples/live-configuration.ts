@@ -19,9 +19,6 @@ import { firstValueFrom, share, tap } from 'rxjs';
 import { z } from 'zod';
 
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
-const stopped = new Promise((resolve) => {
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
-});
 
 const Configuration = model('/greeter/config', z.object({ greeting: z.string() }));
 let configuration = { greeting: 'hello' };
@@ -35,6 +32,10 @@ const subscription = applied$.subscribe((value) => {
 });
 // No request is answered before the stored configuration is known.
 await firstValueFrom(applied$);
+// That wait lasts as long as an outage. Until here, a signal therefore ends the process at once.
+const stopped = new Promise((resolve) => {
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
+});
 
 const service = createServer((_request, response) => response.end(configuration.greeting));
 service.listen(Number(process.env.PORT ?? 0), '127.0.0.1');

@@ -24,11 +24,12 @@ async function runJob(due: Date, token: bigint): Promise<string> {
 
 await using client = await connect(CONNECT, { sessionTimeoutMs: 4_000 });
 const stopRequested = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
-await client.ensurePath(RUNS);
 
 const options = { cron: CRON, timeZone: TIME_ZONE, catchUp: 'all', id: NAME } as const;
 const stop = schedule(client, '/scheduler/job', options, async (leadership, due) => {
   const { op, signal, token } = leadership;
+  // Here an outage only delays the tick. At the start of the program it would hold up a shutdown, or end in a crash.
+  await client.ensurePath(RUNS, { signal });
   const data = await runJob(due, token);
   try {
     // The server applies this only while this process leads.
