@@ -17,6 +17,9 @@ const seedsOf = (count = SEEDS_DEFAULT): number => Number(process.env.SIM_SEEDS 
 /** The options of a test that runs so many seeds. `npm test` runs a few others, and `npm run test:long` these. */
 export const seeded = (count?: number) => ({ tags: ['seeds'], timeout: 600_000 + seedsOf(count) * SEED_TIMEOUT_MS });
 
+/** The options of `simulate` for such a test. */
+export const seedRange = (count?: number) => ({ firstSeed: FIRST_SEED, seeds: seedsOf(count) });
+
 /** How often each situation was met. */
 export type Marks = ReadonlyMap<string, number>;
 
