@@ -34,6 +34,8 @@ const TOOLS = {
   express: '5',
   jest: '30',
   mocha: '11',
+  nanoid: '3',
+  pino: '10',
   tsx: '4',
   valibot: '1',
   vite: '8',

@@ -5,7 +5,7 @@ import { currentGuest, type Guest } from '../guest/guest.ts';
 import { type Call, wrap, wrapEverywhere } from './wrap.ts';
 
 /** These libraries draw many bytes at once, and keep them for later ids. */
-const POOLING_LIBRARY = /[\\/](nanoid|uuid)[\\/]/;
+const POOLING_LIBRARY = /[\\/](nanoid|uuid)[\\/]|\bfillPool\b/;
 const POOL_BYTES_MIN = 128;
 const pools = new Set<object>();
 

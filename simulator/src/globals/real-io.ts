@@ -111,7 +111,7 @@ function init(_id: number, type: string): void {
   if (guest === undefined) return;
   const frames = framesAbove(init);
   if (!isByLoader(frames)) {
-    const remedy = `Import curator-ts/testing/simulate before the code that copies Node's function, or use world.service.`;
+    const remedy = `Node's function was copied too early: import curator-ts/testing/simulate first, or list it in the runner's setupFiles.`;
     guest.refuse(`starts a real ${REAL_RESOURCES[type]}`, remedy, frames);
   } else if (type === 'FSREQPROMISE') guest.realWork.onLoaderOperation();
 }

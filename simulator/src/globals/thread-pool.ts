@@ -45,6 +45,6 @@ function calculate(
       end();
     }),
   );
-  const end = guest.realWork.begin();
+  const end = guest.realWork.beginCalculation();
   guest.after(0, () => deliver(results));
 }

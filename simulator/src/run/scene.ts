@@ -105,6 +105,7 @@ export class Scene implements Guard, Stage, ClientObserver {
   end(): void {
     for (const guest of this.#guests.values()) this.world.kill(guest.process);
     this.running = undefined;
+    this.realWork.stop();
   }
 
   // --- the world's guard
@@ -136,7 +137,7 @@ export class Scene implements Guard, Stage, ClientObserver {
   settle(): Promise<void> | undefined {
     const guest = this.running;
     if (guest === undefined) return undefined;
-    const { whenDone } = this.realWork;
+    const whenDone = this.realWork.whenDone();
     if (whenDone !== undefined) return whenDone;
     if (process.exitCode !== this.#realExitCode) {
       guest.exitCode = process.exitCode;
