@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks|simulate …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -17,6 +17,7 @@ import { rates } from './rates.ts';
 import { recipes } from './recipes.ts';
 import { mutex } from './recipes-mutex.ts';
 import { makes } from './servers.ts';
+import { simulations } from './simulate.ts';
 import { measureTlsReads } from './tls.ts';
 import { waiters } from './waiters.ts';
 import { workers } from './workers.ts';
@@ -50,6 +51,7 @@ const measurements: Record<string, () => Promise<void>> = {
   growth,
   waiters,
   workers,
+  simulate: simulations,
   jobs: () => jobs(ROUNDS),
   goals: () => goals(ROUNDS),
   ensemble: () => ensembles(ROUNDS),

@@ -14,9 +14,10 @@ const KINDS = {
 const right = `${IMPORTS}
 import * as server from 'curator-ts/server';
 import * as setup from 'curator-ts/testing/setup';
+import * as simulator from 'curator-ts/testing/simulate';
 import * as rx from 'curator-ts/rx';
 import * as protocol from 'curator-ts/protocol';
-export const entryPoints = [server, setup, rx, protocol];
+export const entryPoints = [server, setup, simulator, rx, protocol];
 ${inFunction(JOB + PRINT)}`;
 const wrong = `
 import { connect } from 'curator-ts';

@@ -2,7 +2,7 @@
 
 /** Both formats of modules get these files, beside the tests. */
 export const MODULES = {
-  'lazy.mjs': "import 'arktype';\nimport { twice } from './lazier.cjs';\nexport const answer = twice(21);",
+  'lazy.mjs': "import 'zod';\nimport { twice } from './lazier.cjs';\nexport const answer = twice(21);",
   'lazier.cjs': 'exports.twice = (number) => 2 * number;',
   'counting.cjs': "let count = 0;\nsetInterval(() => console.log('count', ++count), 1000);",
   'counting.mjs': `
@@ -15,7 +15,7 @@ await client.close();`,
 
 /** How a process loads a module for the first time, and how it runs a program whose modules are new. */
 export const LOADING = {
-  vitest: { lazy: "import('./lazy.mjs')", program: "() => (vi.resetModules(), import('./counting.mjs'))" },
+  vitest: { lazy: "import('./lazy.mjs')", program: "() => vi.resetModules() && import('./counting.mjs')" },
   jest: {
     lazy: "({ answer: require('./lazier.cjs').twice(21) })",
     program: "() => jest.isolateModules(() => require('./counting.cjs'))",

@@ -2,7 +2,7 @@
  * `curator-ts/testing/simulate` in each test runner. The tests of `docs/simulate.md` pass, and each finds the bug that
  * its `// wrong:` comment plants. SIM_SEEDS=1000 gives the right programs that many seeds.
  */
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { nodeFolder } from './nodes.fixture.ts';
@@ -37,6 +37,16 @@ it.for(['typescript7', 'typescript50'])('the page compiles with %s', async (comp
     'wrong.ts': withRunner(wrong),
   });
   await run(process.execPath, [join(folder, 'node_modules', compiler, 'bin/tsc')], { cwd });
+});
+
+it('the simulator is in one file of each format, which no other file loads', async () => {
+  const dist = join(inject('folder'), 'node_modules/curator-ts/dist');
+  const files = (await readdir(dist, { recursive: true })).filter((file) => file.endsWith('.js')).sort();
+  const texts = await Promise.all(files.map((file) => readFile(join(dist, file), 'utf8')));
+  const found = files.filter((_file, at) =>
+    /SimulatedNetwork|curator-ts\.simulator|testing-simulate\.js/.test(texts[at]),
+  );
+  expect(found).toEqual(['commonjs/testing-simulate.js', 'testing-simulate.js']);
 });
 
 describe.for(['vitest', 'jest', 'node:test'] as const)('%s', (name) => {

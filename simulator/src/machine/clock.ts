@@ -7,6 +7,7 @@
 import type { Clock as ClientClock, Timer } from 'zookeeper-client-ts';
 import type { Millis, Clock as ServerClock } from 'zookeeper-server-ts';
 import { type EventOwner, type EventQueue, LAST, type QueuedEvent, Source } from './event-queue.ts';
+import { Heap } from './heap.ts';
 
 /** 2026-01-01T00:00:00Z: where all wall clocks start. */
 const WALL_START_MS = 1_767_225_600_000;
@@ -20,7 +21,9 @@ export interface ClockOptions {
 
 interface PendingTimer {
   readonly dueUs: number;
-  readonly run: () => void;
+  readonly sequence: number;
+  /** Undefined once it is cancelled. */
+  run: (() => void) | undefined;
 }
 
 interface Alarm {
@@ -37,7 +40,8 @@ export class ProcessClock implements ServerClock, ClientClock {
   #alarm: Alarm | undefined;
   readonly #timerSource: Source;
   /** By deadline; equal deadlines in the order they were asked for. Only the first one is in the queue. */
-  readonly #timers: PendingTimer[] = [];
+  readonly #timers = new Heap<PendingTimer>((a, b) => (a.dueUs - b.dueUs || a.sequence - b.sequence) < 0);
+  #timerCount = 0;
   #timerEvent: QueuedEvent | undefined;
   readonly #soonSource: Source;
   /** Only the first one is in the queue. */
@@ -81,8 +85,12 @@ export class ProcessClock implements ServerClock, ClientClock {
   }
 
   after(ms: Millis, run: () => void): Timer {
-    const timer: PendingTimer = { dueUs: this.#worldUs(this.now() + Math.max(ms, 0)), run };
-    this.#timers.splice(this.#countDueBy(timer.dueUs), 0, timer);
+    const timer: PendingTimer = {
+      dueUs: this.#worldUs(this.now() + Math.max(ms, 0)),
+      sequence: this.#timerCount++,
+      run,
+    };
+    this.#timers.add(timer);
     this.#armTimers();
     return { cancel: () => this.#cancel(timer) };
   }
@@ -92,6 +100,13 @@ export class ProcessClock implements ServerClock, ClientClock {
     if (this.#soon.length === 1) this.#armSoon();
   }
 
+  /** Forgets all callbacks. */
+  clear(): void {
+    this.#alarm = undefined;
+    this.#timers.clear();
+    this.#soon.length = 0;
+  }
+
   #onAlarm(): void {
     const alarm = this.#alarm;
     this.#alarm = undefined;
@@ -99,25 +114,15 @@ export class ProcessClock implements ServerClock, ClientClock {
   }
 
   #cancel(timer: PendingTimer): void {
-    const index = this.#timers.indexOf(timer, this.#countDueBy(timer.dueUs - 1));
-    if (index < 0) return;
-    this.#timers.splice(index, 1);
+    if (timer.run === undefined) return;
+    timer.run = undefined;
     this.#armTimers();
-  }
-
-  #countDueBy(us: number): number {
-    let [low, high] = [0, this.#timers.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#timers[middle]?.dueUs ?? us) <= us) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 
   /** Keeps exactly the first timer in the queue. */
   #armTimers(): void {
-    const first = this.#timers[0];
+    while (this.#timers.first !== undefined && this.#timers.first.run === undefined) this.#timers.removeFirst();
+    const { first } = this.#timers;
     if (this.#timerEvent !== undefined) {
       if (first !== undefined && this.#timerEvent.atUs === Math.max(first.dueUs, this.#queue.nowUs)) return;
       this.#timerEvent.cancelled = true;
@@ -129,9 +134,10 @@ export class ProcessClock implements ServerClock, ClientClock {
 
   #onTimer(): void {
     this.#timerEvent = undefined;
-    const timer = this.#timers.shift();
-    this.#armTimers();
-    timer?.run();
+    const timer = this.#timers.first;
+    const run = timer?.run;
+    if (timer !== undefined) this.#cancel(timer);
+    run?.();
   }
 
   #armSoon(): void {

@@ -7,6 +7,7 @@
  * a source can't be lost, whatever happens to the priorities or to a frozen process. Between sources of the same
  * microsecond the seed decides.
  */
+import { Heap } from './heap.ts';
 import { Draws, wordOf } from './random.ts';
 
 /** Runs after all other events of its microsecond. */
@@ -92,8 +93,8 @@ export class EventQueue {
   /** The source of events that belong to no process. */
   readonly kernel: Source;
   #nowUs = 0;
-  /** A binary heap. Cancelled events stay until they come up. */
-  readonly #heap: QueuedEvent[] = [];
+  /** Cancelled events stay until they come up. */
+  readonly #heap = new Heap(isBefore);
   #sequence = 0;
 
   constructor(seed: number) {
@@ -107,17 +108,7 @@ export class EventQueue {
 
   add(event: QueuedEvent): QueuedEvent {
     event.sequence = this.#sequence++;
-    const heap = this.#heap;
-    let child = heap.length;
-    heap.push(event);
-    while (child > 0) {
-      const parent = (child - 1) >> 1;
-      const above = heap[parent] as QueuedEvent; // parent < child < length
-      if (!isBefore(event, above)) break;
-      heap[child] = above;
-      child = parent;
-    }
-    heap[child] = event;
+    this.#heap.add(event);
     return event;
   }
 
@@ -125,8 +116,8 @@ export class EventQueue {
    * Takes the next event due at or before this time and moves the clock to it; undefined moves the clock to `untilUs`.
    */
   next(untilUs: number): QueuedEvent | undefined {
-    for (let head = this.#heap[0]; head !== undefined && head.atUs <= untilUs; head = this.#heap[0]) {
-      this.#removeHead();
+    for (let head = this.#heap.first; head !== undefined && head.atUs <= untilUs; head = this.#heap.first) {
+      this.#heap.removeFirst();
       if (head.cancelled) continue;
       this.#nowUs = head.atUs;
       return head;
@@ -135,20 +126,8 @@ export class EventQueue {
     return undefined;
   }
 
-  #removeHead(): void {
-    const heap = this.#heap;
-    const moved = heap.pop();
-    if (moved === undefined || heap.length === 0) return;
-    let parent = 0;
-    for (let child = 1; child < heap.length; child = 2 * parent + 1) {
-      const right = heap[child + 1];
-      if (right !== undefined && isBefore(right, heap[child] as QueuedEvent)) child++;
-      const smaller = heap[child] as QueuedEvent; // child < length
-      if (!isBefore(smaller, moved)) break;
-      heap[parent] = smaller;
-      parent = child;
-    }
-    heap[parent] = moved;
+  clear(): void {
+    this.#heap.clear();
   }
 }
 

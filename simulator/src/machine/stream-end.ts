@@ -443,6 +443,7 @@ export class StreamEnd implements Stream, LinkUser {
   /** No callback is to come: the kernel forgets this end. */
   #release(): void {
     this.#disarm();
+    this.#handler = undefined;
     this.#options.onReleased(this);
   }
 

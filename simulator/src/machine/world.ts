@@ -206,6 +206,14 @@ export class World {
     return images;
   }
 
+  /** Kills all processes, and frees their memory. Whoever still holds a port then keeps little alive. */
+  end(): void {
+    for (const process of this.#processes.values()) this.kill(process);
+    this.#queue.clear();
+    this.#disks.clear();
+    this.#processes.clear();
+  }
+
   // --- running
 
   /** Runs for `ms` of simulated time. */
@@ -378,6 +386,7 @@ export class World {
   #bury(process: Process): void {
     process.state = 'dead';
     process.held.length = 0;
+    process.clock.clear();
   }
 
   #disksOf(machine: string): SimulatedDisk[] {

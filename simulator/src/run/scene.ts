@@ -5,7 +5,7 @@
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkName } from '../arguments.ts';
 import { type ClientObserver, clientPortsOf } from '../guest/client-ports.ts';
-import { Guest, type Parent, PORTS, type Stage } from '../guest/guest.ts';
+import { currentGuest, Guest, type Parent, PORTS, type Stage } from '../guest/guest.ts';
 import { RealWork } from '../guest/real-work.ts';
 import type { EventOwner } from '../machine/event-queue.ts';
 import { SeededRandom, wordOf } from '../machine/random.ts';
@@ -32,7 +32,7 @@ export interface GuestSettings {
 
 export class Scene implements Guard, Stage, ClientObserver {
   readonly world: World;
-  readonly story: Line[] = [];
+  story: Line[] = [];
   readonly realWork = new RealWork();
   /** The test's body. */
   readonly body: Guest;
@@ -101,9 +101,13 @@ export class Scene implements Guard, Stage, ClientObserver {
     return new Promise((resolve) => start(() => this.body.process.clock.soon(resolve)));
   }
 
-  /** Kills all guests, so that none acts after the run. */
+  /** No guest acts after this. Node never frees a program's module, so what its client still reaches must be small. */
   end(): void {
-    for (const guest of this.#guests.values()) this.world.kill(guest.process);
+    this.world.end();
+    this.#guests.clear();
+    this.story = [];
+    this.afterEvent = undefined;
+    this.afterRequest = undefined;
     this.running = undefined;
     this.realWork.stop();
   }
@@ -127,7 +131,8 @@ export class Scene implements Guard, Stage, ClientObserver {
   }
 
   forgives(error: unknown, event: UnhandledEvent): boolean {
-    const guest = this.running ?? this.body;
+    // Node reports an error in the context of the code that caused it.
+    const guest = currentGuest() ?? this.running ?? this.body;
     if (guest.isDead) return true;
     if (guest.parent !== undefined) guest.parent.onUnhandled(error, event);
     else this.fail(thrownFailure('CRASHED', `${guest.name} has an ${event}:`, error));

@@ -16,7 +16,6 @@ export const toSessionTimeoutMs = (ms: number): number => Math.min(Math.max(ms, 
 export class Servers {
   names: readonly string[] = [];
   readonly #scene: Scene;
-  readonly #servers = new Map<string, Server>();
   /** Faults overlap, so each link counts its blocks. */
   readonly #blocks = new Map<string, number>();
 
@@ -30,8 +29,8 @@ export class Servers {
     if (this.names.length > 0) throw new InvalidArgumentError('size', 'a world has one ensemble: use the first one');
     this.names = Array.from({ length: size }, (_, index) => `zk${index + 1}`);
     for (const name of this.names) this.#scene.claimName(name);
-    for (const name of this.names) outsideGuests(() => this.#boot(name));
-    while (![...this.#servers.values()].every((server) => server.maintenance !== undefined)) {
+    const servers = this.names.map((name) => outsideGuests(() => this.#boot(name)));
+    while (!servers.every((server) => server.maintenance !== undefined)) {
       await this.#scene.until((done) => this.#scene.later(POLL_MS, done));
     }
     return this.names.map((name) => `${name}:2181`).join();
@@ -44,7 +43,7 @@ export class Servers {
     if (process === undefined) return undefined;
     if (losesPower) world.powerLoss(process);
     else world.kill(process);
-    return () => this.#boot(name);
+    return () => void this.#boot(name);
   }
 
   /** Blocks the links between a machine and all other servers. Returns what unblocks them. */
@@ -68,10 +67,10 @@ export class Servers {
     else this.#scene.world.network.unblock(from, to);
   }
 
-  #boot(name: string): void {
+  #boot(name: string): Server {
     const { names } = this;
     const members = names.length === 1 ? [] : names.map((each, index) => `server.${index + 1}=${each}:2888:3888`);
     const options = { myid: names.indexOf(name) + 1, zooCfg: [...SETTINGS, ...members] };
-    this.#servers.set(name, startServer(this.#scene.world.spawn(name), options));
+    return startServer(this.#scene.world.spawn(name), options);
   }
 }

@@ -89,10 +89,10 @@ export class Supervisor implements Parent {
     };
   }
 
-  /** Ends it with SIGKILL or SIGTERM. Calls back when it has started again, or at once if it has exited for good. */
+  /** Ends it with SIGKILL or SIGTERM. Calls back when it has started again. */
   stop(signal: 'SIGKILL' | 'SIGTERM', downMs: number, onBack: () => void): void {
     const state = this.#state;
-    if (state.kind === 'exited') return onBack();
+    if (state.kind === 'exited') return this.#comeBack({ downMs, onBack: [onBack] });
     if (state.kind === 'down') return void state.comeback.onBack.push(onBack);
     state.comeback = { downMs, onBack: [...(state.comeback?.onBack ?? []), onBack] };
     if (signal === 'SIGKILL') return this.#end();
@@ -186,11 +186,12 @@ export class Supervisor implements Parent {
     const scene = this.#scene;
     if (how !== undefined) scene.tell(this.name, 'life', how);
     scene.world.kill(state.guest.process);
-    if (isFinished && state.comeback === undefined) {
-      this.#state = { kind: 'exited' };
-      return;
-    }
-    const { comeback = { downMs: RESTART_MS, onBack: [] } } = state;
+    if (isFinished && state.comeback === undefined) this.#state = { kind: 'exited' };
+    else this.#comeBack(state.comeback ?? { downMs: RESTART_MS, onBack: [] });
+  }
+
+  #comeBack(comeback: Comeback): void {
+    const scene = this.#scene;
     this.#state = { kind: 'down', comeback };
     scene.later(comeback.downMs, () => {
       scene.tell(this.name, 'life', 'starts again');

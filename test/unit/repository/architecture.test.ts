@@ -53,11 +53,24 @@ const packages = {
     ],
     commands: ['index.ts'],
   },
+  simulator: {
+    imports: [
+      'zookeeper-protocol-ts',
+      'zookeeper-client-ts',
+      'zookeeper-client-ts/internal',
+      'zookeeper-recipes-ts',
+      'zookeeper-server-ts',
+      'zookeeper-server-ts/internal',
+    ],
+    commands: ['index.ts'],
+  },
 } as const;
 type PackageName = keyof typeof packages;
 
 /** The only places that may see the real machine. */
 const machine = [
+  // It stands between users' code and the real machine.
+  /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
   /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
@@ -138,6 +151,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'command',
     'index',
   ],
+  simulator: ['api arguments machine simulation-error', 'guest', 'globals', 'run', 'search', 'simulate', 'index'],
 };
 
 /** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */
