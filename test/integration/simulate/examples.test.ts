@@ -21,6 +21,8 @@ const RECOVERY_MS = 20_000;
 const SETTLE_MS = 2 * SESSION_TIMEOUT_MS;
 /** For what needs only a few requests to healthy servers. */
 const PROMPT_MS = 500;
+/** A client notices silence after two thirds of its session timeout. `close()` then waits up to 2 s. */
+const OFFLINE_SHUTDOWN_MS = (SESSION_TIMEOUT_MS * 2) / 3 + 2_000 + PROMPT_MS;
 
 /** One run of an example. */
 interface Run {
@@ -84,11 +86,7 @@ async function shutDownInOutage(world: SimulatedWorld, service: SimulatedProcess
   void service.cutOff(Number.POSITIVE_INFINITY);
   await sleep(Math.random() * 2 * SESSION_TIMEOUT_MS);
   void service.sigterm(Number.POSITIVE_INFINITY);
-  await world.eventually(
-    `${service.name} ends without servers`,
-    () => service.state === 'down',
-    SESSION_TIMEOUT_MS + PROMPT_MS,
-  );
+  await world.eventually(`${service.name} ends without servers`, () => service.state === 'down', OFFLINE_SHUTDOWN_MS);
 }
 
 const linesOf = (processes: readonly SimulatedProcess[]): string[] => processes.flatMap(({ output }) => output);
