@@ -72,7 +72,7 @@ describe.for(['vitest', 'jest', 'node:test'] as const)('%s', (name) => {
     );
     expect(passes, output).toBe(true);
     expect(output).toMatch(/\b3 passed|\bpass 3/);
-    expect(output).not.toContain('seeds ran within');
+    expect(output).not.toContain('fit into the budget');
   });
 
   it('follows libraries, loaders and signals, and refuses what is real', async () => {
@@ -91,7 +91,7 @@ it.concurrent.for(['vitest', 'jest'] as const)("the search ends before %s's time
   const cwd = await writeTests(folderOf(name, 'budget'), TEST_RUNNERS[name], { budget: BUDGET });
   const { passes, output } = await runTests(words(name), cwd);
   expect(passes, output).toBe(true);
-  expect(output).toMatch(/only \d+ of 1000000 seeds ran within 16\.0 s/);
+  expect(output).toMatch(/only \d+ of 1000000 seeds fit into the budget of 16\.0 s/);
 });
 
 it('equal seeds give equal runs on Node 20 and on the current LTS', async (context) => {

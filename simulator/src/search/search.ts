@@ -37,7 +37,9 @@ export async function search(options: Search): Promise<string | undefined> {
     for (const [name, holds] of outcome.reached) reached.set(name, holds || reached.get(name) === true);
   }
   const notice =
-    count === seeds ? undefined : `only ${count} of ${seeds} seeds ran within ${toSeconds(budget.ms)}. ${MORE_TIME}`;
+    count === seeds
+      ? undefined
+      : `only ${count} of ${seeds} seeds fit into the budget of ${toSeconds(budget.ms)}. ${MORE_TIME}`;
   const missed = [...reached].flatMap(([name, holds]) => (holds ? [] : name));
   if (missed.length === 0) return notice;
   const remedy = notice ?? 'run more seeds, or let the faults last longer.';

@@ -1,20 +1,14 @@
 /** Walks all types that `curator-ts` publishes: callbacks, events and signals. Reads what `npm run build` made. */
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
 
 const dist = fileURLToPath(new URL('../../../dist/', import.meta.url));
-const ENTRIES = [
-  'index',
-  'server',
-  'testing',
-  'testing-setup',
-  'testing-simulate',
-  'rx',
-  'prom-client',
-  'opentelemetry',
-  'protocol',
-];
+const ENTRIES = Object.values(JSON.parse(readFileSync(`${dist}../package.json`, 'utf8')).exports).flatMap((entry) =>
+  entry.import === undefined ? [] : basename(entry.import, '.js'),
+);
 const MAIN = `${dist}main.ts`;
 const PROGRAM = `
 import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, LeaderLatch, NodeCache, onAbort } from './index.js';

@@ -162,7 +162,9 @@ describe('time', () => {
     const { isTTY } = process.stderr;
     process.stderr.isTTY = true;
     await simulate({ seeds: 1e9, budgetMs: 1000 }, () => sleep(5)).finally(() => (process.stderr.isTTY = isTTY));
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(/only \d+ of 1000000000 seeds ran within 1\.0 s/)]]);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringMatching(/only \d+ of 1000000000 seeds fit into the budget of 1\.0 s/)],
+    ]);
     expect(write.mock.calls.join('')).toMatch(/simulate: seed \d+ of 1000000000\r.\[K$/);
   });
 

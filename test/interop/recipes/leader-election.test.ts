@@ -212,6 +212,8 @@ describe.skipIf(missing !== undefined)('leader election', () => {
       const stop = new AbortController();
       const waiting = b.latch.leadership({ signal: stop.signal });
       await untilChildren(a.client, path, 2);
+      // A latch that has not yet heard of its znode deletes it only after `close` has resolved.
+      await b.client.sync(path);
       stop.abort('enough');
       await expect(waiting).rejects.toBe('enough');
       await b.latch.close();
