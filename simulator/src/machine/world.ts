@@ -37,7 +37,7 @@ export type UnhandledEvent = (typeof UNHANDLED_EVENTS)[number];
 /** Deals with code that uses the machine without its ports. */
 export interface Guard {
   /** The world starts running. The result is called when it stops. */
-  begin(): () => void;
+  begin?(): () => void;
   /** Runs the code of an event. */
   run(owner: EventOwner | undefined, code: () => void): void;
   /** Gets what was thrown in a microtask, or rejected without a handler. Returns whether the run may go on. */
@@ -251,7 +251,7 @@ export class World {
     if (this.#running) throw new Error('the world is running already');
     this.#running = true;
     this.#latestEvent = undefined;
-    const end = this.#guard.begin();
+    const end = this.#guard.begin?.();
     const release = this.#catchUnhandled();
     try {
       for (let turns = 2; ; turns = Math.min(2 * turns, TURNS_PER_ROUND_MAX)) {
@@ -260,7 +260,7 @@ export class World {
       }
     } finally {
       release();
-      end();
+      end?.();
       this.#running = false;
     }
   }

@@ -114,10 +114,6 @@ export class Scene implements Guard, Stage, ClientObserver {
 
   // --- the world's guard
 
-  begin(): () => void {
-    return () => undefined;
-  }
-
   run(owner: EventOwner | undefined, code: () => void): void {
     const guest = this.#guests.get(owner);
     if (guest === undefined) return code();

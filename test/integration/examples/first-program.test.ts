@@ -24,7 +24,9 @@ function start() {
   };
 }
 
-it('the first program closes on Ctrl-C, and names the killed process that it waits for', async () => {
+it('the first program closes on Ctrl-C, and names the killed process that it waits for', {
+  tags: ['long'],
+}, async () => {
   const [, program] = /```ts\n([\s\S]*?)```/.exec(
     await readFile(new URL('../../../README.md', import.meta.url), 'utf8'),
   );

@@ -88,31 +88,35 @@ it.each([
   ['slowCall', /^its call takes/],
   ['serverCrash', /^(loses its power|is killed, and stays down)/],
   ['serverSplit', /^is split/],
-])('faults of the kind %s disturb a program, and have healed when the call resolves', async (kind, words) => {
-  const body = async (world) => {
-    const hosts = await world.ensemble(3);
-    let [latest, longestMs, starts, changes] = [Date.now(), 0, 0, 0];
-    const monitor = world.service('monitor', {
-      beat() {
-        [latest, longestMs] = [Date.now(), Math.max(longestMs, Date.now() - latest)];
-      },
-    });
-    const a = world.process('a', async () => {
-      starts++;
-      const client = await connect(hosts, { sessionTimeoutMs: 4000 });
-      client.on('state', (state) => (changes += Number(state === 'SUSPENDED')));
-      for (; ; await sleep(1000)) await client.getData('/').then(monitor.beat, () => undefined);
-    });
-    await world.faults({ forMs: 30_000, kinds: [kind] });
-    expect(a.state).toBe('running');
-    await sleep(2000);
-    world.always('it is undisturbed', () => longestMs < 2000 && starts === 1 && changes === 0);
-    await sleep(1);
-  };
-  const { message } = await failureOf(simulate({ seeds: 30 }, body));
-  expect(message).toMatch('not always true: it is undisturbed');
-  expect(faultsIn(message)).toEqual([expect.stringMatching(words)]);
-});
+])(
+  'faults of the kind %s disturb a program, and have healed when the call resolves',
+  { tags: ['long'] },
+  async (kind, words) => {
+    const body = async (world) => {
+      const hosts = await world.ensemble(3);
+      let [latest, longestMs, starts, changes] = [Date.now(), 0, 0, 0];
+      const monitor = world.service('monitor', {
+        beat() {
+          [latest, longestMs] = [Date.now(), Math.max(longestMs, Date.now() - latest)];
+        },
+      });
+      const a = world.process('a', async () => {
+        starts++;
+        const client = await connect(hosts, { sessionTimeoutMs: 4000 });
+        client.on('state', (state) => (changes += Number(state === 'SUSPENDED')));
+        for (; ; await sleep(1000)) await client.getData('/').then(monitor.beat, () => undefined);
+      });
+      await world.faults({ forMs: 30_000, kinds: [kind] });
+      expect(a.state).toBe('running');
+      await sleep(2000);
+      world.always('it is undisturbed', () => longestMs < 2000 && starts === 1 && changes === 0);
+      await sleep(1);
+    };
+    const { message } = await failureOf(simulate({ seeds: 30 }, body));
+    expect(message).toMatch('not always true: it is undisturbed');
+    expect(faultsIn(message)).toEqual([expect.stringMatching(words)]);
+  },
+);
 
 describe('a second run', () => {
   it('names the first line that differs', async () => {
