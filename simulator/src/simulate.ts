@@ -36,8 +36,8 @@ export async function simulate(options: SimulateOptions, body: (world: Simulated
   if (currentGuest() !== undefined)
     throw new SimulationError('REFUSED', 'simulations do not nest: call simulate from a test');
   // A simulation takes over the handling of uncaught errors, so concurrent tests take turns.
-  const run = () => runAlone(planned);
-  const running = Promise.resolve(shared.latestSimulation).then(run, run);
+  const running = Promise.resolve(shared.latestSimulation).then(() => runAlone(planned));
+  // Its caller gets the failure. The next simulation only waits for the end.
   shared.latestSimulation = running.catch(() => undefined);
   await running;
 }
@@ -52,15 +52,12 @@ async function runAlone(planned: Search): Promise<void> {
   wrapGlobals();
   bypassHook.enable();
   const restoreStacks = steadyStacks();
-  try {
-    const notice = await search(planned);
-    planned.progress.clear();
-    if (notice !== undefined) console.warn(`simulate: ${notice}`);
-  } finally {
+  const notice = await search(planned).finally(() => {
     planned.progress.clear();
     bypassHook.disable();
     restoreStacks();
-  }
+  });
+  if (notice !== undefined) console.warn(`simulate: ${notice}`);
 }
 
 function toSearch(options: SimulateOptions, body: Search['test']['body']): Search {

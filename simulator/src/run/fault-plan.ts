@@ -48,25 +48,25 @@ export function planFaults(seed: number, round: Round): PlannedFault[] {
   const drawn = kinds.filter((kind) => draws.chance(0.5, wordOf(kind)));
   const enabled = drawn.length > 0 ? drawn : kinds;
   const count = draws.between([1, Math.max(3, Math.round((2 * forMs) / FAULT_EVERY_MS))], wordOf('count'));
-  return Array.from({ length: forMs > 0 ? count : 0 }, (_, index): PlannedFault[] => {
+  if (forMs === 0 || enabled.length === 0) return [];
+  return Array.from({ length: count }, (_, index) => {
     const fraction = (what: string) => draws.u32(wordOf(what), index) / 2 ** 32;
-    const kind = enabled[Math.floor(fraction('kind') * enabled.length)];
-    if (kind === undefined) return [];
-    const [min, max] = fraction('long') < 0.5 ? LONG : SHORT;
+    const kind = enabled[Math.floor(fraction('kind') * enabled.length)] as FaultKind; // the fraction is below 1
+    const isLong = fraction('long') < 0.5;
+    const [min, max] = isLong ? LONG : SHORT;
+    const share = fraction('length');
     const isAimed = kind === 'slowCall' || (!kind.startsWith('server') && fraction('aimed') < 0.5);
     const at =
       kind === 'slowCall' || (hasServices && kind !== 'disconnect' && fraction('at') < 0.7) ? 'call' : 'request';
-    return [
-      {
-        round,
-        kind,
-        afterMs: Math.floor(fraction('time') * forMs),
-        // No `**`: its last digit differs between versions of Node.
-        length: min + (max - min) * (min < 1 ? fraction('length') * fraction('length') : fraction('length')),
-        choice: draws.u32(wordOf('choice'), index),
-        // Work comes in bursts. Without `skips`, only the first call of a burst would be struck.
-        aim: isAimed ? { at, skips: Math.floor(fraction('skips') * 4) } : undefined,
-      },
-    ];
-  }).flat();
+    return {
+      round,
+      kind,
+      afterMs: Math.floor(fraction('time') * forMs),
+      // Most short faults are very short. No `**`: its last digit differs between versions of Node.
+      length: min + (max - min) * (isLong ? share : share * share),
+      choice: draws.u32(wordOf('choice'), index),
+      // Work comes in bursts. Without `skips`, only the first call of a burst would be struck.
+      aim: isAimed ? { at, skips: Math.floor(fraction('skips') * 4) } : undefined,
+    };
+  });
 }
