@@ -9,6 +9,7 @@ const SECURE = 'zookeeper.client.secure';
 const SSL = 'zookeeper.ssl.';
 const JAAS = 'java.security.auth.login.config';
 const GSS_PROVIDER = 'zookeeper.sasl.gssProvider';
+const KEY_LOCATION = `${SSL}keyStore.keyLocation`;
 const MAX_BUFFER = 'jute.maxbuffer';
 
 /** Flags for what this client doesn't do. Only `false` is accepted. */
@@ -18,7 +19,7 @@ const UNSUPPORTED_KERBEROS = ['canonicalize.hostname', 'allowReverseDnsLookup'].
 );
 
 const FOLLOWED = new Set([
-  ...[SECURE, JAAS, GSS_PROVIDER, MAX_BUFFER, ...UNSUPPORTED_TLS, ...UNSUPPORTED_KERBEROS],
+  ...[SECURE, JAAS, GSS_PROVIDER, MAX_BUFFER, KEY_LOCATION, ...UNSUPPORTED_TLS, ...UNSUPPORTED_KERBEROS],
   ...['location', 'type', 'password', 'passwordPath'].flatMap((name) => [
     `${SSL}keyStore.${name}`,
     `${SSL}trustStore.${name}`,
@@ -92,13 +93,16 @@ async function readTls(properties: ClientProperties): Promise<TlsOptions> {
     );
     return location === undefined ? undefined : { setting, location, type, password, passwordPath };
   });
+  const keyLocation = properties.text(KEY_LOCATION);
+  if (keyLocation !== undefined && keyStore === undefined)
+    throw properties.refusal(KEY_LOCATION, `needs ${SSL}keyStore.location for the certificate`);
   const fromList = <T>(name: string, translate: (setting: string, names: string[]) => T): T | undefined => {
     const names = properties.text(SSL + name)?.split(',');
     return names && translate(properties.describe(SSL + name), names);
   };
   const isAnyProtocol = properties.text(`${SSL}protocol`) === 'TLS';
   return toConnectionOptions({
-    ...(keyStore && readKeyStore(keyStore)),
+    ...(keyStore && readKeyStore({ ...keyStore, keyLocation })),
     ca: trustStore && readTrustStore(trustStore),
     ciphers: fromList('ciphersuites', toOpenSslCiphers),
     ...(fromList('enabledProtocols', toProtocolRange) ?? (isAnyProtocol ? {} : fromList('protocol', toProtocolRange))),

@@ -98,3 +98,31 @@ it.each<[string, StoreFile]>([
 it('a trust store without certificates is refused', () => {
   expect(() => readTrustStore(store('only-key.pem', key))).toThrow('no trusted certificate');
 });
+
+describe('a key in a file of its own', () => {
+  const pair = (name: string, certificates: string | Buffer, privateKey: string | Buffer): StoreFile => ({
+    ...store(`${name}.cer`, certificates),
+    keyLocation: store(`${name}.key`, privateKey).location,
+  });
+
+  it.each([
+    ['plain', pair('plain', cert, key)],
+    ['encrypted', pair('encrypted', cert, encrypted)],
+    ['preferred to a key beside the certificates', pair('both', second.key + second.cert + cert, key)],
+  ])('may be %s', (_, file) => {
+    expect(readKeyStore(file)).toEqual({ key, cert });
+  });
+
+  it.each<[RegExp, StoreFile]>([
+    [/location: .*other.cer: .*no certificate for the private key in .*other.key/, pair('other', cert, second.key)],
+    [/keyLocation: .*swapped.key: the store has no private key$/, pair('swapped', key, cert)],
+    [/keyLocation: .*empty.key: the file is empty/, pair('empty', cert, '')],
+    [/keyLocation: .*wrong.key: .*password is wrong/, { ...pair('wrong', cert, encrypted), password: 'hunter2' }],
+    [/keyLocation: .*ENOENT/, { ...pair('gone', cert, key), keyLocation: join(folder, 'none.key') }],
+    [/keyLocation needs the type PEM/, { ...pair('typed', cert, key), type: 'JKS' }],
+    [/look like PKCS12; ssl.keyStore.keyLocation needs two PEM files/, pair('binary', bytesOf('key.p12'), key)],
+    [/no private key; .* set ssl.keyStore.keyLocation/, store('alone.crt', cert)],
+  ])('is refused with %s', (message, file) => {
+    expect(() => readKeyStore(file)).toThrow(message);
+  });
+});

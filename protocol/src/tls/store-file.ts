@@ -8,12 +8,14 @@ import { readPkcs12 } from './pkcs12.ts';
 import { type Store, StoreError, WrongPasswordError } from './store.ts';
 import { TlsSettingError } from './tls-setting-error.ts';
 
-/** The four settings of one store. */
+/** The settings of one store. */
 export interface StoreFile {
   /** Their common prefix, for messages: `ssl.keyStore`. */
   readonly setting: string;
   readonly location: string;
-  /** `PEM`, `PKCS12` or `JKS`, in any case. By default the suffix decides: `.pem`, `.p12` or `.jks`. */
+  /** A PEM file with the private key, if `location` has only the certificates. Not a ZooKeeper setting. */
+  readonly keyLocation?: string | undefined;
+  /** `PEM`, `PKCS12` or `JKS`, in any case. By default the suffix decides: `.pem`, `.crt`, `.p12` or `.jks`. */
   readonly type?: string | undefined;
   readonly password?: string | undefined;
   /** A file with the password and at most one line end. It wins over `password`. */
@@ -25,19 +27,38 @@ export interface StoreFile {
  * @throws TlsSettingError
  */
 export function readKeyStore(file: StoreFile): { key: string; cert: string } {
-  return withStore(file, ({ keys: [decrypt], certificates }, format) => {
-    if (decrypt === undefined) throw refusal(file, 'the store has no private key');
-    let key: KeyObject;
-    try {
-      key = decrypt();
-    } catch (error) {
-      if (format === 'PEM' || !(error instanceof WrongPasswordError)) throw error;
-      throw refusal(file, 'the key has another password than the store; both need the same');
-    }
-    const leaf = certificates.find((certificate) => certificate.checkPrivateKey(key));
-    if (leaf === undefined) throw refusal(file, 'the store has no certificate for its private key');
-    return { key: key.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: toChain(leaf, certificates).join('') };
-  });
+  const { setting, keyLocation } = file;
+  const chainFile = { ...file, part: 'location', type: file.type || (keyLocation && 'PEM') } as const;
+  if (!keyLocation) {
+    const hint = `; if it is in a PEM file of its own, set ${setting}.keyLocation`;
+    return withStore(chainFile, (store, format) => toPair(chainFile, store, firstKey(chainFile, store, format, hint)));
+  }
+  if (chainFile.type?.toUpperCase() !== 'PEM') throw refusal(chainFile, `${setting}.keyLocation needs the type PEM`);
+  const keyFile = { ...chainFile, part: 'keyLocation', location: keyLocation } as const;
+  const key = withStore(keyFile, (store, format) => firstKey(keyFile, store, format));
+  return withStore(chainFile, (store) => toPair(chainFile, store, key));
+}
+
+/** One of the files of a store. `part` is the setting that gave its `location`. */
+type StorePart = StoreFile & { readonly part?: 'location' | 'keyLocation' };
+
+function firstKey(file: StorePart, { keys: [decrypt] }: Store, format: Format, hint = ''): KeyObject {
+  if (decrypt === undefined) throw refusal(file, `the store has no private key${format === 'PEM' ? hint : ''}`);
+  try {
+    return decrypt();
+  } catch (error) {
+    if (format === 'PEM' || !(error instanceof WrongPasswordError)) throw error;
+    throw refusal(file, 'the key has another password than the store; both need the same');
+  }
+}
+
+function toPair(file: StoreFile, { certificates }: Store, key: KeyObject): { key: string; cert: string } {
+  const leaf = certificates.find((certificate) => certificate.checkPrivateKey(key));
+  if (leaf === undefined) {
+    const wanted = file.keyLocation ? `the private key in ${file.keyLocation}` : 'its private key';
+    throw refusal(file, `the store has no certificate for ${wanted}`);
+  }
+  return { key: key.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: toChain(leaf, certificates).join('') };
 }
 
 /**
@@ -53,18 +74,19 @@ export function readTrustStore(file: StoreFile): string[] {
 
 function toChain(leaf: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
   const others = certificates.filter((each) => !each.raw.equals(leaf.raw));
-  const issuer = others.find((each) => leaf.checkIssued(each));
+  // Two authorities may have one name. Only the signature tells them apart.
+  const issuer = others.find((each) => leaf.checkIssued(each) && leaf.verify(each.publicKey));
   return issuer === undefined ? [leaf] : [leaf, ...toChain(issuer, others)];
 }
 
 const READERS = { PEM: readPem, PKCS12: readPkcs12, JKS: readJks };
 type Format = keyof typeof READERS;
 
-const SUFFIXES = { '.pem': 'PEM', '.p12': 'PKCS12', '.jks': 'JKS', '.bcfks': 'BCFKS' };
+const SUFFIXES = { '.pem': 'PEM', '.crt': 'PEM', '.p12': 'PKCS12', '.jks': 'JKS', '.bcfks': 'BCFKS' };
 const CONVERT = 'convert it with keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12';
 
-function withStore<T>(file: StoreFile, use: (store: Store, format: Format) => T): T {
-  const bytes = readFile(`${file.setting}.location`, file.location);
+function withStore<T>(file: StorePart, use: (store: Store, format: Format) => T): T {
+  const bytes = readFile(`${file.setting}.${file.part ?? 'location'}`, file.location);
   const format = chooseFormat(file, bytes);
   const password = readPassword(file);
   try {
@@ -77,7 +99,7 @@ function withStore<T>(file: StoreFile, use: (store: Store, format: Format) => T)
   }
 }
 
-function chooseFormat(file: StoreFile, bytes: Buffer): Format {
+function chooseFormat(file: StorePart, bytes: Buffer): Format {
   if (bytes.length === 0) throw refusal(file, 'the file is empty');
   const found = recognize(bytes);
   const bySuffix = Object.entries(SUFFIXES).find(([suffix]) => file.location.endsWith(suffix))?.[1];
@@ -88,7 +110,8 @@ function chooseFormat(file: StoreFile, bytes: Buffer): Format {
   if (!(type in READERS)) throw refusal(file, `${file.setting}.type ${type} is not PEM, PKCS12 or JKS; ${CONVERT}`);
   // Java reads JKS and PKCS12 under either type. Since Java 9, keytool writes PKCS12 into files named .jks.
   if (found === undefined || (found === 'PEM') !== (type === 'PEM')) {
-    throw refusal(file, `the type is ${type}, but ${looks}; check ${file.setting}.type`);
+    const remedy = file.keyLocation ? `${file.setting}.keyLocation needs two PEM files` : `check ${file.setting}.type`;
+    throw refusal(file, `the type is ${type}, but ${looks}; ${remedy}`);
   }
   return found;
 }
@@ -122,5 +145,5 @@ function readFile(setting: string, path: string): Buffer {
   }
 }
 
-const refusal = ({ setting, location }: StoreFile, reason: string): TlsSettingError =>
-  new TlsSettingError(`${setting}.location: ${location}: ${reason}`);
+const refusal = ({ setting, part = 'location', location }: StorePart, reason: string): TlsSettingError =>
+  new TlsSettingError(`${setting}.${part}: ${location}: ${reason}`);

@@ -58,11 +58,15 @@ function protocolsOf(protocol: string | undefined, family: SslFamily): string[] 
   return protocol === 'TLSv1.2' || (protocol === 'TLSv1.3' && family !== 'ssl.quorum.') ? [protocol] : undefined;
 }
 
-function storeOf(unread: UnreadSettings, store: string): TlsStore | undefined {
+function storeOf(unread: UnreadSettings, store: 'keyStore' | 'trustStore'): TlsStore | undefined {
   const [location, type, password, passwordPath] = ['location', 'type', 'password', 'passwordPath'].map(
     (part) => unread.take(`${store}.${part}`)?.value,
   );
-  return location === undefined ? undefined : { location, type, password, passwordPath };
+  const key = store === 'keyStore' ? unread.take('keyStore.keyLocation') : undefined;
+  if (location !== undefined) return { location, type, password, passwordPath, ...(key && { keyLocation: key.value }) };
+  if (key !== undefined)
+    throw badSetting(key, `needs ${key.key.replace(/keyLocation$/, 'location')} for the certificate`);
+  return undefined;
 }
 
 function clientAuthOf(unread: UnreadSettings): ServerTlsOptions['clientAuth'] {

@@ -3,6 +3,8 @@ import type { Millis } from '../ports.ts';
 /** A key store or a trust store in a file. */
 export interface TlsStore {
   readonly location: string;
+  /** For a key store: a PEM file with the private key, if `location` has only the certificates. */
+  readonly keyLocation?: string | undefined;
   /** `PEM`, `PKCS12` or `JKS`. Default: by the suffix of the file. */
   readonly type?: string | undefined;
   readonly password?: string | undefined;

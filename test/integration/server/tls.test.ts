@@ -3,7 +3,7 @@
 // @module-tag long
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -292,6 +292,52 @@ describe('the stores', () => {
     await expect.poll(() => askOverTls(secure, stranger), { ...PATIENCE, interval: 100 }).toBe('imok');
     await logs('reloaded the stores; the certificate is valid until');
     expect([await askOverTls(secure, alice), await exchange(old, 'ruok')]).toEqual(['', 'imok']);
+  });
+
+  /** Writes the files as Kubernetes does: each is a link through `..data`, which is swapped. @returns the settings */
+  function mountSecret({ key, cert, ca }: typeof renewed, family = 'ssl'): string[] {
+    const version = mkdtempSync(join(folder, '..version'));
+    for (const [name, text] of Object.entries({ 'tls.key': key, 'tls.crt': cert, 'ca.crt': ca })) {
+      writeFileSync(join(version, name), text);
+      if (!existsSync(join(folder, name))) symlinkSync(join('..data', name), join(folder, name));
+    }
+    symlinkSync(version, join(folder, '..next'));
+    renameSync(join(folder, '..next'), join(folder, '..data'));
+    const files = {
+      'keyStore.location': 'tls.crt',
+      'keyStore.keyLocation': 'tls.key',
+      'trustStore.location': 'ca.crt',
+    };
+    return Object.entries(files).map(([setting, name]) => `${family}.${setting}=${join(folder, name)}`);
+  }
+
+  it('may be the three files of a Kubernetes Secret on every port, and follow its renewal', async () => {
+    const [quorum, election, metrics] = await freePorts(3);
+    const { server, secure } = await start([
+      ...['ssl', 'ssl.quorum', 'metricsProvider.ssl'].flatMap((family) => mountSecret(ofServer, family)),
+      ...['sslQuorum=true', 'standaloneEnabled=false', 'initLimit=5', 'syncLimit=5'],
+      `server.1=${HOST}:${quorum}:${election}`,
+      ...['admin.enableServer=true', 'admin.serverPort=0', `admin.serverAddress=${HOST}`, 'admin.forceHttps=true'],
+      'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
+      ...[`metricsProvider.httpHost=${HOST}`, `metricsProvider.httpsPort=${metrics}`],
+    ]);
+    const ports = [secure, election, server.adminAddress?.port, metrics];
+    const names = () => Promise.all(ports.map((port) => nameAt(port ?? 0)));
+    expect(await names()).toEqual(ports.map(() => 'server'));
+    mountSecret(renewed);
+    await server.reloadCertificates();
+    expect(await names()).toEqual(ports.map(() => 'renewed'));
+  });
+
+  it.each(['key', 'cert'] as const)('stay in use while only the file of the %s is renewed', async (first) => {
+    const { server, secure, logs } = await start(mountSecret(ofServer));
+    mountSecret({ ...ofServer, [first]: renewed[first] });
+    await server.reloadCertificates();
+    await logs(/no certificate for the private key in .*tls.key; the previous certificates stay in use/);
+    expect(await nameAt(secure)).toBe('server');
+    mountSecret(renewed);
+    await server.reloadCertificates();
+    expect(await nameAt(secure)).toBe('renewed');
   });
 
   it.each([

@@ -75,7 +75,11 @@ export class RenewedCredentials {
 
 async function digestOfFiles({ keyStore, trustStore }: ServerTlsOptions): Promise<string> {
   const hash = createHash('sha256');
-  for (const file of [keyStore, trustStore].flatMap((store) => [store?.location, store?.passwordPath])) {
+  for (const file of [keyStore, trustStore].flatMap((store) => [
+    store?.location,
+    store?.keyLocation,
+    store?.passwordPath,
+  ])) {
     // An unreadable file counts as a change. Loading it reports the cause.
     if (file !== undefined) hash.update(await readFile(file).catch(String));
   }
