@@ -180,6 +180,8 @@ export interface RunLog {
   info(line: string): void;
   warn(line: string): void;
   error(line: string): void;
+  /** Receives the lines about probes: connections that send nothing, or only a four-letter word. */
+  debug?(line: string): void;
   /**
    * Receives the lines that have fields, in place of the three methods. The client's `pinoLogger` and `winstonLogger`
    * have it.

@@ -632,10 +632,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   /** @internal */
   onClosed(connection: ClientConnection, sessionId: SessionId, reason: string): void {
     const session = sessionId === NO_SESSION ? undefined : toHex(sessionId);
-    log(this.#runLog, 'info', `connection of ${connection.remote} ended: ${reason}`, {
-      session,
-      client: connection.remote,
-    });
+    const line = `connection of ${connection.remote} ended: ${reason}`;
+    if (connection.isProbe) this.#runLog.debug?.(line);
+    else log(this.#runLog, 'info', line, { session, client: connection.remote });
     this.#connections.remove(connection, sessionId);
     this.#watches.removeWatcher(connection);
   }

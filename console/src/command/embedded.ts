@@ -20,10 +20,12 @@ export class EmbeddedConsole {
       basePath,
       roots: checkRoots('ZKCONSOLE_ROOTS', env.ZKCONSOLE_ROOTS?.split(/\s*,\s*/).filter(Boolean) ?? []),
       allowsWrites: env.ZKCONSOLE_ALLOW_WRITES === 'true',
+      allowsHttp: env.ZKCONSOLE_ALLOW_HTTP === 'true',
       password: readPassword(env),
       saslLogin: 'otherMachines',
       bindsToAddress: true,
-      advice: 'Set admin.forceHttps=true in zoo.cfg, and use a SASL account or set ZKCONSOLE_PASSWORD.',
+      advice:
+        'Set admin.forceHttps=true in zoo.cfg, and use a SASL account or set ZKCONSOLE_PASSWORD. On a network that you trust, set ZKCONSOLE_ALLOW_HTTP=true.',
       token,
       tokenAdvice: 'zkserver prints the address when it starts. It is also in the run log, such as zookeeper.out.',
     });

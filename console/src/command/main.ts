@@ -15,6 +15,7 @@ Without a password or a SASL login, visitors need the token in the address that 
   --allow-writes               allow edit, create, delete, import, and actions on jobs
   --port PORT                  default: ${DEFAULT_PORT}, or a free port if that is taken
   --host ADDRESS               default: 127.0.0.1; other machines need HTTPS and a login
+  --allow-http                 admit other machines over plain HTTP, with the token or a login
   --tls-cert FILE              serve HTTPS with this certificate (PEM)
   --tls-key FILE               and this key
   --password-file FILE         require this password; or set ZKCONSOLE_PASSWORD
@@ -35,6 +36,7 @@ const parse = (args: string[]) =>
     options: {
       root: { ...TEXT, multiple: true },
       'allow-writes': FLAG,
+      'allow-http': FLAG,
       port: TEXT,
       host: TEXT,
       'tls-cert': TEXT,
@@ -63,6 +65,7 @@ export async function main(words: readonly string[]): Promise<number> {
     const running = await start(options);
     const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
     console.log(`The console is at ${running.url} (${options.allowsWrites ? 'writes are allowed' : 'read-only'})`);
+    if (options.allowsHttp) console.error('zkconsole: plain HTTP is allowed: whoever can read the traffic can get in');
     if (process.stdout.isTTY && !staysClosed) openBrowser(running.newLaunchUrl());
     await interrupted;
     await running.close();
@@ -88,6 +91,7 @@ async function toOptions({ values, positionals }: ReturnType<typeof parse>): Pro
     port: port === undefined ? undefined : Number(port),
     roots: values.root,
     allowsWrites: values['allow-writes'],
+    allowsHttp: values['allow-http'] ?? process.env.ZKCONSOLE_ALLOW_HTTP === 'true',
     basePath: values['base-path'],
     publicUrl: values['public-url'],
     https:

@@ -18,6 +18,8 @@ export interface ConsoleOptions {
   readonly port?: number | undefined;
   readonly roots?: readonly string[] | undefined;
   readonly allowsWrites?: boolean | undefined;
+  /** Whether other machines may use plain HTTP, and the token. Default: false. */
+  readonly allowsHttp?: boolean | undefined;
   readonly basePath?: string | undefined;
   readonly publicUrl?: string | undefined;
   /** PEM. */
@@ -60,9 +62,10 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     publicUrl,
     roots,
     allowsWrites,
+    allowsHttp: options.allowsHttp,
     password,
     saslLogin: needsSaslLogin ? 'everybody' : undefined,
-    advice: 'See --tls-cert, --public-url and --password-file in zkconsole --help.',
+    advice: 'See --tls-cert, --public-url, --password-file and --allow-http in zkconsole --help.',
     tokenAdvice: 'The command that started the console has printed the address.',
   });
   server.on('request', (request, response) => void web.handle(request, response, ensembles));
@@ -112,17 +115,18 @@ function checkExposure({
   publicUrl,
   password,
   needsSaslLogin,
+  allowsHttp,
 }: ConsoleOptions & { host: string }): URL | undefined {
   if (password !== undefined && needsSaslLogin)
     throw new SettingError('--sasl-login and a console password exclude each other');
   const hasLogin = password !== undefined || needsSaslLogin;
-  if (!isLoopback(host) && !(https && hasLogin))
-    throw new SettingError(`--host ${host} needs HTTPS (--tls-cert and --tls-key) and ${LOGIN}`);
+  if (!allowsHttp && !isLoopback(host) && !(https && hasLogin))
+    throw new SettingError(`--host ${host} needs HTTPS (--tls-cert and --tls-key) and ${LOGIN}, or --allow-http`);
   if (publicUrl === undefined) return undefined;
   if (!/^https?:\/\//.test(publicUrl) || !URL.canParse(publicUrl))
     throw new SettingError(`--public-url: "${publicUrl}" is not an HTTP URL`);
   const url = new URL(publicUrl);
-  if (!isLoopback(url.hostname) && !(url.protocol === 'https:' && hasLogin))
+  if (!allowsHttp && !isLoopback(url.hostname) && !(url.protocol === 'https:' && hasLogin))
     throw new SettingError(`--public-url needs https:// and ${LOGIN}`);
   return url;
 }

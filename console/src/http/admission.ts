@@ -1,5 +1,5 @@
 /** Decides from a request's connection and headers whether it may reach the console at all. */
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Refusal } from '../refusal.ts';
 
 export interface Arrival {
@@ -11,6 +11,8 @@ export interface Arrival {
 export interface Visit {
   /** From a browser on this machine, without a proxy. */
   readonly isLocal: boolean;
+  /** Whether the console's token admits this visitor: a local one, or any if plain HTTP is allowed. */
+  readonly mayUseToken: boolean;
   /** Whether the browser uses HTTPS. */
   readonly isSecure: boolean;
   readonly address: string;
@@ -19,12 +21,20 @@ export interface Visit {
 export const isLoopback = (host: string): boolean =>
   /^(localhost|(::ffff:)?127(\.\d{1,3}){3}|::1|\[::1\])$/i.test(host);
 
+/** Browsers share cookies between the ports of a host. Behind a port mapping, only the Host header tells them apart. */
+export const portOf = ({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>): string =>
+  /:(\d{1,5})$/.exec(headers.host ?? '')?.[1] ?? String(socket.localPort);
+
 const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip', 'via'];
 
 /** @throws Refusal */
 export function admit(
   { method, headers, socket }: Arrival,
-  { publicUrl, advice }: { publicUrl?: URL | undefined; advice: string },
+  {
+    publicUrl,
+    allowsHttp = false,
+    advice,
+  }: { publicUrl?: URL | undefined; allowsHttp?: boolean | undefined; advice: string },
 ): Visit {
   const { remoteAddress: address = '', encrypted = false } = socket;
   const { host = '', origin } = headers;
@@ -38,7 +48,7 @@ export function admit(
   const isLocal =
     isLoopback(address) && (publicUrl ? isFromProxy && isLoopback(publicUrl.hostname) : hasLocalName && !isForwarded);
   const isSecure = encrypted || (isFromProxy && publicUrl.protocol === 'https:');
-  if (!isLocal && !isSecure)
+  if (!isLocal && !isSecure && !allowsHttp)
     throw new Refusal(403, `Other machines, host names and proxies need HTTPS and a login. ${advice}`);
   const isOwnOrigin =
     origin === undefined || origin === publicUrl?.origin || origin === `${encrypted ? 'https' : 'http'}://${host}`;
@@ -46,5 +56,5 @@ export function admit(
   const isLink = method === 'GET' && headers['sec-fetch-dest'] === 'document';
   const isOwnSite = /^(same-origin|none)$/.test(String(headers['sec-fetch-site'] ?? 'none'));
   if (!isOwnOrigin || !(isOwnSite || isLink)) throw new Refusal(403, 'Requests from other origins are rejected.');
-  return { isLocal, isSecure, address };
+  return { isLocal, mayUseToken: isLocal || allowsHttp, isSecure, address };
 }

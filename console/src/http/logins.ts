@@ -87,8 +87,8 @@ export class Logins {
   }
 
   /** Such a visitor has shown the console's token, and needs no login. */
-  #isOpenTo({ isLocal }: Visit): boolean {
-    return isLocal && usesToken(this.#policy);
+  #isOpenTo({ mayUseToken }: Visit): boolean {
+    return mayUseToken && usesToken(this.#policy);
   }
 
   /** A local login may have proved nothing, so its token is worthless elsewhere. */

@@ -1,6 +1,7 @@
 /** The secret in the console's printed address. A proxy or tunnel makes any caller look local, so locals need it. */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { portOf } from './admission.ts';
 
 export const newToken = (): string => randomBytes(24).toString('hex');
 
@@ -47,5 +48,4 @@ export class Token {
   }
 }
 
-/** Browsers share cookies between the ports of a host. */
-const cookieOf = ({ socket }: IncomingMessage): string => `zkconsole-token-${socket.localPort}`;
+const cookieOf = (request: IncomingMessage): string => `zkconsole-token-${portOf(request)}`;

@@ -7,7 +7,7 @@ import type { EnsembleOptions } from '../ensemble/link.ts';
 import { Fields } from '../fields.ts';
 import { Refusal } from '../refusal.ts';
 import { messageOf } from '../wording.ts';
-import { admit, type Visit } from './admission.ts';
+import { admit, portOf, type Visit } from './admission.ts';
 import { READS, WRITES } from './calls.ts';
 import type { Login } from './login.ts';
 import { type LoginPolicy, Logins, usesToken } from './logins.ts';
@@ -19,6 +19,8 @@ export interface WebConsoleOptions extends LoginPolicy {
   readonly publicUrl?: URL | undefined;
   readonly roots: readonly string[];
   readonly allowsWrites: boolean;
+  /** Whether other machines may use plain HTTP, and the token. */
+  readonly allowsHttp?: boolean | undefined;
   /** Tells a refused visitor how to set up HTTPS and a login. */
   readonly advice: string;
   /** Has an effect only if local visitors need no login. Default: a random one. */
@@ -119,7 +121,7 @@ export class WebConsole {
   #passesToken({ request, response, visit }: Exchange): boolean {
     const { token } = this;
     // The token opens nothing for other machines. They need a login.
-    if (token === undefined || !visit.isLocal) return true;
+    if (token === undefined || !visit.mayUseToken) return true;
     if (!token.takeFrom(request)) return token.isInHeadersOf(request);
     response.setHeader('Set-Cookie', `${token.cookieFor(request)}; ${cookieAttributes(visit)}`);
     return true;
@@ -130,8 +132,8 @@ export class WebConsole {
     if (request.method !== 'POST') throw new Refusal(405, 'Use POST.');
     if (request.headers['content-type']?.split(';')[0] !== 'application/json')
       throw new Refusal(415, 'Send application/json.');
-    // Browsers share cookies between the ports of a host. Without a Path, the cookie belongs to `api/`, behind any proxy.
-    const cookie = `zkconsole-${request.socket.localPort}`;
+    // Without a Path, the cookie belongs to `api/`, behind any proxy.
+    const cookie = `zkconsole-${portOf(request)}`;
     const [, token = ''] = new RegExp(`(?:^|; )${cookie}=([\\w-]+)`).exec(request.headers.cookie ?? '') ?? [];
     if (name === 'sign-in' || name === 'sign-out') {
       const form = await readBody(request, BODY_BYTES_MAX.read);

@@ -230,6 +230,8 @@ export interface AdminServerConfig {
   /** The path that its commands are under. */
   readonly commandUrl: string;
   readonly idleTimeoutMs: Millis;
+  /** Whether a standalone server starts without its AdminServer if the port is taken. Default: false. */
+  readonly isOptional?: boolean;
   /** Makes the port HTTPS (`admin.forceHttps`). Default: plain HTTP. */
   readonly tls?: ServerTlsOptions | undefined;
   /** Decides which certificates are x509 identities (`ssl.trustStore.*`). Default: that of the option `tls`. */

@@ -32,12 +32,21 @@ export interface Remark {
  * @throws ConfigError
  */
 export function settingsOfFile(text: string, file: string): Setting[] {
+  return lastOfEach(read(text, file).map(({ key, value, line }) => settingAt(`${file}:${line}`, key, value)));
+}
+
+/** A line of zoo.cfg, or a variable or flag that stands for one. */
+export function settingAt(place: string, key: string, value: string): Setting {
+  const from = ZOO_CFG_KEYS.has(key) || verdictOn(key, value, 'zoo.cfg') !== undefined ? 'zoo.cfg' : 'property';
+  // Also trim non-ASCII spaces, which come with text pasted from web pages.
+  return { key, value: value.trim(), place, from, isInFile: true };
+}
+
+export function lastOfEach(settings: readonly Setting[]): Setting[] {
   const last = new Map<string, Setting>();
-  for (const { key, value, line } of read(text, file)) {
-    last.delete(key);
-    const from = ZOO_CFG_KEYS.has(key) || verdictOn(key, value, 'zoo.cfg') !== undefined ? 'zoo.cfg' : 'property';
-    // Also trim non-ASCII spaces, which come with text pasted from web pages.
-    last.set(key, { key, value: value.trim(), place: `${file}:${line}`, from, isInFile: true });
+  for (const setting of settings) {
+    last.delete(setting.key);
+    last.set(setting.key, setting);
   }
   return [...last.values()];
 }

@@ -14,7 +14,8 @@ import {
   type ServerConfig,
 } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
-import { EnsembleLineError, EnsembleLines, serverIdOf } from './ensemble-lines.ts';
+import { EnsembleLineError, EnsembleLines } from './ensemble-lines.ts';
+import { type IdSources, type OwnId, ownIdIn } from './own-id.ts';
 import { isSaslSetting, readSaslSettings, type SaslSources } from './sasl-settings.ts';
 import {
   apply,
@@ -56,18 +57,28 @@ export interface ParsedZooCfg {
   readonly places: ReadonlyMap<string, string>;
 }
 
+/** What only `zkserver` knows. */
+export interface CommandSources {
+  /** The lines of the properties that come from a script. */
+  readonly propertyPlaces?: ReadonlyMap<string, string>;
+  /** Replace the lines of the text, for a server without a zoo.cfg. */
+  readonly settings?: readonly Setting[];
+  /** Replaces `readMyid`. */
+  readonly idSources?: (dataDir: string) => IdSources;
+}
+
 /**
  * Reads a zoo.cfg and the Java properties beside it.
- * @param propertyPlaces the lines of the properties that come from a file
  * @throws ConfigError for malformed or missing settings, and for settings that would be dangerous to ignore
  */
-export function parseZooCfg(
-  text: string,
-  options: ZooCfgOptions,
-  propertyPlaces?: ReadonlyMap<string, string>,
-): ParsedZooCfg {
-  const { file, properties = new Map() } = options;
-  const settings = [...settingsOfProperties(properties, propertyPlaces), ...settingsOfFile(text, file)];
+export function parseZooCfg(text: string, options: ZooCfgOptions, sources: CommandSources = {}): ParsedZooCfg {
+  const { file, properties = new Map(), readMyid } = options;
+  const {
+    propertyPlaces,
+    settings: ofFile = settingsOfFile(text, file),
+    idSources = (dataDir) => ({ myidFile: `${dataDir}/myid`, myid: readMyid?.(dataDir) ?? '' }),
+  } = sources;
+  const settings = [...settingsOfProperties(properties, propertyPlaces), ...ofFile];
   const places = new Map(settings.map(({ key, place }) => [key, place]));
   const at = (key: string): Place => ({ key, place: places.get(key) ?? file });
 
@@ -85,7 +96,8 @@ export function parseZooCfg(
   const ensemble = inPlace(file, () => lines.complete({ standaloneEnabled }));
   const isAlone = ensemble === undefined;
   if (isAlone && !standaloneEnabled) throw badSetting(at('standaloneEnabled'), 'there are no server lines');
-  const serverId = isAlone ? undefined : idIn(ensemble, { ...options, dataDir, reconfigEnabled });
+  const own = isAlone ? undefined : idIn(ensemble, idSources(dataDir), { file, reconfigEnabled });
+  const serverId = own?.id;
   const self = serverId === undefined ? lines.only : ensemble?.member(serverId);
   if (!isAlone) requireOfMember(draft, serverId, at);
   const authentication = readSaslSettings(others, options, { isAlone, remarks });
@@ -118,7 +130,7 @@ export function parseZooCfg(
       const warning = isAlone ? ifAlone : what;
       return warning === undefined ? [] : `${place}: ${key}: ${warning}`;
     });
-    return { config, warnings, places };
+    return { config, warnings: [own?.warning ?? [], warnings].flat(), places };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ConfigError(`${file}: ${error.message}`, { cause: error });
@@ -169,13 +181,12 @@ function linesOfDynamicConfig(setting: Setting, { readDynamicConfig }: ZooCfgOpt
 /** This server's id. If the members can change, the list need not name it. */
 function idIn(
   ensemble: Ensemble,
-  { file, readMyid, dataDir, reconfigEnabled }: ZooCfgOptions & Pick<ServerConfig, 'dataDir' | 'reconfigEnabled'>,
-): ServerId {
-  // Only the first line counts.
-  const text = /^[^\r\n]*/.exec(readMyid?.(dataDir) ?? '')?.[0].trim() ?? '';
-  const id = inPlace(`${dataDir}/myid`, () => serverIdOf(text));
-  if (reconfigEnabled || ensemble.member(id) !== undefined) return id;
-  throw new ConfigError(`${dataDir}/myid: ${file} has no server.${id}`);
+  sources: IdSources,
+  { file, reconfigEnabled }: { readonly file: string; readonly reconfigEnabled: boolean },
+): OwnId {
+  const own = ownIdIn(ensemble, sources);
+  if (reconfigEnabled || ensemble.member(own.id) !== undefined) return own;
+  throw new ConfigError(`${own.place}: ${file} has no server.${own.id}`);
 }
 
 /** Turns an `EnsembleLineError` into a `ConfigError` that names the location. */

@@ -118,6 +118,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** Borrowed from the first write of a turn until the flush. */
   #writer: JuteWriter | undefined;
   #phase: Phase = { kind: 'opening' };
+  /** Whether it has only asked a four-letter word, or has left before its first byte, as health checks do. */
+  isProbe = false;
 
   /** The client reads too slowly. Cleared when the stream drains. */
   #slow = false;
@@ -255,6 +257,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
 
   onClose(error: Error | undefined): void {
     if (!this.isClosed) this.#owner.metrics.counters.connection_drop_count++;
+    if (this.#phase.kind === 'opening' && this.#frames.buffered === 0) this.isProbe = true;
     this.#ended(error === undefined ? 'closed by the client' : error.message);
   }
 
@@ -459,6 +462,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     // The mask may come in another chunk.
     if (word === 'stmk' && mask === undefined) return;
     this.#phase = { kind: 'asking' };
+    this.isProbe = true;
     const traceMask = mask?.readBigInt64BE(FOUR_LETTER_WORD_BYTES);
     this.#owner.onFourLetterWord(this, traceMask === undefined ? { word } : { word, traceMask });
   }

@@ -3,12 +3,18 @@ import { AUDIT_LOGGER, VALUE_LENGTH_MAX } from '../admin/audit-log.ts';
 import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';
 
+/** Least important first. */
+const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
+type Level = (typeof LEVELS)[number];
+
 export interface TextRunLogOptions {
   /** The server id; undefined for a standalone server. */
   readonly myid?: number | undefined;
   readonly output: LineOutput;
   /** `json`: one object a line, with its fields. Default: `text`. */
   readonly format?: 'text' | 'json';
+  /** Less important lines are left out, except those of the audit log. Default: `info`. */
+  readonly level?: Level;
   /** The time of a line. Default: the present. */
   readonly now?: () => Date;
 }
@@ -24,15 +30,26 @@ export interface TextRunLogOptions {
 export class TextRunLog implements RunLog {
   readonly #myid: number | undefined;
   readonly #format: 'text' | 'json';
+  readonly #level: Level;
   readonly #output: LineOutput;
   readonly #now: () => Date;
   #missing = 0;
 
-  constructor({ myid, output, format = 'text', now = () => new Date() }: TextRunLogOptions) {
+  constructor({ myid, output, format = 'text', level = 'info', now = () => new Date() }: TextRunLogOptions) {
     this.#myid = myid;
     this.#format = format;
+    this.#level = level;
     this.#output = output;
     this.#now = now;
+  }
+
+  /** Writes a line at any level, for what the operator can't learn elsewhere. */
+  announce(line: string): void {
+    this.#add('info', line, {});
+  }
+
+  debug(line: string): void {
+    if (this.#level === 'debug') this.#add('debug', line, {});
   }
 
   info(line: string): void {
@@ -48,13 +65,18 @@ export class TextRunLog implements RunLog {
   }
 
   logWithFields(level: RunLogLevel, line: string, fields: RunLogFields): void {
+    const isWanted = LEVELS.indexOf(level) >= LEVELS.indexOf(this.#level);
+    if (isWanted || fields.logger === AUDIT_LOGGER) this.#add(level, line, fields);
+  }
+
+  #add(level: Level, line: string, fields: RunLogFields): void {
     if (this.#missing > 0 && this.#write('warn', `${this.#missing} lines could not be written here`, {})) {
       this.#missing = 0;
     }
     if (!this.#write(level, line, fields)) this.#missing++;
   }
 
-  #write(level: RunLogLevel, givenLine: string, givenFields: RunLogFields): boolean {
+  #write(level: Level, givenLine: string, givenFields: RunLogFields): boolean {
     const { line, fields } = printableEntry(givenLine, givenFields);
     const [time, myid] = [this.#now(), this.#myid];
     if (this.#format === 'json')
@@ -90,17 +112,19 @@ export function withoutFailures(runLog: RunLog): RunLog {
     if (!hasFailed) process.emitWarning(`the run log of a ZooKeeper server fails, and the server goes on: ${error}`);
     hasFailed = true;
   };
-  const guarded = (level: RunLogLevel, givenLine: string, givenFields: RunLogFields = {}): void => {
+  const guarded = (level: Level, givenLine: string, givenFields: RunLogFields = {}): void => {
     try {
       const { line, fields } = printableEntry(givenLine, givenFields);
       // A logger may be asynchronous.
-      const result = runLog.logWithFields ? runLog.logWithFields(level, line, fields) : runLog[level](line);
+      const result =
+        runLog.logWithFields && level !== 'debug' ? runLog.logWithFields(level, line, fields) : runLog[level]?.(line);
       void Promise.resolve(result).catch(onFailure);
     } catch (error) {
       onFailure(error);
     }
   };
   return {
+    debug: (line) => guarded('debug', line),
     info: (line) => guarded('info', line),
     warn: (line) => guarded('warn', line),
     error: (line) => guarded('error', line),

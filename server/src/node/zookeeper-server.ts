@@ -185,7 +185,7 @@ export class ZooKeeperServer implements AsyncDisposable {
         if (!hasLogin && !isLoopback(this.#admin.address)) runLog.warn(openAdminWarning(this.#admin.address));
       } catch (error) {
         // The member matters more than its AdminServer. Another member on this machine may be using the port.
-        if (ensemble === undefined || !(error instanceof AdminServerError)) throw error;
+        if ((ensemble === undefined && !admin.isOptional) || !(error instanceof AdminServerError)) throw error;
         runLog.warn(`${error.message}; this server goes on without it`);
       }
     }

@@ -8,6 +8,8 @@ export interface HandshakeSide {
   read(frames: FrameReader): boolean;
   /** The stream has ended, the time is over, or the bytes are unreadable. The side must admit or refuse the stream. */
   onBroken(reason: string): void;
+  /** Replaces `onBroken` if the peer leaves before its first byte. */
+  onSilentClose?(): void;
   /** The handshake is over. */
   close(): void;
 }
@@ -19,6 +21,7 @@ export class AuthHandshake implements StreamHandler {
   /** Undefined once the stream is admitted or refused. */
   #side: HandshakeSide | undefined;
   #next: StreamHandler | undefined;
+  #hasSpoken = false;
 
   constructor(stream: Stream, side: HandshakeSide) {
     this.#stream = stream;
@@ -45,6 +48,7 @@ export class AuthHandshake implements StreamHandler {
 
   onBytes(bytes: Uint8Array): void {
     if (this.#side === undefined) return this.#next?.onBytes(bytes);
+    this.#hasSpoken = true;
     this.#frames.push(bytes);
     try {
       while (this.#side?.read(this.#frames));
@@ -60,6 +64,7 @@ export class AuthHandshake implements StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
+    if (!this.#hasSpoken) this.#side?.onSilentClose?.();
     this.#side?.onBroken('it closed the connection');
     this.#next?.onClose(error);
   }

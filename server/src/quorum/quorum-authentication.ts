@@ -142,6 +142,8 @@ export class QuorumAuthentication {
         return packet !== undefined;
       },
       onBroken: fail,
+      // A health check.
+      onSilentClose: () => handshake.refuse(),
       close: () => conversation.close(),
     });
     return handshake;

@@ -339,7 +339,9 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#feeds.get(link)?.close();
     this.#feeds.delete(link);
     if (this.#isStopped) return;
-    this.#logLink(stream, (name) => `connection with ${name} on the quorum port ended: ${reason}`);
+    const line = (name: string): string => `connection with ${name} on the quorum port ended: ${reason}`;
+    if (stream.isProbe) this.#runLog.debug?.(line(stream.remote));
+    else this.#logLink(stream, line);
     this.#servers.delete(link);
     this.#relayed.onFollowerClosed(link);
     if (this.#receiving?.link === link) {

@@ -52,6 +52,9 @@ export class QuorumStream implements StreamHandler {
   /** Bytes that were received but not read, because the stream is paused. */
   #unread = EMPTY;
   #isClosed = false;
+  #hasSpoken = false;
+  /** Whether the other end has dialled, and has left before its first byte, as health checks do. */
+  isProbe = false;
 
   /** Packets written since the stream last drained. */
   #queuedPackets = 0;
@@ -162,6 +165,7 @@ export class QuorumStream implements StreamHandler {
 
   onBytes(bytes: Uint8Array): void {
     if (this.#isClosed) return;
+    this.#hasSpoken = true;
     try {
       this.#read(bytes);
     } catch (error) {
@@ -178,6 +182,7 @@ export class QuorumStream implements StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
+    this.isProbe = !this.#hasSpoken && this.#sender !== 'leader';
     this.#end(error === undefined ? 'closed by the other end' : error.message);
   }
 

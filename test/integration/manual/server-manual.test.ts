@@ -123,7 +123,7 @@ it('start-foreground without a file asks for the stated port and folder', async 
   const { send } = process;
   process.send = undefined;
   onTestFinished(() => void Object.assign(process, { send }));
-  await startForeground(undefined);
+  await startForeground({ file: undefined, flags: {} });
   expect(start.mock.lastCall?.[0]).toMatchObject({
     clientPort: stated(/serves on port (\d+)/),
     dataDir: 'zookeeper-data',

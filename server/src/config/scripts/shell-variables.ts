@@ -5,9 +5,8 @@
  * Conditions are not evaluated, so whatever is assigned in a branch, a loop or a function is marked.
  */
 import { ConfigError } from '../config.ts';
+import type { Environment } from '../image-variables.ts';
 import { ANY_TEXT, isUnknown, type Parameter, type Part, SOME_VALUE, tokensOf, type Word } from './shell-words.ts';
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Returns undefined if there is no such file. @throws ConfigError if it can't be read */
 export type ReadScript = (file: string) => string | undefined;

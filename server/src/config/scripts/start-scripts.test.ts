@@ -116,7 +116,6 @@ describe('a security setting', () => {
 });
 
 it.each([
-  ['JVMFLAGS=-Xmx512m', '-Xmx512m has no effect'],
   ['JVMFLAGS=-Dcom.sun.management.jmxremote.ssl=false', 'jmxremote.ssl has no effect'],
   ['JVMFLAGS=-Xloggc:/var/log/zookeeper.gc-$(date +%F)', 'only a shell'],
   ['JVMFLAGS="-Xmx$((2 * 512))m"', 'only a shell'],
@@ -125,7 +124,6 @@ it.each([
   ['[ -f /a ] && JVMFLAGS=-Dzookeeper.snapCount=5', 'snapCount has no effect'],
   ['JVMFLAGS="$EXTRA"', '$EXTRA is not set'],
   ['export JAVA_HOME=$(dirname $(readlink -f /usr/bin/java))', 'JAVA_HOME has no effect'],
-  ['ZK_SERVER_HEAP=2048', 'ZK_SERVER_HEAP has no effect'],
   ['ZOO_LOG_DIR=/var/log/zookeeper', 'set it in the environment'],
   ['CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.password=hush', 'set it in the environment'],
   ['ulimit -n 65536', 'is not run'],

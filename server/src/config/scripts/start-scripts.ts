@@ -5,8 +5,9 @@
  */
 import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../config.ts';
+import type { Environment } from '../image-variables.ts';
 import { settingsOfProperties } from '../settings.ts';
-import { type Environment, type ReadScript, ShellVariables } from './shell-variables.ts';
+import { type ReadScript, ShellVariables } from './shell-variables.ts';
 import { ANY_TEXT, isUnknown, SOME_VALUE } from './shell-words.ts';
 
 export interface StartScriptsOptions {
@@ -16,7 +17,16 @@ export interface StartScriptsOptions {
   readonly read: ReadScript;
 }
 
+export interface HeapFlag {
+  /** Such as `-Xmx512m`. */
+  readonly flag: string;
+  /** The variable, or `file:line`. */
+  readonly place: string;
+}
+
 export interface JavaFlags {
+  /** The flags that size Java's memory, in the order in which Java would see them. */
+  readonly heapFlags: readonly HeapFlag[];
   readonly properties: ReadonlyMap<string, string>;
   /** `file:line` of each property that a script has set. */
   readonly places: ReadonlyMap<string, string>;
@@ -27,6 +37,8 @@ export interface JavaFlags {
 
 /** A later variable overrides an earlier one. Java itself reads the three `…_OPTIONS`. */
 const FLAG_VARIABLES = ['JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS', 'SERVER_JVMFLAGS', 'JVMFLAGS', '_JAVA_OPTIONS'];
+const SERVER_HEAP = 'ZK_SERVER_HEAP';
+const SIZES_MEMORY = /^-(Xm[xs]|XX:((Max|Min|Initial)(RAM\w*|HeapSize)|MaxDirectMemorySize)=)/;
 const AUTOCREATE_DISABLE = 'ZOO_DATADIR_AUTOCREATE_DISABLE';
 /** Debian's scripts include this file, and its service passes `JAVA_OPTS`. */
 const OF_DEBIAN = { file: 'environment', mark: /ZOOMAIN|ZOOCFG|JVMFLAGS/, variable: 'JAVA_OPTS' };
@@ -76,15 +88,18 @@ export function readJavaFlags({ folders, environment, read }: StartScriptsOption
   flags.takeFrom(FLAG_VARIABLES, (name) => environment[name]);
   flags.takeFrom(names, (name) => shell.get(name));
   const { properties, places } = flags;
-  const followed = [...names, AUTOCREATE_DISABLE, 'ZOOCFG', 'ZOOCFGDIR'];
+  const heapFlags = flags.heapFlagsOf(names);
+  const followed = [...names, AUTOCREATE_DISABLE, SERVER_HEAP, 'ZK_CLIENT_HEAP', 'ZOOCFG', 'ZOOCFGDIR'];
   const warnings = [...flags.warnings, ...warningsOfRest(shell, followed, properties)];
-  return { properties, places, warnings: [...new Set(warnings)], choice };
+  return { properties, places, heapFlags, warnings: [...new Set(warnings)], choice };
 }
 
 const placeOf = ({ assignments }: ShellVariables, variable: string): string | undefined =>
   assignments.findLast(({ name }) => name === variable)?.place;
 
 const wordsOf = (flags = ''): string[] => flags.match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? [];
+
+const unquoted = (word: string): string => word.replace(/^(["'])(.*)\1$/, '$2');
 
 /** Flags whose value can't be a security setting. */
 const TUNES_JAVA = /^-(X[a-zX]|verbose|javaagent:|agent|server\b)/;
@@ -111,6 +126,23 @@ class Flags {
       this.properties.set('zookeeper.datadir.autocreate', 'false');
     for (const variable of variables) for (const word of wordsOf(textOf(variable))) this.#take(word, variable);
     this.#ofEnvironment = new Set(variables.flatMap((variable) => wordsOf(textOf(variable))));
+  }
+
+  /** Unlike a property, a size is gone if a script replaces its variable. */
+  heapFlagsOf(variables: readonly string[]): HeapFlag[] {
+    const shell = this.#shell;
+    const megabytes = shell.get(SERVER_HEAP)?.trim() ?? '';
+    const ofHeap = { flag: `-Xmx${megabytes}m`, place: placeOf(shell, SERVER_HEAP) ?? SERVER_HEAP };
+    if (isUnknown(megabytes)) this.warnings.push(`${ofHeap.place}: ${SERVER_HEAP} has no effect: it ${ONLY_A_SHELL}`);
+    const all = variables.flatMap((variable) => [
+      // zkEnv.sh puts it in front of these flags.
+      ...(variable === 'SERVER_JVMFLAGS' && megabytes !== '' ? [ofHeap] : []),
+      ...wordsOf(shell.get(variable)).map((word) => ({
+        flag: unquoted(word),
+        place: this.#lineOf(word, variable) ?? variable,
+      })),
+    ]);
+    return all.filter(({ flag }) => SIZES_MEMORY.test(flag) && !isUnknown(flag));
   }
 
   #take(word: string, variable: string): void {
@@ -155,7 +187,8 @@ class Flags {
     const isRead = name !== undefined && settingsOfProperties(new Map([[name, '']])).length > 0;
     if (name !== undefined && !isRead && isSecurityKey(name)) throw notFollowed(place, `zookeeper.${name}`);
     const unless = name === undefined ? '' : ', unless the JAAS file refers to it';
-    if (!isRead && !isReadElsewhere(name)) this.warnings.push(`${at} has no effect on this server${unless}`);
+    if (!isRead && !isReadElsewhere(name) && !SIZES_MEMORY.test(word))
+      this.warnings.push(`${at} has no effect on this server${unless}`);
     return true;
   }
 }

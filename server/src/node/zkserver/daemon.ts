@@ -8,7 +8,7 @@ import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-
 import { ExitCode } from './exit-code.ts';
 import { findServer, isTrueWithin, type RunningServer } from './running-server.ts';
 import { modeOf } from './status.ts';
-import { outputFile, pidFileIn, readDataDir, readZooCfg } from './zoo-cfg-file.ts';
+import { type ConfigSource, outputFile, pidFileIn, readConfig, readFolders } from './zoo-cfg-file.ts';
 
 /**
  * A server in the background: `zkserver start` and `stop`, with the messages of `zkServer.sh`. The run log goes to
@@ -25,14 +25,17 @@ export type StartReport =
 const program = (): string => process.argv[1] ?? '';
 
 /** The program and its arguments for a server in the foreground. */
-const foreground = (file: string): string[] => [...process.execArgv, program(), FOREGROUND, file];
+function foreground({ file, flags }: ConfigSource): string[] {
+  const ofFlags = Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag}=${value}`));
+  return [...process.execArgv, program(), FOREGROUND, ...(file === undefined ? ofFlags : [file])];
+}
 
 /** How long the previous server may take to release the data folder. */
 const LEAVE_MS = 5000;
 
 /** Starts a server and waits until it serves. @returns the exit code */
-export async function start(file: string): Promise<number> {
-  const { config } = await readZooCfg(file);
+export async function start(source: ConfigSource): Promise<number> {
+  const { config } = await readConfig(source);
   const { dataDir, createsFolders } = config;
   if (!createsFolders && !existsSync(dataDir)) {
     console.error(`ZooKeeper data directory is missing at ${dataDir}: fix the path, or allow datadir.autocreate`);
@@ -40,7 +43,7 @@ export async function start(file: string): Promise<number> {
   }
   process.stdout.write('Starting zookeeper ... ');
   const pidFile = pidFileIn(dataDir);
-  const running = await findServer(file, { dataDir, pidFile });
+  const running = await findServer(source.file, { dataDir, pidFile });
   if (running !== undefined && !(await isLeaving(running, config))) {
     console.log(`already running as ${running.description}.`);
     return ExitCode.FAILED;
@@ -49,7 +52,7 @@ export async function start(file: string): Promise<number> {
   mkdirSync(dirname(output), { recursive: true });
   const outputStart = existsSync(output) ? statSync(output).size : 0;
   const descriptor = openSync(output, 'a');
-  const child = spawn(process.execPath, foreground(file), {
+  const child = spawn(process.execPath, foreground(source), {
     detached: true,
     stdio: ['ignore', descriptor, descriptor, 'ipc'],
     windowsHide: true,
@@ -139,11 +142,11 @@ function writePid(pidFile: PidFile, pid: number): void {
 const STOP_MS = 60_000;
 
 /** Asks the server to stop and waits until it has. @returns the exit code */
-export async function stop(file: string): Promise<number> {
-  const dataDir = await readDataDir(file);
+export async function stop(source: ConfigSource): Promise<number> {
+  const { dataDir } = readFolders(source);
   const pidFile = pidFileIn(dataDir);
   process.stdout.write('Stopping zookeeper ... ');
-  const server = await findServer(file, { dataDir, pidFile });
+  const server = await findServer(source.file, { dataDir, pidFile });
   if (server === undefined) {
     const state = existsSync(pidFile.path) ? `${pidFile.path} was left over` : `could not find file ${pidFile.path}`;
     console.log(`no zookeeper to stop (${state})`);
@@ -169,9 +172,9 @@ export async function stop(file: string): Promise<number> {
 }
 
 /** Prints what `start` runs. */
-export async function printCommand(file: string): Promise<number> {
-  await readZooCfg(file);
-  const words = [process.execPath, ...foreground(file)].map((word) => `"${word}"`).join(' ');
+export async function printCommand(source: ConfigSource): Promise<number> {
+  await readConfig(source);
+  const words = [process.execPath, ...foreground(source)].map((word) => `"${word}"`).join(' ');
   console.log(`${words} >> "${outputFile()}" 2>&1 < /dev/null`);
   return ExitCode.OK;
 }

@@ -1,42 +1,42 @@
 import { printable, toError } from 'zookeeper-protocol-ts';
-import { type AdminServerConfig, ConfigError, isAnyAddress, type ServerConfigOptions } from '../../config/config.ts';
+import {
+  type AdminServerConfig,
+  ConfigError,
+  isAnyAddress,
+  NO_CLIENT_PORT,
+  type ServerConfig,
+} from '../../config/config.ts';
+import { BY_DEFAULT } from '../../config/image-variables.ts';
 import type { ParsedZooCfg } from '../../config/zoo-cfg.ts';
 import { PeerPortError } from '../../quorum/quorum-driver.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { AdminServerError } from '../admin-http.ts';
 import { versionFolder } from '../data-folders.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
+import { isLoopback } from '../http/relay.ts';
 import { servedHandlers } from '../http-handlers.ts';
-import { TextRunLog } from '../run-log.ts';
-import { standardError } from '../run-log-output.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
+import { keepMyid } from './myid-file.ts';
+import { runLogOfEnvironment } from './run-log-settings.ts';
 import { tuneV8 } from './v8-tuning.ts';
-import { readZooCfg } from './zoo-cfg-file.ts';
-
-/** The configuration when no file is given. */
-const WITHOUT_FILE: ServerConfigOptions = { dataDir: 'zookeeper-data', clientPort: 2181 };
+import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
 
 /** Serves until the process is asked to end, or the server fails. @returns the exit code */
-export async function startForeground(
-  file: string | undefined,
-  httpHandlers?: readonly HttpHandler[],
-): Promise<number> {
-  const zooCfg = file === undefined ? undefined : await readZooCfg(file);
-  const config = zooCfg?.config;
-  const myid = config?.ensemble === undefined ? undefined : config.serverId;
-  const format = process.env.ZOO_LOG_FORMAT?.toLowerCase() || 'text';
-  const runLog = new TextRunLog({ myid, output: standardError(), format: format === 'json' ? format : 'text' });
-  if (format !== 'text' && format !== 'json') runLog.warn(`ZOO_LOG_FORMAT: "${format}" is neither text nor json`);
-  for (const warning of zooCfg?.warnings ?? []) runLog.warn(warning);
+export async function startForeground(source: ConfigSource, httpHandlers?: readonly HttpHandler[]): Promise<number> {
+  const zooCfg = await readConfig(source);
+  const { config } = zooCfg;
+  const myid = config.ensemble === undefined ? undefined : config.serverId;
+  const runLog = runLogOfEnvironment(myid);
+  runLog.info(
+    source.file === undefined ? 'there is no zoo.cfg: the environment has the settings' : `using ${source.file}`,
+  );
+  for (const warning of zooCfg.warnings) runLog.warn(warning);
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;
   try {
-    server = await Promise.race([
-      ZooKeeperServer.start({ ...(config ?? WITHOUT_FILE), runLog, httpHandlers }),
-      interruption,
-    ]);
+    server = await Promise.race([ZooKeeperServer.start({ ...config, runLog, httpHandlers }), interruption]);
   } catch (error) {
     const reason = placed(error, zooCfg);
     console.error(reason);
@@ -45,12 +45,17 @@ export async function startForeground(
   }
   // Nobody has been served yet: there is nothing to finish.
   if (server === undefined) return process.exit(ExitCode.OK);
-  if (config?.tls ?? config?.quorumTls ?? config?.admin?.tls ?? config?.prometheus?.tls) {
+  if (config.tls ?? config.quorumTls ?? config.admin?.tls ?? config.prometheus?.tls) {
     process.on('SIGHUP', () => void server.reloadCertificates());
   }
   tuneV8();
-  const greetings = greetingsOf(httpHandlers ?? [], server, (config ?? WITHOUT_FILE).admin);
-  for (const line of greetings) runLog.info(line);
+  // Only now, so that an id with which the server can't start doesn't stay in the folder.
+  const ofMyid = myid === undefined ? undefined : keepMyid(config.dataDir, myid);
+  if (ofMyid !== undefined) runLog.warn(ofMyid);
+  const ofPort = source.file === undefined ? openPortWarning(config, server) : undefined;
+  if (ofPort !== undefined) runLog.warn(ofPort);
+  const greetings = greetingsOf(httpHandlers ?? [], server, config.admin);
+  for (const line of greetings) runLog.announce(line);
   void tellStarter({ kind: 'serving', greetings });
   const failure = await Promise.race([server.failed, interruption]);
   try {
@@ -61,6 +66,14 @@ export async function startForeground(
   }
   if (failure === undefined) runLog.info('stopped');
   return failure === undefined ? ExitCode.OK : ExitCode.FAILED;
+}
+
+/** A server that nobody has given a zoo.cfg may be a first try on a laptop. */
+function openPortWarning(config: ServerConfig, { address }: ZooKeeperServer): string | undefined {
+  if (config.clientPort === NO_CLIENT_PORT || config.requiredAuthSchemes?.length || isLoopback(address))
+    return undefined;
+  const remedy = 'Use --host 127.0.0.1, a firewall, or sessionRequireClientSASLAuth=true';
+  return `the client port ${address.port} is open to other machines, without a login. ${remedy}`;
 }
 
 /** What the handlers tell the operator, such as the console's address with its token. */
@@ -97,24 +110,24 @@ const interrupted = (): Promise<undefined> =>
     for (const signal of ENDING_SIGNALS) process.once(signal, () => resolve(undefined));
   });
 
-/** Prefixes a start-up error with the responsible line of zoo.cfg. */
-function placed(error: unknown, zooCfg: ParsedZooCfg | undefined): string {
+/** Prefixes a start-up error with the responsible line, variable or flag. */
+function placed(error: unknown, zooCfg: ParsedZooCfg): string {
   const key = keyOf(error, zooCfg);
-  const place = zooCfg?.places.get(key);
-  return place === undefined ? messageOf(error) : `${place}: ${key}: ${messageOf(error)}`;
+  const place = zooCfg.places.get(key);
+  if (place === BY_DEFAULT && key === 'clientPort') return `${messageOf(error)}: choose another port with --port`;
+  return place === undefined || place === BY_DEFAULT ? messageOf(error) : `${place}: ${key}: ${messageOf(error)}`;
 }
 
-function keyOf(error: unknown, zooCfg: ParsedZooCfg | undefined): string {
+function keyOf(error: unknown, zooCfg: ParsedZooCfg): string {
   if (error instanceof AdminServerError) return error.key;
   if (error instanceof PeerPortError) return `server.${error.server}`;
   // It names its setting itself.
   if (error instanceof ConfigError) return '';
   const port: unknown = Reflect.get(toError(error), 'port');
-  if (port !== undefined && port === zooCfg?.config.secureClientPort) return 'secureClientPort';
+  if (port !== undefined && port === zooCfg.config.secureClientPort) return 'secureClientPort';
   if (!(error instanceof StorageError)) return 'clientPort';
-  const isOfSnapshots =
-    error.file.startsWith(versionFolder(zooCfg?.config.dataDir ?? '')) || /^snapshot\./.test(error.file);
-  return zooCfg?.places.has('dataLogDir') && !isOfSnapshots ? 'dataLogDir' : 'dataDir';
+  const isOfSnapshots = error.file.startsWith(versionFolder(zooCfg.config.dataDir)) || /^snapshot\./.test(error.file);
+  return zooCfg.places.has('dataLogDir') && !isOfSnapshots ? 'dataLogDir' : 'dataDir';
 }
 
 function exitCodeOf(error: unknown): number {

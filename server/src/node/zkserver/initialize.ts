@@ -1,13 +1,16 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serverIdOf } from '../../config/ensemble-lines.ts';
+import { idAt } from '../../config/own-id.ts';
 import { LOG_NOTE_NAME } from '../../storage/log-note.ts';
 import { INITIALIZE_MARKER, versionFolder } from '../data-folders.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from '../file-modes.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type FolderLock, lockFolder } from '../lock/folder-lock.ts';
-import { CONFIG_FLAGS, configFileOf, readFolders } from './zoo-cfg-file.ts';
+import { CONFIG_FLAGS, findConfig } from './config-source.ts';
+import { myidFileIn } from './myid-file.ts';
+import { readFolders } from './zoo-cfg-file.ts';
 
 const USAGE = 'usage: zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]';
 
@@ -25,8 +28,10 @@ const FLAGS = {
 export async function initialize(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
   if (flags.help || positionals.length > 0) throw new ToolError(USAGE);
-  const myid = flags.myid === undefined ? undefined : serverIdOf(flags.myid);
-  const { dataDir, dataLogDir } = readFolders(configFileOf(flags));
+  const variable = process.env.ZOO_MY_ID?.trim();
+  const myid =
+    flags.myid !== undefined ? serverIdOf(flags.myid) : variable ? idAt('ZOO_MY_ID', variable).id : undefined;
+  const { dataDir, dataLogDir } = readFolders(findConfig(flags));
   const folders = [dataDir, dataLogDir].map(versionFolder);
   if (flags.force) {
     await empty(folders.filter((folder) => existsSync(folder)));
@@ -37,7 +42,7 @@ export async function initialize(words: readonly string[]): Promise<void> {
   }
   for (const folder of folders) mkdirSync(folder, { recursive: true, mode: DATA_FOLDER_MODE });
   rmSync(join(dataDir, LOG_NOTE_NAME), { force: true });
-  const myidFile = join(dataDir, 'myid');
+  const myidFile = myidFileIn(dataDir);
   if (myid === undefined) {
     console.log(`No myid provided, be sure to specify it in ${myidFile} if using non-standalone`);
   } else {

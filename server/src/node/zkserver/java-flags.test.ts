@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { checkFlagsWithoutFile, requireChosen } from './java-flags.ts';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
 /** @returns the zoo.cfg in a new folder with these files */
@@ -38,17 +37,4 @@ it.skipIf(process.platform === 'win32')('refuses a script that it cannot read', 
   const zooCfg = beside({});
   symlinkSync('unmounted', join(zooCfg, '../java.env'));
   await expect(readZooCfg(zooCfg)).rejects.toThrow(/java\.env: .*make it readable/);
-});
-
-it('refuses the default zoo.cfg if a script chooses another', () => {
-  expect(() => requireChosen(beside({ 'zookeeper-env.sh': 'ZOOCFG=secure.cfg' }))).toThrow('chooses another file');
-  requireChosen(beside({ 'zookeeper-env.sh': 'ZOOCFG=zoo.cfg' }));
-});
-
-it('a server without a zoo.cfg refuses security settings, and warns of others', () => {
-  beside({});
-  vi.stubEnv('JVMFLAGS', '-Xmx1g -Dzookeeper.snapCount=5');
-  expect(checkFlagsWithoutFile()).toEqual([expect.stringContaining('snapCount: needs a zoo.cfg')]);
-  vi.stubEnv('SERVER_JVMFLAGS', '-Dzookeeper.sessionRequireClientSASLAuth=true');
-  expect(checkFlagsWithoutFile).toThrow('sessionRequireClientSASLAuth: needs a zoo.cfg');
 });

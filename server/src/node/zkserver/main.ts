@@ -1,15 +1,17 @@
+import { parseArgs } from 'node:util';
 import { toError } from 'zookeeper-protocol-ts';
 import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
+import { FOREGROUND } from '../lock/pid-file.ts';
 import { cleanup } from './cleanup.ts';
+import { CONFIG_FLAGS, type ConfigArguments, findConfig } from './config-source.ts';
 import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
-import { checkFlagsWithoutFile, requireChosen } from './java-flags.ts';
 import { status } from './status.ts';
-import { configFileOf, readZooCfg } from './zoo-cfg-file.ts';
+import { type ConfigSource, ENVIRONMENT, readConfig } from './zoo-cfg-file.ts';
 
 /**
  * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
@@ -19,19 +21,24 @@ import { configFileOf, readZooCfg } from './zoo-cfg-file.ts';
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
        zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
        zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
-  start-foreground  serves until it is interrupted; without a file: port 2181, data in ./zookeeper-data
+  start-foreground  serves until it is interrupted
   start             the same in the background: run log in zookeeper.out, pid file in the data folder
-  stop, restart     ask the server of this file to end, and wait for it
+  stop, restart     ask the server to end, and wait for it
   status            asks the server for its mode
   print-cmd         prints what start runs
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
   --config FOLDER   before the command: the folder of zoo.cfg
+  Without a file name: zoo.cfg in ZOOCFGDIR or ZOO_CONF_DIR, or else in the working folder or its conf.
+  Without a zoo.cfg: the official image's variables (ZOO_MY_ID, ZOO_SERVERS, ZOO_CFG_EXTRA, ...), and these flags:
+  --port PORT       default: 2181; 0 takes a free one
+  --host ADDRESS    default: all addresses
+  --data-dir FOLDER default: ./zookeeper-data
+  ZOO_LOG_LEVEL is error, warn, info or debug.
   Java properties can be set in the file, or in JVMFLAGS as -Dname=value, also in java.env beside the file.
   The run log goes to ZOO_LOG_DIR, or to the working folder; ZOOPIDFILE names another pid file.`;
 
 const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version', '-v', '-V']);
-const STARTS: ReadonlySet<string> = new Set(['start', 'start-foreground', 'restart']);
 const HELP: ReadonlySet<string> = new Set(['help', '--help', '-help', '-h', '-?']);
 
 /** Runs a command. @returns the exit code */
@@ -39,10 +46,7 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
   // A server is started or stopped whether its messages can be written or not.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const config = words[0] === '--config' ? words[1] : undefined;
-  const [command = '', name, ...rest] = config === undefined ? words : words.slice(2);
-  const file = config === undefined ? name : configFileOf({ config }, name);
-  // As in zkEnv.sh. A server in the background inherits it, and finds the same scripts.
-  if (config !== undefined) process.env.ZOOCFGDIR = config;
+  const [command = '', ...rest] = config === undefined ? words : words.slice(2);
   const tool = FOLDER_TOOLS.get(command);
   try {
     if (tool !== undefined) {
@@ -57,15 +61,14 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
       console.log(USAGE);
       return ExitCode.OK;
     }
-    if (name === undefined && STARTS.has(command)) {
-      if (file !== undefined) requireChosen(file);
-      else if (command === 'start-foreground') for (const line of checkFlagsWithoutFile()) console.error(line);
-    }
-    if (rest.length === 0 && command === 'start-foreground') return await startForeground(file, httpHandlers);
-    const run = ON_A_FILE.get(command);
-    if (run !== undefined && file !== undefined && rest.length === 0) {
-      console.error(`Using config: ${file}`);
-      return await run(file);
+    const run = ON_A_SERVER.get(command);
+    const given = argumentsIn(rest);
+    if (given !== undefined && (run !== undefined || command === FOREGROUND)) {
+      const source = findConfig({ config, ...given }, { keepsDefaultData: true });
+      if (run === undefined) return await startForeground(source, httpHandlers);
+      console.error(`Using config: ${source.file ?? ENVIRONMENT}`);
+      for (const warning of source.warnings ?? []) console.error(warning);
+      return await run(source);
     }
   } catch (error) {
     console.error(toError(error).message);
@@ -75,18 +78,30 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
   return ExitCode.BAD_INVOCATION;
 }
 
-/** Validates the file first, so that a broken configuration doesn't stop the running server. */
-async function restart(file: string): Promise<number> {
-  await readZooCfg(file);
-  const stopped = await stop(file);
-  return stopped === ExitCode.OK ? start(file) : stopped;
+/** @returns undefined if the words after the command are not flags and at most one file name */
+function argumentsIn(args: string[]): ConfigArguments | undefined {
+  try {
+    const { values, positionals } = parseArgs({ args, options: CONFIG_FLAGS, allowPositionals: true });
+    return positionals.length > 1 ? undefined : { ...values, name: positionals[0] };
+  } catch (error) {
+    // Node adds advice about its own conventions.
+    console.error(toError(error).message.split('. ')[0]);
+    return undefined;
+  }
+}
+
+/** Validates the settings first, so that a broken configuration doesn't stop the running server. */
+async function restart(source: ConfigSource): Promise<number> {
+  await readConfig(source);
+  const stopped = await stop(source);
+  return stopped === ExitCode.OK ? start(source) : stopped;
 }
 
 /** These replace scripts of their own, which exit with 1 on any failure. */
 const FOLDER_TOOLS = new Map(Object.entries({ initialize, cleanup }));
 
-/** Commands that need a zoo.cfg. */
-const ON_A_FILE: ReadonlyMap<string, (file: string) => Promise<number>> = new Map([
+/** Commands about a server in another process. */
+const ON_A_SERVER: ReadonlyMap<string, (source: ConfigSource) => Promise<number>> = new Map([
   ['start', start],
   ['stop', stop],
   ['restart', restart],

@@ -6,7 +6,7 @@ import { describeFolderUser, isOfThisNamespace, parseFolderUser } from '../lock/
 import type { LocalPeer } from '../lock/local-socket.ts';
 import { isServerOf, type PidFile } from '../lock/pid-file.ts';
 
-/** The server of a zoo.cfg, while it runs. */
+/** The server of a configuration, while it runs. */
 export interface RunningServer {
   /** For messages: `process 4711`. */
   readonly description: string;
@@ -21,7 +21,7 @@ export interface RunningServer {
  * counts, if that process was started with the same zoo.cfg.
  */
 export async function findServer(
-  zooCfg: string,
+  zooCfg: string | undefined,
   { dataDir, pidFile }: { readonly dataDir: string; readonly pidFile: PidFile },
 ): Promise<RunningServer | undefined> {
   const found = await whoUses(versionFolder(dataDir));
@@ -35,7 +35,7 @@ export async function findServer(
     };
   }
   const pid = pidFile.read();
-  if (pid === undefined || !isServerOf(pid, zooCfg)) return undefined;
+  if (pid === undefined || zooCfg === undefined || !isServerOf(pid, zooCfg)) return undefined;
   return { description: `process ${pid}`, pid, peer: undefined };
 }
 

@@ -10,14 +10,14 @@ import type { Address, Millis } from '../../ports.ts';
 import { lastLineOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { ExitCode } from './exit-code.ts';
 import { findServer } from './running-server.ts';
-import { pidFileIn, readZooCfg } from './zoo-cfg-file.ts';
+import { type ConfigSource, pidFileIn, readConfig } from './zoo-cfg-file.ts';
 
 /** A server that doesn't answer within this time counts as not running. */
 const PATIENCE_MS = 10_000;
 
-/** Asks the server of a zoo.cfg for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
-export async function status(file: string): Promise<number> {
-  const { config } = await readZooCfg(file, { skipsSasl: true });
+/** Asks the server for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
+export async function status(source: ConfigSource): Promise<number> {
+  const { config } = await readConfig(source, { skipsSasl: true });
   const { port, tls, ...bound } = portToAsk(config);
   const host = bound.host === ALL_ADDRESSES ? 'localhost' : bound.host;
   console.log(
@@ -28,7 +28,7 @@ export async function status(file: string): Promise<number> {
   const mode = await modeOf(config);
   console.log(mode ?? 'Error contacting service. It is probably not running.');
   const { dataDir } = config;
-  const server = await findServer(file, { dataDir, pidFile: pidFileIn(dataDir) });
+  const server = await findServer(source.file, { dataDir, pidFile: pidFileIn(dataDir) });
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
     console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);

@@ -1,41 +1,115 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type ConfigText, decodeConfig, readProperties, toError, toServerId } from 'zookeeper-protocol-ts';
+import { type ConfigText, decodeConfig, toError, toServerId } from 'zookeeper-protocol-ts';
 import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
-import { settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
-import { type FolderKey, type ParsedZooCfg, parseZooCfg, type ZooCfgOptions } from '../../config/zoo-cfg.ts';
+import {
+  BY_DEFAULT,
+  type KeyFlags,
+  settingsOfEnvironment,
+  settingVariablesIn,
+  textOfSettings,
+} from '../../config/image-variables.ts';
+import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
+import { type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
+import {
+  type CommandSources,
+  type FolderKey,
+  type ParsedZooCfg,
+  parseZooCfg,
+  type ZooCfgOptions,
+} from '../../config/zoo-cfg.ts';
 import { linesOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { readJaasFile } from '../jaas-file.ts';
 import { PidFile } from '../lock/pid-file.ts';
 import { FolderChoice } from './config-folder.ts';
 import { loadGssProvider } from './gss-provider.ts';
 import { javaFlagsFor } from './java-flags.ts';
+import { idSourcesOf } from './myid-file.ts';
 
-/** Reads a zoo.cfg, and the Java properties of the environment and of the scripts beside it. @throws ConfigError */
-export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<ParsedZooCfg> {
+/** Where the settings of a command come from. */
+export interface ConfigSource {
+  /** Undefined if the settings come from the environment and the flags. */
+  readonly file: string | undefined;
+  readonly flags: KeyFlags;
+  /** About files that were passed over. */
+  readonly warnings?: readonly string[];
+}
+
+export interface Configuration extends ParsedZooCfg {
+  /** The flags that size Java's memory, in the order in which Java would see them. */
+  readonly heapFlags: readonly HeapFlag[];
+}
+
+/** The name of the source in messages, if there is no file. */
+export const ENVIRONMENT = 'the environment';
+
+/** Reads the settings, and the Java properties of the environment and of the scripts. @throws ConfigError */
+export async function readConfig(source: ConfigSource, { skipsSasl = false } = {}): Promise<Configuration> {
+  const { file, flags, warnings = [] } = source;
+  const parsed = await (file === undefined ? readEnvironment(flags, { skipsSasl }) : readZooCfg(file, { skipsSasl }));
+  return { ...parsed, warnings: [...warnings, ...parsed.warnings] };
+}
+
+/** @throws ConfigError */
+export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<Configuration> {
   const { text, inLatin1 } = read(file);
   const folders = new FolderChoice(file, inLatin1);
-  const { properties, places, warnings } = javaFlagsFor(file);
-  const options: ZooCfgOptions = {
-    file,
-    properties,
-    readJaasFile: (jaas) => readJaasFile(jaas, places.get('java.security.auth.login.config')),
-    skipsSasl,
-    gssProvider: skipsSasl
-      ? undefined
-      : await loadGssProvider([...settingsOfProperties(properties, places), ...settingsOfFile(text, file)]),
-    readMyid: (dataDir) => read(join(dataDir, 'myid')).text,
-    readDynamicConfig: (list) => read(list).text,
-    chooseFolder: (key, name) => folders.choose(key, name),
-  };
-  const parsed = parseZooCfg(text, options, places);
+  const parsed = await parse(
+    { zooCfg: file, text, settings: settingsOfFile(text, file), idSources: idSourcesOf },
+    { skipsSasl, chooseFolder: (key, name) => folders.choose(key, name) },
+  );
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
   if (parsed.places.has('dynamicConfigFile')) requireKnownPlainPort(file, parsed);
+  const unused = settingVariablesIn(process.env).join(', ');
   return {
     ...parsed,
-    warnings: [...warnings, ...parsed.warnings],
+    warnings: [
+      unused === '' ? [] : `${unused}: without effect, because ${file} has the settings`,
+      parsed.warnings,
+    ].flat(),
     config: { ...parsed.config, configFile: resolve(file) },
   };
+}
+
+async function readEnvironment(flags: KeyFlags, options: { readonly skipsSasl: boolean }): Promise<Configuration> {
+  const settings = settingsOfEnvironment(process.env, flags);
+  const fallback = settings.some(({ key, place }) => key === 'server.1' && place === BY_DEFAULT) ? '1' : undefined;
+  const idSources = (dataDir: string) => ({ ...idSourcesOf(dataDir), fallback, isStrict: true });
+  const parsed = await parse({ zooCfg: undefined, text: textOfSettings(settings), settings, idSources }, options);
+  const { config, places } = parsed;
+  if (config.admin === undefined) return parsed;
+  // Somebody who has configured nothing gets the console, but no second port that other machines can reach.
+  const isOpen = places.has('admin.serverAddress') || settingVariablesIn(process.env).length > 0;
+  const host = isOpen ? config.admin.host : '127.0.0.1';
+  return {
+    ...parsed,
+    config: { ...config, admin: { ...config.admin, host, isOptional: !places.has('admin.serverPort') } },
+  };
+}
+
+interface Lines extends Pick<Required<CommandSources>, 'idSources'> {
+  readonly zooCfg: string | undefined;
+  readonly text: string;
+  readonly settings: readonly Setting[];
+}
+
+async function parse(
+  { zooCfg, text, settings, idSources }: Lines,
+  given: Pick<ZooCfgOptions, 'skipsSasl' | 'chooseFolder'>,
+): Promise<Configuration> {
+  const { properties, places, warnings, heapFlags } = javaFlagsFor(zooCfg);
+  const options: ZooCfgOptions = {
+    ...given,
+    file: zooCfg ?? ENVIRONMENT,
+    properties,
+    readJaasFile: (jaas) => readJaasFile(jaas, places.get('java.security.auth.login.config')),
+    gssProvider: given.skipsSasl
+      ? undefined
+      : await loadGssProvider([...settingsOfProperties(properties, places), ...settings]),
+    readDynamicConfig: (list) => read(list).text,
+  };
+  const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources });
+  return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
 }
 
 function read(file: string): ConfigText {
@@ -71,44 +145,26 @@ function requireKnownPlainPort(zooCfg: string, { config, places }: ParsedZooCfg)
 }
 
 /**
- * Reads only `dataDir`, so that a running server can be found even if its file has become invalid.
- * @throws ConfigError if the file has no `dataDir`
+ * Reads only the folders: a new member has no `myid` yet, and a running server must be found even if its other settings
+ * have become invalid.
+ * @throws ConfigError
  */
-export async function readDataDir(file: string): Promise<string> {
-  try {
-    return (await readZooCfg(file, { skipsSasl: true })).config.dataDir;
-  } catch (error) {
-    if (!(error instanceof ConfigError) || !existsSync(file)) throw error;
-    const dataDir = folderIn(file, 'dataDir');
-    if (dataDir === undefined) throw error;
-    return dataDir;
-  }
-}
-
-/** Reads only the folders, because a new member has no `myid` yet. @throws ConfigError */
-export function readFolders(file: string): Record<FolderKey, string> {
-  if (!existsSync(file)) throw new ConfigError(`Unable to find config file at ${file}`);
-  const dataDir = folderIn(file, 'dataDir');
-  if (!dataDir) throw new ConfigError(`Unable to determine dataDir from ${file}`);
-  return { dataDir, dataLogDir: folderIn(file, 'dataLogDir') || dataDir };
+export function readFolders({ file, flags }: ConfigSource): Record<FolderKey, string> {
+  if (file !== undefined && !existsSync(file)) throw new ConfigError(`Unable to find config file at ${file}`);
+  const folderOf = (wanted: FolderKey): string | undefined =>
+    file === undefined
+      ? settingsOfEnvironment(process.env, flags).find(({ key }) => key === wanted)?.value
+      : folderIn(file, wanted);
+  const dataDir = folderOf('dataDir');
+  if (!dataDir) throw new ConfigError(`Unable to determine dataDir from ${file ?? ENVIRONMENT}`);
+  return { dataDir, dataLogDir: folderOf('dataLogDir') || dataDir };
 }
 
 function folderIn(file: string, wanted: FolderKey): string | undefined {
   const { text, inLatin1 } = read(file);
-  const name = readProperties(text)
-    .findLast(({ key }) => key === wanted)
-    ?.value.trim();
+  const name = settingsOfFile(text, file).find(({ key }) => key === wanted)?.value;
   return name && new FolderChoice(file, inLatin1).choose(wanted, name).folder;
 }
-
-/** The flags that name a zoo.cfg, or its folder. */
-export const CONFIG_FLAGS = { configfile: { type: 'string' }, config: { type: 'string' } } as const;
-
-/** Finds zoo.cfg as Apache ZooKeeper's `zkEnv.sh` does. The default folder is the working folder. */
-export const configFileOf = (
-  flags: { readonly configfile?: string; readonly config?: string },
-  name = process.env.ZOOCFG,
-): string => flags.configfile ?? resolve(flags.config ?? process.env.ZOOCFGDIR ?? '.', name || 'zoo.cfg');
 
 /** In the data folder, or where ZOOPIDFILE says. */
 export const pidFileIn = (dataDir: string): PidFile =>

@@ -1,0 +1,106 @@
+/** Finds the configuration of a command: a zoo.cfg, as Apache ZooKeeper's `zkEnv.sh` does, or else the environment. */
+import { existsSync, lstatSync, realpathSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import { ConfigError } from '../../config/config.ts';
+import { DEFAULT_DATA_DIR, KEY_FLAGS, type KeyFlags, settingVariablesIn } from '../../config/image-variables.ts';
+import { versionFolder } from '../data-folders.ts';
+import { fileChosenIn, namedConfigFolder } from './java-flags.ts';
+import { type ConfigSource, readFolders } from './zoo-cfg-file.ts';
+
+export interface ConfigArguments extends KeyFlags {
+  /** The word after the command. */
+  readonly name?: string | undefined;
+  /** A path, which is not looked up. */
+  readonly configfile?: string | undefined;
+  /** The folder of zoo.cfg. */
+  readonly config?: string | undefined;
+}
+
+const TEXT = { type: 'string' } as const;
+
+/** The flags of all commands. */
+export const CONFIG_FLAGS = { configfile: TEXT, config: TEXT, port: TEXT, host: TEXT, 'data-dir': TEXT } as const;
+
+/**
+ * Also sets ZOOCFGDIR where `zkEnv.sh` would. A server in the background inherits it, and finds the same scripts.
+ * @param keepsDefaultData whether data in `./zookeeper-data` wins over an unused zoo.cfg that nobody has named
+ * @throws ConfigError
+ */
+export function findConfig(given: ConfigArguments, { keepsDefaultData = false } = {}): ConfigSource {
+  const { name, configfile, config, port, host, 'data-dir': dataDir } = given;
+  if (config !== undefined) process.env.ZOOCFGDIR = config;
+  const flags = { port, host, 'data-dir': dataDir };
+  const { file, warnings = [] }: Found = configfile
+    ? { file: configfile }
+    : name
+      ? findNamed(name, config)
+      : findUnnamed(config, keepsDefaultData);
+  for (const [flag, key] of Object.entries(KEY_FLAGS)) {
+    if (file !== undefined && Reflect.get(flags, flag) !== undefined)
+      throw new ConfigError(`--${flag} is for a server without a zoo.cfg: set ${key} in ${file}`);
+  }
+  return { file, flags, warnings };
+}
+
+interface Found {
+  readonly file: string | undefined;
+  readonly warnings?: readonly string[];
+}
+
+/** Apache ZooKeeper looks for a bare name in the folder of configuration, and takes any other as a path. */
+function findNamed(name: string, config: string | undefined): Found {
+  const inFolders = configFolders().map((folder) => resolve(folder, name));
+  const isBare = basename(name) === name;
+  const candidates = config !== undefined ? [...inFolders, name] : isBare ? [name, ...inFolders] : [name];
+  const [file = candidates[0] ?? name, ...others] = candidates.filter((each) => existsSync(each));
+  const ofOriginal = isBare ? namedConfigFolder() && inFolders[0] : name;
+  if (!ofOriginal || !others.includes(ofOriginal) || realpathSync(ofOriginal) === realpathSync(file)) return { file };
+  return { file, warnings: [`${resolve(file)} is used, and Apache ZooKeeper would use ${resolve(ofOriginal)}`] };
+}
+
+function findUnnamed(config: string | undefined, keepsDefaultData: boolean): Found {
+  const { ZOOCFG, ZOOCFGDIR, ZOO_CONF_DIR } = process.env;
+  const folders = configFolders();
+  const files = folders.map((folder) => resolve(folder, ZOOCFG || 'zoo.cfg'));
+  for (const [index, usual] of files.entries()) {
+    const folder = folders[index] ?? '';
+    const chosen = fileChosenIn(folder, { hasZooCfg: isThere(usual) });
+    if (chosen === undefined && !isThere(usual)) continue;
+    const file = chosen ?? usual;
+    if (keepsDefaultData && !ZOOCFG && namedConfigFolder() === undefined && hasOnlyDefaultData(file))
+      return {
+        file: undefined,
+        warnings: [`${file} is not used, because ./${DEFAULT_DATA_DIR} has data: name the file to use it`],
+      };
+    if (chosen !== undefined) process.env.ZOOCFGDIR = folder;
+    return { file };
+  }
+  // The official image sets ZOOCFGDIR also if it takes its settings from variables.
+  const isImage = Boolean(ZOO_CONF_DIR) || settingVariablesIn(process.env).length > 0;
+  if (config === undefined && !ZOOCFG && (isImage || !ZOOCFGDIR)) return { file: undefined };
+  const cause = config !== undefined ? '--config' : ZOOCFG ? 'ZOOCFG' : 'ZOOCFGDIR';
+  throw new ConfigError(`Unable to find config file at ${files[0]}: create it, or correct ${cause}`);
+}
+
+/** The named folder, or the defaults: the working folder, its `conf`, and the two that `zkEnv.sh` tries beside `bin`. */
+function configFolders(): string[] {
+  const named = namedConfigFolder();
+  if (named !== undefined) return [named];
+  const prefix = dirname(dirname(resolve(process.argv[1] ?? '.')));
+  return [resolve('.'), resolve('conf'), resolve(prefix, 'conf'), resolve(prefix, 'etc', 'zookeeper')];
+}
+
+/** A link to a missing file counts, and so does a closed folder: the server must not start without its settings. */
+function isThere(file: string): boolean {
+  try {
+    return lstatSync(file, { throwIfNoEntry: false }) !== undefined;
+  } catch (error) {
+    return namedConfigFolder() !== undefined && Reflect.get(Object(error), 'code') !== 'ENOTDIR';
+  }
+}
+
+/** Whether the server has run here without a zoo.cfg, and never with this one. */
+function hasOnlyDefaultData(file: string): boolean {
+  if (!existsSync(versionFolder(DEFAULT_DATA_DIR))) return false;
+  return !existsSync(versionFolder(readFolders({ file, flags: {} }).dataDir));
+}
