@@ -1,5 +1,6 @@
 import { counterOf, FRAME_BYTES_MAX_DEFAULT, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { type ElectionOutput, FastLeaderElection } from './election/fast-leader-election.ts';
+import { ARRIVAL_MS, Mandate } from './election/mandate.ts';
 import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
 import { NO_HISTORY, type Vote } from './election/vote.ts';
 import type { Ensemble } from './ensemble.ts';
@@ -9,6 +10,7 @@ import type { Millis } from './ports.ts';
 import { Batch } from './zab/batch.ts';
 import { Broadcast } from './zab/broadcast.ts';
 import type { EpochKind, LinkId, Input as ZabInput, Output as ZabOutput, ZabState } from './zab/contract.ts';
+import { EarlyLearners } from './zab/early-learners.ts';
 import { History } from './zab/history.ts';
 import { type Epochs, Leader, type ZabTiming } from './zab/leader.ts';
 import { Learner } from './zab/learner.ts';
@@ -60,8 +62,6 @@ export interface QuorumPeerOptions {
 const IMMEDIATE_RETRIES = 3;
 /** The first back-off. It doubles each time, up to one tick. */
 const BACKOFF_MS_MIN = 50;
-/** An elected leader gives its learners this long to connect, before another voter can call a new election. */
-const ARRIVAL_MS = 1000;
 
 /** Outputs that `QuorumPeer` must see before they are passed on. */
 const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
@@ -73,17 +73,28 @@ const NOT_LEADING = 'this server does not lead';
 /**
  * - `alone`: a standalone server, which needs no election.
  * - `settling`: waits for the previous role's disk writes, because its vote depends on them. After repeated failures it
- *   also backs off until `until`. With a designated `successor`, it skips the election.
+ *   also backs off until `until`. In a hand-over, it then skips the election.
  * - `looking`: takes part in an election.
  * - `leading`, `learning`: the election is over. These cover discovery and all later phases.
  */
 type Status =
   | { readonly kind: 'new' }
   | { readonly kind: 'alone'; readonly broadcast: Broadcast }
-  | { readonly kind: 'settling'; readonly until: Millis; readonly successor: ServerId | undefined }
+  | { readonly kind: 'settling'; readonly until: Millis }
   | { readonly kind: 'looking' }
-  | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote; readonly since: Millis }
-  | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote };
+  | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote; readonly mandate: Mandate }
+  | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote; readonly mandate: Mandate };
+
+type WithLeader = Extract<Status, { readonly vote: Vote }>;
+
+/** The last leader has named the next one. It lasts until that one has begun its epoch, or has failed to. */
+interface HandOver {
+  readonly successor: ServerId;
+  /** A leader of ours names a server that answers at once. Apache's may name one that needs seconds. */
+  readonly isPrompt: boolean;
+  /** When it stops being worth a client's wait; infinite after that. */
+  dueAt: Millis;
+}
 
 /**
  * Election and ZAB as one pure state machine, without clock, socket, file or randomness. A server looks for a leader,
@@ -101,11 +112,7 @@ export class QuorumPeer {
   readonly #election: FastLeaderElection;
   #epochs: Epochs;
   #status: Status = { kind: 'new' };
-  /**
-   * Learners that connected before this server finished its own election; servers finish at different times. Cleared
-   * when the election ends. Apache ZooKeeper listens only once it leads, so its learners must redial.
-   */
-  readonly #earlyLearners = new Map<LinkId, QuorumMessage>();
+  readonly #earlyLearners = new EarlyLearners();
   /** The last notification that each member sent while this server was settling. The next election reads them. */
   readonly #unread = new Map<ServerId, Notification>();
   /** Outstanding epoch writes and history changes. The next election waits for them. */
@@ -122,8 +129,7 @@ export class QuorumPeer {
    * stored the new list, and will never need the old members again.
    */
   #heldSync: Zxid | undefined;
-  /** Whether the last leader designated the present one, without an election. */
-  #isHandover = false;
+  #handOver: HandOver | undefined;
   /** When a leader next notifies its absent members. */
   #inviteAt: Millis = 0;
 
@@ -175,6 +181,11 @@ export class QuorumPeer {
   /** Whether this server may have lost its data, and has not copied a leader's yet. */
   get abstains(): boolean {
     return this.#abstainsWhileEmpty && this.#history.lastLogged === 0n && this.#epochs.current === 0;
+  }
+
+  /** Whether this server is between two leaders, and expects to serve again in a moment. */
+  get isHandingOver(): boolean {
+    return Number.isFinite(this.#handOver?.dueAt);
   }
 
   get epochs(): Epochs {
@@ -244,6 +255,10 @@ export class QuorumPeer {
   }
 
   nextDeadline(): Millis {
+    return Math.min(this.#statusDeadline, this.#earlyLearners.dueAt, this.#handOver?.dueAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  get #statusDeadline(): Millis {
     switch (this.#status.kind) {
       case 'settling':
         return this.#isDiskBusy ? Number.POSITIVE_INFINITY : this.#status.until;
@@ -317,7 +332,7 @@ export class QuorumPeer {
         this.#writes--;
         return this.#settle(now);
       case 'tick':
-        return this.#onTick(now, clockMs);
+        return [...this.#dismissEarly(now), ...this.#checkHandOver(now), ...this.#onTick(now, clockMs)];
       case 'message':
         return this.#onMessage(input.link, input.message, now, clockMs);
       case 'heard':
@@ -352,6 +367,11 @@ export class QuorumPeer {
   toLeader(message: QuorumMessage): Output[] {
     if (this.#status.kind !== 'learning') return [];
     return this.#status.learner.send(message) as Output[]; // sends only
+  }
+
+  /** The last outputs of a server that stops: a leader names its successor. */
+  handOver(): Output[] {
+    return this.#status.kind === 'leading' ? (this.#status.leader.handOver() as Output[]) : []; // sends only
   }
 
   get #isListSaved(): boolean {
@@ -415,7 +435,12 @@ export class QuorumPeer {
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
       case 'leading':
-        return [...this.#invite(status, now), ...this.#intercept(status.leader.onTick(now, clockMs), now)];
+        return (
+          this.#giveUpIfLost(status, now) ?? [
+            ...this.#invite(status, now),
+            ...this.#intercept(status.leader.onTick(now, clockMs), now),
+          ]
+        );
       case 'learning':
         return this.#intercept(
           status.learner.onTick(now, () => this.nextLink()),
@@ -428,25 +453,42 @@ export class QuorumPeer {
 
   #onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs: Millis): Output[] {
     const status = this.#status;
-    if (status.kind === 'leading') return this.#intercept(status.leader.onMessage(link, message, now, clockMs), now);
+    if (status.kind === 'leading') {
+      if (message.kind === 'learnerInfo') status.mandate.onArrived(message.learner);
+      return this.#intercept(status.leader.onMessage(link, message, now, clockMs), now);
+    }
     if (status.kind === 'learning' && link === status.learner.link) {
       return this.#intercept(status.learner.onMessage(link, message, now, clockMs), now);
     }
-    if (this.#mayLeadSoon && message.kind === 'learnerInfo' && !this.#earlyLearners.has(link)) {
-      this.#earlyLearners.set(link, message);
+    if (this.#mayLeadSoon && message.kind === 'learnerInfo' && this.#earlyLearners.add(link, message)) {
+      if (status.kind === 'learning') this.#earlyLearners.limit(now);
       return [];
     }
     this.#earlyLearners.delete(link);
     return [{ kind: 'close', link, reason: NOT_LEADING }];
   }
 
-  /** In a handover, other servers may learn before this one that it is the designated leader. */
+  /** In a hand-over, other servers may learn before this one that it is the successor. */
   get #mayLeadSoon(): boolean {
     const status = this.#status;
-    if (status.kind === 'settling') return status.successor === this.#self;
+    if (status.kind === 'settling') return this.#handOver?.successor === this.#self;
     if (status.kind !== 'learning') return status.kind === 'looking';
     const { leader, leaderVersion, isEstablished } = status.learner;
-    return isEstablished && leaderVersion === undefined && this.membership.proposed?.isVoter(leader) === false;
+    return isEstablished && (leaderVersion !== undefined || this.membership.proposed?.isVoter(leader) === false);
+  }
+
+  #dismissEarly(now: Millis): Output[] {
+    if (now < this.#earlyLearners.dueAt) return [];
+    return this.#earlyLearners.take().map(([link]) => ({ kind: 'close', link, reason: NOT_LEADING }));
+  }
+
+  /** The successor or its followers may have died together with the leader. An election finds those that are left. */
+  #checkHandOver(now: Millis): Output[] {
+    const [handOver, status] = [this.#handOver, this.#status];
+    if (handOver === undefined || now < handOver.dueAt) return [];
+    handOver.dueAt = Number.POSITIVE_INFINITY;
+    if (!handOver.isPrompt || !('vote' in status) || !roleOf(status).awaitsQuorum) return [];
+    return this.#intercept(roleOf(status).abandon(`server ${handOver.successor} has not taken over in time`), now);
   }
 
   // --- election ------------------------------------------------------------------------------------------------------
@@ -456,31 +498,34 @@ export class QuorumPeer {
     const { membership } = this;
     if (status.kind === 'looking') return this.#onVote(from, notification, now);
     if (status.kind === 'settling' && membership.member(from) !== undefined) this.#unread.set(from, notification);
-    if (status.kind !== 'leading' && status.kind !== 'learning') return [];
-    if (notification.state !== 'LOOKING') return [];
-    const isNeeded = status.kind === 'leading' && membership.isVoter(from);
-    if (isNeeded && (this.#isHandover || this.#waitsInVain(status, from, notification, now))) {
-      // After a handover, that voter has missed it, or has a longer history (ZOOKEEPER-2746).
+    if (!('vote' in status)) return [];
+    const isLooking = notification.state === 'LOOKING';
+    if (membership.isVoter(from) && !roleOf(status).isEstablished) {
+      status.mandate.onNotification(from, notification);
+      // The next election must begin with it: a server that has decided doesn't repeat itself.
       this.#unread.set(from, notification);
-      return this.#intercept(status.leader.abandon(`server ${from} asks for an election`), now);
+      // That voter has missed the hand-over, or has a longer history (ZOOKEEPER-2746).
+      if (isLooking && status.kind === 'leading' && this.#handOver !== undefined)
+        return this.#intercept(status.leader.abandon(`server ${from} asks for an election`), now);
+      const outputs = this.#giveUpIfLost(status, now);
+      if (outputs !== undefined) return outputs;
+      this.#unread.delete(from);
     }
-    return [{ kind: 'notify', to: from, notification: this.#currentVote(status) }];
+    return isLooking ? [{ kind: 'notify', to: from, notification: this.#currentVote(status) }] : [];
   }
 
-  /**
-   * Whether this server was elected, lacks a quorum of learners, and `from` has gone on to a later round. That voter can
-   * neither join nor elect without this server, which would otherwise wait for `initLimit` ticks.
-   */
-  #waitsInVain(
-    status: Extract<Status, { kind: 'leading' }>,
-    from: ServerId,
-    { round }: Notification,
-    now: Millis,
-  ): boolean {
-    const { leader, since } = status;
-    if (leader.isEstablished || round <= this.#election.round || now < since + ARRIVAL_MS) return false;
-    const present = new Set([this.#self, ...[...leader.learners].map(({ id }) => id)]);
-    return !this.membership.hasQuorum((voter) => voter !== from && present.has(voter));
+  /** Begins a new election if the voters have turned away from a leader that has no epoch yet. */
+  #giveUpIfLost(status: WithLeader, now: Millis): Output[] | undefined {
+    const role = roleOf(status);
+    // Once the leader has answered, it has a quorum, and decides for itself.
+    if (status.kind === 'leading' ? role.isEstablished : !role.awaitsQuorum) return undefined;
+    const present = status.kind === 'leading' ? this.#present(status.leader) : undefined;
+    const reason = status.mandate.whyLost(this.membership, now, present);
+    return reason === undefined ? undefined : this.#intercept(role.abandon(reason), now);
+  }
+
+  #present({ learners }: Leader): Set<ServerId> {
+    return new Set([this.#self, ...[...learners].map(({ id }) => id)]);
   }
 
   #onVote(from: ServerId, notification: Notification, now: Millis): Output[] {
@@ -502,15 +547,15 @@ export class QuorumPeer {
   #invite(status: Extract<Status, { readonly kind: 'leading' }>, now: Millis): Output[] {
     if (!this.membership.isDynamic || now < this.#inviteAt) return [];
     this.#inviteAt = now + this.#timing.syncLimit * this.#timing.tickTimeMs;
-    const present = new Set([this.#self, ...[...status.leader.learners].map(({ id }) => id)]);
+    const present = this.#present(status.leader);
     return [...this.membership.committed.members]
       .filter(({ id }) => !present.has(id))
       .map(({ id }) => ({ kind: 'notify', to: id, notification: this.#currentVote(status) }));
   }
 
   /** Builds the reply to a server that is still looking: the current leader and epoch. */
-  #currentVote(status: Extract<Status, { readonly vote: Vote }>): Notification {
-    const role = status.kind === 'leading' ? status.leader : status.learner;
+  #currentVote(status: WithLeader): Notification {
+    const role = roleOf(status);
     const state = status.kind === 'leading' ? 'LEADING' : status.learner.isFollower ? 'FOLLOWING' : 'OBSERVING';
     return {
       ...status.vote,
@@ -524,10 +569,10 @@ export class QuorumPeer {
   }
 
   /** Starts an election once disk writes have finished and the back-off has passed. */
-  #look(now: Millis, successor?: ServerId): Output[] {
+  #look(now: Millis): Output[] {
     const backoffMs =
       this.#failures <= IMMEDIATE_RETRIES ? 0 : BACKOFF_MS_MIN * 2 ** (this.#failures - IMMEDIATE_RETRIES - 1);
-    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs), successor };
+    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs) };
     return this.#settle(now);
   }
 
@@ -538,9 +583,8 @@ export class QuorumPeer {
 
   #settle(now: Millis): Output[] {
     if (this.#status.kind !== 'settling' || now < this.#status.until || this.#isDiskBusy) return [];
-    const { successor } = this.#status;
+    const successor = this.#handOver?.successor;
     this.#status = { kind: 'looking' };
-    this.#isHandover = successor !== undefined;
     const zxid = this.abstains ? NO_HISTORY : this.#history.lastLogged;
     const history = { zxid, peerEpoch: this.#epochs.current };
     const outputs =
@@ -566,17 +610,18 @@ export class QuorumPeer {
       version: this.#version,
       now,
     };
-    const early = [...this.#earlyLearners];
-    this.#earlyLearners.clear();
+    const early = this.#earlyLearners.take();
+    const isDesignated = this.#handOver !== undefined;
+    const mandate = new Mandate({ leader: vote.leader, round: this.#election.round, now, isDesignated });
     if (vote.leader === this.#self) {
       const leader = new Leader({ ...options, counterMax: this.#counterMax });
-      this.#status = { kind: 'leading', leader, vote, since: now };
+      this.#status = { kind: 'leading', leader, vote, mandate };
       const outputs = [...leader.start(), ...early.flatMap(([from, message]) => leader.onMessage(from, message, now))];
       return this.#intercept(outputs, now);
     }
     const link = this.nextLink();
     const learner = new Learner({ ...options, leader: vote.leader, link });
-    this.#status = { kind: 'learning', learner, vote };
+    this.#status = { kind: 'learning', learner, vote, mandate };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
     return [...closes, ...this.#intercept(learner.start(), now)];
   }
@@ -595,17 +640,23 @@ export class QuorumPeer {
           return [output];
         case 'established':
           this.#failures = 0;
-          this.#isHandover = false;
+          this.#handOver = undefined;
           return [{ kind: 'roleChanged', role: this.role, reason: `epoch ${output.epoch} has begun` }];
         case 'abandoned':
           this.#failures++;
-          return [
-            { kind: 'roleChanged', role: undefined, reason: output.reason },
-            ...this.#look(now, output.successor),
-          ];
+          this.#handOver = this.#handOverTo(output.successor, now);
+          return [{ kind: 'roleChanged', role: undefined, reason: output.reason }, ...this.#look(now)];
         default:
           return [output];
       }
     });
   }
+
+  #handOverTo(successor: ServerId | undefined, now: Millis): HandOver | undefined {
+    if (successor === undefined) return undefined;
+    const isPrompt = this.#status.kind === 'leading' || this.leaderVersion !== undefined;
+    return { successor, isPrompt, dueAt: now + ARRIVAL_MS };
+  }
 }
+
+const roleOf = (status: WithLeader): Leader | Learner => (status.kind === 'leading' ? status.leader : status.learner);

@@ -143,6 +143,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   #firstSnapshotMs: Millis | undefined;
   /** Transactions that recovery has replayed, until there is a snapshot of them. */
   #replayed = 0;
+  /** Clients that wait for the end of a hand-over. */
+  readonly #arrivals: [ClientConnection, ConnectRequest][] = [];
   /** Connections with something to flush at the end of the turn. */
   #written = new Set<ClientConnection>();
   /** The connection that was last added to `#written`. Replies come in runs. */
@@ -495,7 +497,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     });
   }
 
-  /** Stops accepting requests, closes the connections and syncs the proposed transactions. */
+  /** Stops accepting requests, hands the leadership over, closes the connections and syncs the proposed transactions. */
   close(closed: (error: Error | null) => void): void {
     const status = this.#status;
     this.#status = { kind: 'stopped' };
@@ -504,8 +506,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
       return;
     }
     status.serving?.pipeline.stop();
-    status.listener.close();
+    status.agreement.handOver();
     status.agreement.stop('the server stops');
+    status.listener.close();
     this.#connections.close('the server stops');
     this.#clock.setAlarm(Number.POSITIVE_INFINITY, () => undefined);
     this.#history.close((error) => this.#secretFile.close(() => closed(error)));
@@ -572,10 +575,30 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   /** @internal */
   onConnectRequest(connection: ClientConnection, request: ConnectRequest): void {
     this.#countReceived(connection);
+    this.#admit(connection, request);
+  }
+
+  /**
+   * In a hand-over no server can serve, and all will in a moment. A client that was refused would try each of them in
+   * vain, and then pause or give up.
+   */
+  #admit(connection: ClientConnection, request: ConnectRequest): void {
     const serving = this.#serving;
-    if (serving === undefined) connection.close('this server has no leader');
+    if (this.#isHandingOver) this.#arrivals.push([connection, request]);
+    else if (serving === undefined) connection.close('this server has no leader');
     else if (onlyLeads({ mode: serving.role, config: this.#config })) connection.close('leaderServes is no');
     else serving.sessions.onConnectRequest(connection, request);
+  }
+
+  get #isHandingOver(): boolean {
+    return this.#status.kind === 'running' && this.#status.agreement.peer.isHandingOver;
+  }
+
+  #admitArrivals(): void {
+    if (this.#arrivals.length === 0 || this.#isHandingOver) return;
+    for (const [connection, request] of this.#arrivals.splice(0)) {
+      if (!connection.isClosed) this.#admit(connection, request);
+    }
   }
 
   /** @internal */
@@ -666,6 +689,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     this.#isWorking = true;
     try {
       run(agreement);
+      this.#admitArrivals();
       this.#updateReadOnly(agreement);
       agreement.flush();
       this.#flush();

@@ -36,6 +36,8 @@ export const QuorumPacketType = {
   SECRET: 0x7473,
   /** Not in Apache ZooKeeper: wraps a packet between a leader and an observer behind a follower. Sent like SECRET. */
   RELAY: 0x7472,
+  /** Not in Apache ZooKeeper: a leader that stops names its successor, as a long. Sent like SECRET. */
+  HANDOVER: 0x7468,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 

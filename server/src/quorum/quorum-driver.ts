@@ -171,7 +171,16 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** A read-only view of the state machine. */
   get peer(): Pick<
     QuorumPeer,
-    'membership' | 'role' | 'leader' | 'leaderVersion' | 'leaseEnd' | 'reign' | 'epochs' | 'zabState' | 'abstains'
+    | 'membership'
+    | 'role'
+    | 'leader'
+    | 'leaderVersion'
+    | 'leaseEnd'
+    | 'reign'
+    | 'epochs'
+    | 'zabState'
+    | 'abstains'
+    | 'isHandingOver'
   > {
     return this.#peer;
   }
@@ -303,6 +312,11 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (this.#written.size === 0) return;
     for (const stream of this.#written) stream.flush();
     this.#written = new Set();
+  }
+
+  /** Lets a leader name its successor. {@link stop} must follow. */
+  handOver(): void {
+    this.#perform(this.#peer.handOver());
   }
 
   stop(reason: string): void {

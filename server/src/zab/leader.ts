@@ -22,6 +22,7 @@ import { LearnerSync } from './learner-sync.ts';
 import { GrantedLease, LeaderLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import { runOf } from './packet-runs.ts';
+import { successorAmong } from './successor.ts';
 
 /** The epochs that are on the disk. */
 export interface Epochs {
@@ -124,6 +125,11 @@ export class Leader {
 
   get isEstablished(): boolean {
     return this.#phase.kind === 'broadcast';
+  }
+
+  /** Whether too few voters have connected so far. */
+  get awaitsQuorum(): boolean {
+    return this.#phase.kind === 'discovery';
   }
 
   get zabState(): ZabState {
@@ -298,11 +304,24 @@ export class Leader {
   }
 
   /** Gives up: all learners are dropped. */
-  abandon(reason: string): Output[] {
+  abandon(reason: string, successor?: ServerId): Output[] {
     this.#phase = { kind: 'ended' };
     const closes = [...this.#learners.keys()].map((link): Output => ({ kind: 'close', link, reason }));
     this.#learners.clear();
-    return [...closes, { kind: 'abandoned', reason }];
+    return [...closes, { kind: 'abandoned', reason, successor }];
+  }
+
+  /**
+   * Names the next leader, because this server stops. It must propose nothing afterwards. Apache's followers know no
+   * such message, so with them the others hold an election.
+   */
+  handOver(): Output[] {
+    const serving = [...this.#learners.values()].filter(({ phase, isRelayed }) => phase === 'serving' && !isRelayed);
+    const told = serving.filter(({ version }) => version !== undefined);
+    const successor = successorAmong(told, this.#membership.committed);
+    if (successor === undefined || this.#membership.proposed !== undefined) return [];
+    if (serving.some(({ version, isVoter }) => isVoter && version === undefined)) return [];
+    return told.map(({ link }) => send(link, { kind: 'handOver', successor }));
   }
 
   #refuse(link: LinkId, reason: string): Output[] {
@@ -524,7 +543,7 @@ export class Leader {
   }
 
   #onActivated(): Output[] {
-    if (!this.#mayLead) return this.abandon(NO_VOTE);
+    if (!this.#mayLead) return this.abandon(NO_VOTE, this.#successorIn(this.#membership.committed));
     const broadcast = this.#broadcast();
     this.#lease.onActivated(this.#membership.committed);
     return [...broadcast.onConfirmed(this.#lease.confirmedRound), ...this.#commit(broadcast.commit())];
@@ -534,9 +553,15 @@ export class Leader {
     return this.#membership.weightOf(this.#self) > 0;
   }
 
+  /** Who takes over when `list` becomes active; undefined if this server goes on, or an election must decide. */
+  #successorIn(list: Ensemble): ServerId | undefined {
+    if (list.isVoter(this.#self) && list.weightOf(this.#self) > 0) return undefined;
+    return successorAmong([...this.#learners.values()], list);
+  }
+
   #sendCommit(batch: Batch, outputs: Output[]): void {
-    // A leader that leaves designates no other: an election is fast, and finds the longest history (ZOOKEEPER-2746).
-    const designated = batch.last === this.#membership.proposed?.version ? this.#self : undefined;
+    const { proposed } = this.#membership;
+    const designated = batch.last === proposed?.version ? (this.#successorIn(proposed) ?? this.#self) : undefined;
     const commit: QuorumMessage = { kind: 'commit', ...runOf(batch), designated };
     for (const { link, phase, isVoter, isRelayed, heldCommits } of this.#learners.values()) {
       if (isRelayed || !isForwarded(phase)) continue;

@@ -146,6 +146,11 @@ export class Learner {
     return this.#phase.kind === 'broadcast';
   }
 
+  /** Whether the leader has not answered yet. It does so once a quorum has connected. */
+  get awaitsQuorum(): boolean {
+    return this.#phase.kind === 'dialling' || this.#phase.kind === 'discovery';
+  }
+
   get zabState(): ZabState {
     switch (this.#phase.kind) {
       case 'dialling':
@@ -174,7 +179,7 @@ export class Learner {
   /** @param nextLink for another attempt to reach the leader */
   onTick(now: Millis, nextLink: () => LinkId): Output[] {
     if (this.#phase.kind === 'ended') return [];
-    if (now >= this.#heardAt + this.#limit()) return this.#abandon(`the leader was silent for ${this.#limit()} ms`);
+    if (now >= this.#heardAt + this.#limit()) return this.abandon(`the leader was silent for ${this.#limit()} ms`);
     if (this.#phase.kind === 'applying') return this.#applySlice(this.#phase.sliceBytes, now);
     if (now < this.#nextDial) return [];
     this.#nextDial = Number.POSITIVE_INFINITY;
@@ -242,8 +247,10 @@ export class Learner {
         return [{ kind: 'secret', link, message }];
       case 'synced':
         return [{ kind: 'forwardedSyncCompleted' }];
+      case 'handOver':
+        return this.#goOverTo(message.successor);
       default:
-        return this.#abandon(`a leader doesn't send ${message.kind}`);
+        return this.abandon(`a leader doesn't send ${message.kind}`);
     }
   }
 
@@ -294,9 +301,9 @@ export class Learner {
   }
 
   #onLeaderInfo(epoch: Epoch, version: AnnouncedVersion): Output[] {
-    if (this.#phase.kind !== 'discovery') return this.#abandon('the leader sent LEADERINFO twice');
+    if (this.#phase.kind !== 'discovery') return this.abandon('the leader sent LEADERINFO twice');
     if (epoch < this.#epochs.accepted) {
-      return this.#abandon(
+      return this.abandon(
         `the leader's epoch ${epoch} is older than ${this.#epochs.accepted}, which was accepted before`,
       );
     }
@@ -315,7 +322,7 @@ export class Learner {
 
   #onSync(message: Extract<QuorumMessage, { kind: 'diff' | 'trunc' | 'snap' }>): Output[] {
     if (this.#phase.kind !== 'accepted')
-      return this.#abandon(`${message.kind} is unexpected: it must follow ACKEPOCH, once`);
+      return this.abandon(`${message.kind} is unexpected: it must follow ACKEPOCH, once`);
     switch (message.kind) {
       case 'diff':
         // All of this history is in the leader's.
@@ -338,7 +345,7 @@ export class Learner {
     if (batch === undefined) return [];
     const zxid = batch.first;
     if (epochOf(zxid) === epochOf(last) && zxid !== last + 1n) {
-      return this.#abandon(`proposal ${toHex(zxid)} does not follow ${toHex(last)}`);
+      return this.abandon(`proposal ${toHex(zxid)} does not follow ${toHex(last)}`);
     }
     this.#membership.onLogged(batch);
     this.#history.append(batch);
@@ -348,7 +355,7 @@ export class Learner {
   }
 
   #onCommit(zxid: Zxid, designated: ServerId | undefined): Output[] {
-    if (zxid > this.#history.lastLogged) return this.#abandon(`a commit of ${toHex(zxid)}, which was not proposed`);
+    if (zxid > this.#history.lastLogged) return this.abandon(`a commit of ${toHex(zxid)}, which was not proposed`);
     if (zxid > this.#committed) this.#committed = zxid;
     if (designated !== undefined && this.#membership.isDynamic) this.#designated = designated;
     const delivered = this.#deliver();
@@ -359,15 +366,19 @@ export class Learner {
 
   /** A new list may give this server another leader or another role. Both need a new connection. */
   #leaveIfReassigned(): Output[] | undefined {
-    const successor = this.#designated;
-    if (successor !== this.#leader) return this.#abandon(`the leader hands over to server ${successor}`, successor);
+    if (this.#designated !== this.#leader) return this.#goOverTo(this.#designated);
     if (this.#membership.isFollowerOf(this.#leader) === this.#isVoter) return undefined;
-    return this.#abandon(`the new member list makes it ${this.#isVoter ? 'an observer' : 'a follower'}`);
+    return this.abandon(`the new member list makes it ${this.#isVoter ? 'an observer' : 'a follower'}`);
+  }
+
+  #goOverTo(successor: ServerId): Output[] {
+    const isKnown = this.#membership.isVoter(successor);
+    return this.abandon(`the leader hands over to server ${successor}`, isKnown ? successor : undefined);
   }
 
   #onNewLeader(epoch: Epoch): Output[] {
-    if (this.#phase.kind !== 'synchronization') return this.#abandon('unexpected NEWLEADER outside synchronization');
-    if (epoch !== this.#epoch) return this.#abandon(`NEWLEADER of epoch ${epoch}; ${this.#epoch} was accepted`);
+    if (this.#phase.kind !== 'synchronization') return this.abandon('unexpected NEWLEADER outside synchronization');
+    if (epoch !== this.#epoch) return this.abandon(`NEWLEADER of epoch ${epoch}; ${this.#epoch} was accepted`);
     // The ACK of NEWLEADER covers all proposals that are committed by now.
     if (this.#committed > this.#acked) this.#acked = this.#committed;
     this.#phase = { kind: 'beginning', isSaving: false };
@@ -385,8 +396,7 @@ export class Learner {
   }
 
   #onUpToDate(now: Millis): Output[] {
-    if (this.#phase.kind !== 'acknowledged')
-      return this.#abandon('unexpected UPTODATE: it must follow NEWLEADER, once');
+    if (this.#phase.kind !== 'acknowledged') return this.abandon('unexpected UPTODATE: it must follow NEWLEADER, once');
     this.#membership.onEstablished(this.#leaderList, this.#committed);
     return this.#applySlice(SLICE_BYTES, now);
   }
@@ -420,7 +430,8 @@ export class Learner {
     return outputs;
   }
 
-  #abandon(reason: string, successor?: ServerId): Output[] {
+  /** Leaves this leader. */
+  abandon(reason: string, successor?: ServerId): Output[] {
     this.#phase = { kind: 'ended' };
     return [
       { kind: 'close', link: this.#link, reason },

@@ -76,6 +76,8 @@ export type QuorumMessage =
   | { readonly kind: 'revalidated'; readonly sessionId: SessionId; readonly isValid: boolean }
   /** The answer to a forwarded sync. */
   | { readonly kind: 'synced' }
+  /** The leader stops. Only for members that have announced a version. */
+  | { readonly kind: 'handOver'; readonly successor: ServerId }
   | RelayMessage
   | SecretMessage;
 
@@ -209,6 +211,8 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       return readRelay({ type, zxid, data, authinfo }, sender);
     case QuorumPacketType.SECRET:
       return readSecret(contents(data, 'secret'));
+    case QuorumPacketType.HANDOVER:
+      return { kind: 'handOver', successor: toServerId(contents(data, 'successor').readLongAsNumber()) };
     default:
       throw new MarshallingError(`a quorum packet of the unknown type ${type}`);
   }
@@ -295,6 +299,8 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       return toRelayPacket(message);
     case 'secret':
       return packet(QuorumPacketType.SECRET, NO_ZXID, writeSecret(message));
+    case 'handOver':
+      return packet(QuorumPacketType.HANDOVER, NO_ZXID, writeActivation(message.successor, EMPTY));
     default:
       return assertNever(message);
   }

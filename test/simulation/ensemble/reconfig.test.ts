@@ -92,6 +92,26 @@ class Stage {
     Buffer.from(this.folder(id).durableFile(name)?.read(0, 10_000) ?? []).toString();
 }
 
+describe('a leader that loses its vote', () => {
+  it.each<[string, ReconfigOptions]>([
+    ['is removed', { leaving: ['3'] }],
+    ['becomes an observer', { joining: [line(3, 'observer')] }],
+  ])('names a successor when it %s, and no server refuses a client meanwhile', async (_, change) => {
+    const stage = await new Stage().begin();
+    expect(stage.mode(3)).toBe('leader');
+    stage.log = '';
+    await stage.at('s1:2181,s2:2181,s3:2181', async (client) => {
+      await client.reconfig(change);
+      await client.setData('/', 'next').catch(() => client.setData('/', 'again'));
+    });
+    await stage.world.runFor(SETTLE_MS);
+    expect(stage.log).toContain('s1: this server has no leader: the leader hands over to server 2');
+    expect(stage.log).not.toMatch(/asks for an election|ended: this server has no leader/);
+    expect([1, 2].map(stage.mode)).toEqual(['follower', 'leader']);
+    expect(stage.mode(3)).toBe(change.leaving ? 'follower' : 'observer');
+  });
+});
+
 describe('a bad request changes nothing, and the log has advice', () => {
   it.each<[ReconfigOptions, string, string]>([
     [{ newMembers: lines(3, 4, 5) }, 'NEW_CONFIG_NO_QUORUM', 'server 4 is not connected (start it); server 5'],

@@ -104,6 +104,14 @@ export class MixedEnsemble {
     this.#servers.delete(name);
   }
 
+  /** Stops it as SIGTERM does. */
+  stop(name: string): void {
+    const server = this.server(name);
+    this.#world
+      .running(name)
+      ?.clock.soon(() => server.close(() => this.#world.at(this.#world.nowMs, () => this.kill(name))));
+  }
+
   /** Runs until all members that run serve. */
   async settle(): Promise<void> {
     await this.#world.runFor(10);

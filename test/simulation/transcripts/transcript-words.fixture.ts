@@ -95,6 +95,8 @@ export function messageText(message: QuorumMessage): string {
       return `${message.kind.toUpperCase()} ${zxidText(message.zxid)}`;
     case 'relay':
       return 'RELAY';
+    case 'handOver':
+      return `HANDOVER to ${message.successor}`;
     case 'secret':
       return `SECRET ${message.mode}`;
     case 'pong': {

@@ -240,6 +240,20 @@ export class SimulatedEnsemble {
     if (process !== undefined) this.#world.kill(process);
   }
 
+  /** Stops it as SIGTERM does, and calls `stopped` when its process has ended. A frozen one waits for its thaw. */
+  stop(name: string, stopped: () => void): void {
+    const [process, server] = [this.#process(name), this.#servers.get(name)];
+    if (process === undefined || server === undefined) return stopped();
+    const end = () => {
+      this.#world.kill(process);
+      stopped();
+    };
+    process.clock.soon(() => {
+      server.role = undefined;
+      server.close(() => this.#world.at(this.#world.nowMs, end));
+    });
+  }
+
   powerLoss(name: string): void {
     const process = this.#process(name);
     if (process !== undefined) this.#world.powerLoss(process);

@@ -271,9 +271,7 @@ export class Faults {
   #rollingRestart(): void {
     for (const [i, name] of this.#ensemble.names.entries()) {
       this.#after(i * 500, () => {
-        if (this.#isOver) return;
-        this.#ensemble.kill(name);
-        this.#ensemble.start(name);
+        if (!this.#isOver) this.#ensemble.stop(name, () => this.#ensemble.start(name));
       });
     }
   }
