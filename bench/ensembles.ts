@@ -52,16 +52,23 @@ async function throughput(ensemble: MeasuredEnsemble, table: GoalTable): Promise
   }
 }
 
-/** Measures the time from killing the leader to the next acknowledged write. One session starts on each server. */
-async function failover(ensemble: MeasuredEnsemble, tickTimeMs: number, table: GoalTable): Promise<void> {
+const ENDS = { killed: 'SIGKILL', stopped: 'SIGTERM' } as const;
+
+/** Measures the time from the leader's end to the next acknowledged write. One session starts on each server. */
+async function failover(
+  ensemble: MeasuredEnsemble,
+  how: keyof typeof ENDS,
+  tickTimeMs: number,
+  table: GoalTable,
+): Promise<void> {
   const leader = await ensemble.leader();
   const load = runLoad(await ensemble.target(), {
     ...{ op: 'set', connections: 3, nodes: 10, 'no-prefill': true, reconnect: true },
     ...{ seconds: 4, warmup: 0.5 },
   });
   await pause(2000);
-  await leader.kill();
-  const name = `leader killed, to the next write (tickTime ${tickTimeMs})`;
+  await leader.kill(ENDS[how]);
+  const name = `leader ${how}, to the next write (tickTime ${tickTimeMs})`;
   table.add(ensemble.make, (await load).max_gap_ms, { name, unit: 'ms', ...atMost(350) });
   leader.start();
   await ensemble.untilServing();
@@ -113,12 +120,29 @@ export async function ensembles(rounds: number): Promise<void> {
     await inTurns(1, each, table, (ensemble) => memory(ensemble, 'after the load', table));
     await inTurns(Math.min(rounds, 3), each, table, (ensemble) => behind(ensemble, table));
   });
-  for (const tickTimeMs of [2000, 200]) {
-    await withEnsembles(tickTimeMs, async (each) => {
-      for (const ensemble of each) {
-        await runLoad(await ensemble.target(), { op: 'set', connections: 6, window: 10, nodes: 10, seconds: 5 });
-      }
-      await inTurns(rounds, each, table, (ensemble) => failover(ensemble, tickTimeMs, table));
+  for (const tickTimeMs of [2000, 200]) await failovers(rounds, tickTimeMs, table);
+}
+
+/** Only the part about a leader's end. */
+export async function failovers(rounds: number, tickTimeMs = 2000, table = new GoalTable()): Promise<void> {
+  await withEnsembles(tickTimeMs, async (each) => {
+    for (const ensemble of each) {
+      await runLoad(await ensemble.target(), { op: 'set', connections: 6, window: 10, nodes: 10, seconds: 5 });
+    }
+    await inTurns(rounds, each, table, async (ensemble) => {
+      await failover(ensemble, 'killed', tickTimeMs, table);
+      await failover(ensemble, 'stopped', tickTimeMs, table);
     });
-  }
+  });
+}
+
+/** Starts five of our servers together, again and again. A member that is left out would wait for 20 s. */
+export async function parallelStarts(count: number): Promise<void> {
+  await using ensemble = await MeasuredEnsemble.start('ours', { size: 5 });
+  const spans: number[] = [];
+  for (let i = 0; i < count; i++) spans.push(Math.round(await ensemble.restartTogether()));
+  spans.sort((a, b) => a - b);
+  console.log(
+    `${count} starts; from the first server that serves to the last: median ${spans[count >> 1]} ms, longest ${spans.at(-1)} ms`,
+  );
 }

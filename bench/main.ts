@@ -1,11 +1,11 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks|simulate …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks|simulate …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
  */
 import { clients } from './client.ts';
-import { ensembles } from './ensembles.ts';
+import { ensembles, failovers, parallelStarts } from './ensembles.ts';
 import { GoalTable, NO_GOAL } from './goal-table.ts';
 import { GROUPS, goals } from './goals.ts';
 import { growth } from './growth.ts';
@@ -55,6 +55,8 @@ const measurements: Record<string, () => Promise<void>> = {
   jobs: () => jobs(ROUNDS),
   goals: () => goals(ROUNDS),
   ensemble: () => ensembles(ROUNDS),
+  failover: () => failovers(ROUNDS),
+  starts: () => parallelStarts(40 * ROUNDS),
   leaks: async () => {
     if (!(await leaks())) process.exitCode = 1;
   },

@@ -1,5 +1,5 @@
 /**
- * An ensemble that is measured: three servers of one implementation on the loopback, each in a process and a folder of
+ * An ensemble that is measured: servers of one implementation on the loopback, each in a process and a folder of
  * its own.
  */
 import type { ChildProcess } from 'node:child_process';
@@ -11,7 +11,6 @@ import { join } from 'node:path';
 import type { LoadTarget } from './load-program.ts';
 import { ask, launch, type Make, usageOf } from './servers.ts';
 
-const IDS = [1, 2, 3];
 /** Below the range of ephemeral ports, so that a killed server finds its ports free again. */
 const PORTS = { first: 12_000, last: 32_000 };
 /** How long a server may take to start serving. */
@@ -44,11 +43,11 @@ class Member {
     this.#process = launch(this.#make, this.#zooCfg, { heapMax: '1g' });
   }
 
-  async kill(): Promise<void> {
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const exited = once(child, 'exit');
-    child.kill('SIGKILL');
+    child.kill(signal);
     await exited;
   }
 
@@ -80,11 +79,12 @@ export class MeasuredEnsemble implements AsyncDisposable {
   }
 
   /** @returns when all of them serve */
-  static async start(make: Make, { tickTimeMs = 2000 } = {}): Promise<MeasuredEnsemble> {
+  static async start(make: Make, { tickTimeMs = 2000, size = 3 } = {}): Promise<MeasuredEnsemble> {
+    const ids = Array.from({ length: size }, (_, i) => i + 1);
     const folder = await mkdtemp(join(tmpdir(), 'bench-ensemble-'));
-    const ports = await freePorts(IDS.length * 3);
-    const lines = IDS.map((id, i) => `server.${id}=127.0.0.1:${ports[3 * i + 1]}:${ports[3 * i + 2]}`);
-    const members = IDS.map((id, i) => new Member(make, id, ports[3 * i] ?? 0, join(folder, `zoo-${id}.cfg`)));
+    const ports = await freePorts(ids.length * 3);
+    const lines = ids.map((id, i) => `server.${id}=127.0.0.1:${ports[3 * i + 1]}:${ports[3 * i + 2]}`);
+    const members = ids.map((id, i) => new Member(make, id, ports[3 * i] ?? 0, join(folder, `zoo-${id}.cfg`)));
     for (const { id, clientPort } of members) {
       const dataDir = join(folder, String(id));
       await mkdir(dataDir);
@@ -130,6 +130,16 @@ export class MeasuredEnsemble implements AsyncDisposable {
 
   async untilServing(): Promise<void> {
     for (const member of this.#members) await member.untilServing();
+  }
+
+  /** @returns how long the last server needs after the first one serves */
+  async restartTogether(): Promise<number> {
+    await Promise.all(this.#members.map((member) => member.kill()));
+    for (const member of this.#members) member.start();
+    const served = await Promise.all(
+      this.#members.map((member) => member.untilServing().then(() => performance.now())),
+    );
+    return Math.max(...served) - Math.min(...served);
   }
 
   /** The average resident memory per server. */
