@@ -13,6 +13,10 @@ describe('the command line', () => {
     expect(parseInvocation([])).toEqual({ kind: 'shell', options: DEFAULTS, form: 'text', command: [] });
   });
 
+  it('may have two dashes before the command', () => {
+    expect(parseInvocation(['-r', '--', 'ls', '-s', '/'])).toEqual(parseInvocation(['-r', 'ls', '-s', '/']));
+  });
+
   it('has options, then a command with flags of its own', () => {
     expect(
       parseInvocation([

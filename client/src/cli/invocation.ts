@@ -74,6 +74,9 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
         frameBytes = { from: option, value };
         break;
       }
+      // Scripts put it before the command. Apache's shell skips it, and still reads options behind it.
+      case '--':
+        break;
       case '-r':
         canBeReadOnly = true;
         break;
