@@ -9,6 +9,8 @@ export interface Member extends MemberAddresses {
   readonly otherAddresses?: readonly MemberAddresses[];
   /** The client address, if the `server.N` line has one. */
   readonly clientAddress?: MemberAddress | undefined;
+  /** The TLS address of a line `…;plain;secure`, as versions after ZooKeeper 3.9 write it. */
+  readonly secureClientAddress?: MemberAddress | undefined;
 }
 
 export interface MemberAddresses {
@@ -155,10 +157,13 @@ const inBrackets = (host: string): string => (host.includes(':') ? `[${host}]` :
 
 /** The value of a `server.N` line. */
 export function memberText(member: Member): string {
-  const { type, clientAddress } = member;
+  const { type, clientAddress, secureClientAddress } = member;
   const addresses = addressesOf(member)
     .map(({ quorumAddress: { host, port }, electionAddress }) => `${inBrackets(host)}:${port}:${electionAddress.port}`)
     .sort();
-  const client = clientAddress === undefined ? '' : `;${inBrackets(clientAddress.host)}:${clientAddress.port}`;
+  const clients = [clientAddress, secureClientAddress].map((each) =>
+    each ? `;${inBrackets(each.host)}:${each.port}` : ';',
+  );
+  const client = clients.join('').replace(/;+$/, '');
   return `${addresses.join('|')}:${type}${client}`;
 }

@@ -134,8 +134,12 @@ export interface Disk {
   readonly name: string;
   /** Returns the sorted file names. Called at start-up and occasionally afterwards. */
   list(): string[];
-  /** Opens a file for reading and writing, and creates it if it is missing. @throws when that is refused */
-  open(name: string): DiskFile;
+  /**
+   * Opens a file for reading and writing, and creates it if it is missing.
+   * @param use `read` if the caller only reads and syncs: the file may then be read-only
+   * @throws when that is refused
+   */
+  open(name: string, use?: 'read'): DiskFile;
   rename(from: string, to: string, done: Done): void;
   remove(name: string, done: Done): void;
   /** Makes creations, renames and removals durable: a new file may vanish in a power loss before this is done. */

@@ -11,9 +11,10 @@ export class EnsembleLineError extends Error {
  * The lines of zoo.cfg, or of a dynamic configuration, that make an ensemble (`QuorumPeerConfig.parseDynamicConfig`,
  * `QuorumPeer.QuorumServer`):
  *
- *     server.N=host:quorum port:election port[:participant|observer][;[client address:]client port]
+ *     server.N=host:quorum port:election port[:participant|observer][;[address:]client port][;[address:]TLS port]
  *     group.G=N:N:…        weight.N=W        version=HEX
  *
+ * A server with only a TLS port has `;;` in front of it.
  * A server with several addresses has them all in front of the semicolon, with `|` between them.
  */
 export class EnsembleLines {
@@ -116,8 +117,14 @@ export function serverIdOf(text: string): ServerId {
 }
 
 function memberOf(id: ServerId, value: string): Member {
-  const [servers = '', client = '', ...more] = value.replace(/;+$/, '').split(';');
-  if (more.length > 0) throw new EnsembleLineError(`"${value}" has more than one client address`);
+  const [servers = '', ...clients] = value.replace(/;+$/, '').split(';');
+  if (clients.length > 2) throw new EnsembleLineError(`"${value}" has more than a plain and a TLS client address`);
+  const [clientAddress, secureClientAddress] = clients.map((text) =>
+    text.trim() === '' ? undefined : clientAddressOf(text.trim()),
+  );
+  if (clientAddress !== undefined && clientAddress.port === secureClientAddress?.port) {
+    throw new EnsembleLineError(`"${value}" has one port for plain text and for TLS: they must differ`);
+  }
   const [first, ...others] = servers.split('|').map((address) => addressesOf(address, value));
   if (first === undefined) throw new EnsembleLineError(`"${value}" has no address`);
   if (others.some(({ type }) => type !== first.type)) {
@@ -127,7 +134,8 @@ function memberOf(id: ServerId, value: string): Member {
     ...first,
     id,
     otherAddresses: others.map(({ quorumAddress, electionAddress }) => ({ quorumAddress, electionAddress })),
-    clientAddress: client.trim() === '' ? undefined : clientAddressOf(client.trim()),
+    clientAddress,
+    ...(secureClientAddress && { secureClientAddress }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Decides from a zoo.cfg which ports use TLS, and with which family of `ssl.*` settings. */
-import { type AdminServerConfig, ALL_ADDRESSES, type PrometheusConfig } from './config.ts';
+import type { Member } from '../ensemble.ts';
+import { type AdminServerConfig, ALL_ADDRESSES, isAnyAddress, type PrometheusConfig } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { badSetting, type Remark, type Setting } from './settings.ts';
 import { readClientTrustStore, readSslSettings, type SslFamily, sslFamilyOf } from './ssl-settings.ts';
@@ -8,6 +9,8 @@ import type { ServerTlsOptions, TlsConfig } from './tls-options.ts';
 interface Surroundings {
   readonly settings: readonly Setting[];
   readonly isAlone: boolean;
+  /** This server's line, if it has one. */
+  readonly self?: Member | undefined;
   readonly at: (key: string) => Remark['setting'];
   /** Collects the warnings. */
   readonly remarks: Remark[];
@@ -15,12 +18,25 @@ interface Surroundings {
 
 /** Adds the TLS options of all ports to the draft. @throws ConfigError */
 export function settleTls(draft: ConfigDraft, surroundings: Surroundings): void {
+  takeListedTlsPort(draft, surroundings);
   const ports = new TlsPorts(draft, surroundings);
   Object.assign(draft, ports.ofClients(), ports.ofQuorum());
   draft.adminServer = { ...draft.adminServer, ...ports.ofAdminServer(), ...ports.ofAdminIdentities() };
   settleX509(draft, surroundings.settings);
   draft.prometheusServer = { ...draft.prometheusServer, ...ports.ofPrometheus() };
   ports.warnOfUnused();
+}
+
+/**
+ * A line `;plain;secure` stands in for the settings of the TLS port. Without a key store the server starts without that
+ * port, and warns: a reconfiguration may have written the line.
+ */
+function takeListedTlsPort(draft: ConfigDraft, { self, settings }: Surroundings): void {
+  const listed = self?.secureClientAddress;
+  if (listed === undefined || !settings.some(({ key, value }) => key === 'ssl.keyStore.location' && value !== ''))
+    return;
+  draft.secureClientPort ??= listed.port;
+  if (isAnyAddress(draft.secureClientPortAddress ?? ALL_ADDRESSES)) draft.secureClientPortAddress = listed.host;
 }
 
 const X509_PROVIDER = 'org.apache.zookeeper.server.auth.X509AuthenticationProvider';

@@ -105,7 +105,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions, sources: Comma
   if ((draft.peerType ?? type) !== type) {
     remarks.push({ setting: at('peerType'), what: `has no effect: the list of servers says ${type}` });
   }
-  settleTls(draft, { settings: others, isAlone, at, remarks });
+  settleTls(draft, { settings: others, isAlone, self, at, remarks });
   const clientAddress = clientAddressOf(draft, self);
   if (clientAddress.clientPort === NO_CLIENT_PORT && draft.secureClientPort === undefined) {
     // Apache ZooKeeper would start without serving any client.

@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, readdirSync, realpathSync, rmSync, s
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { toEpoch, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
-import { ConfigError, type ServerConfig } from '../config/config.ts';
+import type { ServerConfig } from '../config/config.ts';
 import type { RunLog } from '../ports.ts';
 import type { ServerOptions } from '../server.ts';
 import { saveEpoch } from '../storage/epoch-files.ts';
@@ -45,7 +45,7 @@ export class DataFolders implements OpenFolders {
 
   /** @throws StorageError when a folder can't be used, or another server uses it */
   static async open(config: DataFolderConfig, runLog: RunLog): Promise<DataFolders> {
-    const configDisk = configDiskOf(config);
+    const configDisk = configDiskOf(config, runLog);
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
     const markers = markersOf(config);
@@ -104,15 +104,20 @@ export class DataFolders implements OpenFolders {
   }
 }
 
-/** Opens the folder of zoo.cfg, if the members can change. New files get the mode of zoo.cfg, which may hold passwords. */
-function configDiskOf({ configFile, reconfigEnabled, ensemble }: DataFolderConfig): FileDisk | undefined {
+/**
+ * Opens the folder of zoo.cfg, if the members can change and it is writable. New files get the mode of zoo.cfg, which may
+ * hold passwords.
+ */
+function configDiskOf(config: DataFolderConfig, runLog: RunLog): FileDisk | undefined {
+  const { configFile, reconfigEnabled, ensemble, dataDir } = config;
   if (configFile === undefined || !reconfigEnabled || ensemble === undefined) return undefined;
   try {
     accessSync(configFile, constants.W_OK);
     return new FileDisk(dirname(configFile), statSync(configFile).mode & 0o666);
   } catch (cause) {
-    const what = `reconfigEnabled needs a writable folder and file, to store the members: ${toError(cause).message}`;
-    throw new ConfigError(`${configFile}: ${what}`, { cause });
+    const where = `the member list is stored in ${versionFolder(dataDir)}`;
+    runLog.info(`${where}, because ${configFile} can't be rewritten: ${toError(cause).message}`);
+    return undefined;
   }
 }
 

@@ -5,6 +5,7 @@ import type { Disk, DiskFile, Done } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { whenNotHeld } from './held-files.ts';
+import { isRegularFile } from './lock/pid-file.ts';
 import { nextTick, setImmediate } from './time/real-timers.ts';
 
 /**
@@ -36,14 +37,15 @@ export class FileDisk implements Disk {
   list(): string[] {
     const entries = fs.readdirSync(this.name, { withFileTypes: true });
     return entries
-      .filter((entry) => entry.isFile())
+      .filter((entry) => entry.isFile() || (entry.isSymbolicLink() && isRegularFile(join(this.name, entry.name))))
       .map((entry) => entry.name)
       .sort();
   }
 
-  open(name: string): DiskFile {
+  open(name: string, use?: 'read'): DiskFile {
     this.#operations.requireOpen();
-    return new OpenFile(join(this.name, name), this.#operations, this.#fileMode);
+    const path = join(this.name, name);
+    return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations);
   }
 
   rename(from: string, to: string, done: Done): void {
@@ -78,6 +80,16 @@ export class FileDisk implements Disk {
   /** From now on every change is refused. Resolves when those under way are done. */
   close(): Promise<void> {
     return new Promise((resolve) => this.#operations.close(resolve));
+  }
+}
+
+/** Asks for write access first, because Windows needs it to sync. */
+function openDescriptor(path: string, mode: number, use: 'read' | undefined): number {
+  try {
+    return fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, mode);
+  } catch (error) {
+    if (use === 'read' && /^(EACCES|EPERM|EROFS)$/.test(String(codeOf(error)))) return fs.openSync(path, 'r');
+    throw error;
   }
 }
 
@@ -196,11 +208,11 @@ class OpenFile implements DiskFile {
   readonly #operations: Operations;
   #isClosed = false;
 
-  constructor(path: string, ofFolder: Operations, mode: number) {
+  constructor(path: string, descriptor: number, ofFolder: Operations) {
     this.#path = path;
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
-    this.#descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, mode);
+    this.#descriptor = descriptor;
     this.#size = fs.fstatSync(this.#descriptor).size;
     this.#holeStart = this.#size;
   }

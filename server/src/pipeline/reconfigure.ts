@@ -1,4 +1,4 @@
-import { ErrorCode, toServerId } from 'zookeeper-protocol-ts';
+import { toServerId } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Clock, RunLog } from '../ports.ts';
@@ -14,8 +14,6 @@ export interface ReconfigureOptions {
   readonly refusals: RateLimitedLog;
 }
 
-const NOT_ALLOWED =
-  'reconfig is refused: it needs WRITE on /zookeeper/config. Log in as the super user, who can also grant it with setAcl';
 /** The advice quotes the request, which may be long. */
 const ADVICE_CHARACTERS_MAX = 1000;
 
@@ -27,13 +25,13 @@ export function reconfigureOf(options: ReconfigureOptions): Outlook['reconfigure
   const { standaloneEnabled, multiAddressEnabled } = config;
   const leader = { self: toServerId(config.serverId), membership, standaloneEnabled, multiAddressEnabled };
   return (request, { isAllowed }) => {
-    if (!isAllowed) {
-      refusals.refused('reconfig', NOT_ALLOWED, clock.now());
-      return { refused: ErrorCode.NO_AUTH };
-    }
-    const verdict = nextEnsemble(request, { ...leader, learners: [...reign.learners], zxid: agreement.nextZxid });
+    const state = { ...leader, learners: [...reign.learners], zxid: agreement.nextZxid };
+    const verdict = nextEnsemble(request, state, isAllowed);
     if ('refused' in verdict) {
-      runLog.warn(`reconfig is refused: ${verdict.advice.slice(0, ADVICE_CHARACTERS_MAX)}`);
+      const line = `reconfig is refused: ${verdict.advice.slice(0, ADVICE_CHARACTERS_MAX)}`;
+      // Any client can send such a request, and must not fill the log.
+      if (isAllowed) runLog.warn(line);
+      else refusals.refused('reconfig', line, clock.now());
       return verdict;
     }
     if (verdict.warning !== undefined) runLog.warn(verdict.warning);

@@ -6,7 +6,7 @@ import { mayDo, type Outlook, type Refusal } from './outlook.ts';
 import { changed } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
-/** Checks the permission before the list, unlike Apache ZooKeeper. So strangers don't learn which servers are up. */
+/** A missing permission is reported after the faults of the list, as in Apache ZooKeeper. */
 export function prepareReconfig(
   request: Request,
   change: ReconfigRequest,

@@ -35,7 +35,7 @@ export function toVitalDisk(disk: Disk, clock: Pick<Clock, 'soon'>, onFailure: (
   return {
     name: disk.name,
     list: () => attempt(() => disk.list()),
-    open: (name) => toVitalFile(attempt(() => disk.open(name))),
+    open: (name, use) => toVitalFile(attempt(() => disk.open(name, use))),
     rename: (from, to, done) => disk.rename(from, to, reporting(done)),
     remove: (name, done) => disk.remove(name, reporting(done)),
     syncDirectory: (done) => disk.syncDirectory(reporting(done)),

@@ -69,10 +69,16 @@ export class ClientPorts {
   }
 
   /** Follows a reconfiguration. Each port keeps what it accepts. */
-  moveTo(to: { readonly clientAddress: Address; readonly secureClientPort: number | undefined }, runLog: RunLog): void {
-    const { clientAddress, secureClientPort: port } = to;
+  moveTo(
+    to: { readonly clientAddress: Address; readonly secureClientAddress: Address | undefined },
+    runLog: RunLog,
+  ): void {
+    const { clientAddress, secureClientAddress } = to;
+    // One port may take the address of the other.
+    const { port } = clientAddress;
+    if (port === this.#secure?.wanted.port && port !== secureClientAddress?.port) this.#secure.release();
     this.#plain.moveTo(clientAddress, runLog);
-    if (port !== undefined) this.#secure?.moveTo({ host: this.#secure.wanted.host, port }, runLog);
+    if (secureClientAddress !== undefined) this.#secure?.moveTo(secureClientAddress, runLog);
   }
 
   /** What the certificate of an admitted stream proves (Java's `X509AuthenticationProvider`). */

@@ -32,12 +32,23 @@ export class MovablePort {
     this.#listener?.close();
   }
 
+  /** Frees the address, ahead of a move. */
+  release(): void {
+    this.#listener?.close();
+    this.#listener = undefined;
+  }
+
   /** Its connections stay. If the new address can't be opened, it returns to the old one. */
   moveTo(address: Address, runLog: RunLog): void {
     const before = this.wanted;
     const isSameHost = address.host === before.host || (isAnyAddress(address.host) && isAnyAddress(before.host));
     if (isSameHost && address.port === before.port) return;
     this.wanted = address;
+    if (address.port === NO_CLIENT_PORT) {
+      if (this.bound !== undefined) runLog.info(`${this.#name} is closed`);
+      this.bound = undefined;
+      return this.release();
+    }
     this.#listenAtFirst(this.bound === undefined ? [address] : [address, this.bound], runLog);
   }
 

@@ -133,18 +133,15 @@ it('the procedures for changing the members work as written', async () => {
   await expectWritten([survivor], written);
 });
 
-it('a server in a program keeps its members in the data folder, and refuses a zoo.cfg that it cannot write', async () => {
+it('a server in a program keeps its members in the data folder, without a zoo.cfg or with one that it cannot write', async () => {
   await using ensemble = await EnsembleOfProcesses.prepare({ runners: [ours, ours], settings: RECONFIGURABLE });
   const member = ensemble.member(1);
   await writeList(member, [member]);
   const { config } = parseZooCfg(await readFile(zooCfgOf(member), 'utf8'), { file: 'zoo.cfg', readMyid: () => '1' });
   const configFile = join(member.folder, 'missing', 'zoo.cfg');
-  await expect(ZooKeeperServer.start({ ...config, configFile })).rejects.toThrow(
-    'reconfigEnabled needs a writable folder',
-  );
   const observer = lineOf(ensemble.member(2), 'observer');
   for (const isFirst of [true, false]) {
-    await using server = await ZooKeeperServer.start(config);
+    await using server = await ZooKeeperServer.start(isFirst ? { ...config, configFile } : config);
     await using client = await connectThrough(server.connectString);
     if (isFirst) await client.reconfig({ joining: [observer] });
     const {

@@ -15,7 +15,8 @@ import { ConfiguredServer } from './configured-servers.fixture.ts';
 async function member(settings: string, listed: string) {
   const [quorum, election, ...ports] = await freePorts(5);
   const filled = (text: string) => text.replace(/\b[ABC]\b/g, (name) => `${ports['ABC'.indexOf(name)]}`);
-  const lineWith = (port: string) => `server.1=${HOST}:${quorum}:${election}${port && `;${HOST}:${filled(port)}`}`;
+  const lineWith = (port: string) =>
+    `server.1=${HOST}:${quorum}:${election};${filled(port).replace(/\d+/g, `${HOST}:$&`)}`;
   const server = await ConfiguredServer.alone();
   mkdirSync(server.dataDir);
   writeFileSync(join(server.dataDir, 'myid'), '1');
@@ -55,27 +56,38 @@ it.each([
   { settings: 'clientPort=C', lines: ['', 'B'], open: 'tls plain -' },
   { settings: '', lines: ['C', 'B'], open: 'tls plain -' },
   { settings: '', lines: ['C', ''], open: 'tls - plain' },
+  { settings: '', lines: ['C;A', 'C;B'], open: '- tls plain' },
+  { settings: '', lines: ['C;A', 'A;C'], open: 'plain - tls' },
+  { settings: '', lines: ['C;A', ';A'], open: 'tls - -' },
+  { settings: '', lines: ['A', 'B;A'], open: 'tls plain -' },
+  { settings: '', lines: ['A', 'A;B'], open: 'plain tls -' },
+  { settings: 'clientPort=C', lines: ['A', ';B'], open: '- tls plain' },
 ])('with $settings and the listed ports $lines, the ports speak $open', async (row) => {
   const [first = '', ...later] = row.lines;
-  const { server, kinds, reconfig } = await member(row.settings, first);
-  await server.start();
-  for (const port of later) {
-    await reconfig(server.running, port);
-    if (port !== '') await expect.poll(async () => (await kinds()).split(' ')['ABC'.indexOf(port)]).not.toBe('-');
+  // Without a zoo.cfg, a restart has only the lists in the data folder.
+  for (const hasZooCfg of [true, false]) {
+    const { server, kinds, reconfig } = await member(row.settings, first);
+    for (const changes of [later, []]) {
+      const { config } = await readZooCfg(server.zooCfg);
+      await using running = await ZooKeeperServer.start(hasZooCfg ? config : { ...config, configFile: undefined });
+      for (const port of changes) {
+        await reconfig(running, port);
+        const moved = 'ABC'.indexOf(port.at(-1) ?? '-');
+        if (moved >= 0) await expect.poll(async () => (await kinds()).split(' ')[moved]).not.toBe('-');
+      }
+      if (changes.length > 0) await expect.poll(kinds, { interval: 10 }).toBe(row.open);
+      else expect(await kinds()).toBe(row.open);
+    }
   }
-  await expect.poll(kinds, { interval: 10 }).toBe(row.open);
-  await server.start();
-  expect(await kinds()).toBe(row.open);
 });
 
-it('a server without a zoo.cfg finds its moved TLS port in the data folder', async () => {
-  const { server, kinds, reconfig } = await member('', 'A');
-  const { config } = await readZooCfg(server.zooCfg);
-  for (const isFirst of [true, false]) {
-    await using running = await ZooKeeperServer.start({ ...config, configFile: undefined });
-    if (isFirst) await reconfig(running, 'B');
-    await expect.poll(kinds, { interval: 10 }).toBe('- tls -');
-  }
+it('the line alone opens the TLS port, which stays when a later line omits it', async () => {
+  const { server, kinds, reconfig } = await member('', 'C;A');
+  writeFileSync(server.zooCfg, readFileSync(server.zooCfg, 'utf8').replace(/^secureClientPort.*\n/gm, ''));
+  await reconfig((await server.start()).running, 'B');
+  await expect.poll(kinds, { interval: 10 }).toBe('tls plain -');
+  await server.start();
+  expect(await kinds()).toBe('tls plain -');
 });
 
 it('a member refuses to start if its zoo.cfg has lost the move of its TLS port', async () => {

@@ -88,6 +88,7 @@ class Stage {
   readonly mode = (id: number) => this.#servers.get(id)?.view().mode;
   readonly list = (id: number) => this.#servers.get(id)?.view().ensemble?.ensemble;
   readonly folder = (id: number) => this.world.disk(`s${id}`, CONFIG_FOLDER);
+  readonly data = (id: number) => this.world.disk(`s${id}`, 'version-2');
   readonly text = (id: number, name: string) =>
     Buffer.from(this.folder(id).durableFile(name)?.read(0, 10_000) ?? []).toString();
 }
@@ -120,6 +121,9 @@ describe('a bad request changes nothing, and the log has advice', () => {
     [{ newMembers: lines(1, 2, 2) }, 'BAD_ARGUMENTS', 'server.2 is listed twice'],
     [{ joining: ['4=S1:2889:3888;2182'] }, 'BAD_ARGUMENTS', 'server 4 uses s1:3888, as server 1 does'],
     [{ joining: ['4=s1:2889:3889;2181'] }, 'BAD_ARGUMENTS', 'server 4 uses s1:2181, as server 1 does'],
+    [{ joining: ['4=s1:2889:3889;;2181'] }, 'BAD_ARGUMENTS', 'server 4 uses s1:2181, as server 1 does'],
+    [{ joining: ['4=s4:2888:3888;2181;2181'] }, 'BAD_ARGUMENTS', 'one port for plain text and for TLS'],
+    [{ joining: ['4=s4:2888:3888;1;2;3'] }, 'BAD_ARGUMENTS', 'more than a plain and a TLS client address'],
     [{ joining: ['4=s4:2888:3888'] }, 'BAD_ARGUMENTS', 'server 4 has no client port'],
     [{ joining: ['4=s4:2888;2181'] }, 'BAD_ARGUMENTS', 'is not host:port:port'],
     [{ joining: ['4=s\\u4:2888:3888;2181'] }, 'BAD_ARGUMENTS', 'is no host name or address'],
@@ -149,10 +153,21 @@ describe('a bad request changes nothing, and the log has advice', () => {
     expect(stage.log).toContain('is under way: wait for it');
   });
 
-  it('a stranger, who learns nothing else', async () => {
+  it.each<[ReconfigOptions, string]>([
+    [{ joining: ['some thing'], fromConfig: 7n }, 'BAD_VERSION'],
+    [{ joining: ['some thing'] }, 'BAD_ARGUMENTS'],
+    [{ joining: ['4=s1:2889:3888;2182'] }, 'BAD_ARGUMENTS'],
+    [{ leaving: ['1', '2', '3'] }, 'BAD_ARGUMENTS'],
+    [{ newMembers: lines(7, 8) }, 'NEW_CONFIG_NO_QUORUM'],
+    [{ leaving: ['1'] }, 'NO_AUTH'],
+    // Apache ZooKeeper has nothing against this line.
+    [{ joining: ['server.999=0.0.0.0:1234:2345:observer;3456'] }, 'NO_AUTH'],
+  ])('a stranger who sends %o gets %s, as from Apache ZooKeeper', async (change, code) => {
     const stage = await new Stage(['skipACL=no']).begin();
-    await expect(stage.change(1, { newMembers: lines(7, 8) })).rejects.toMatchObject({ code: 'NO_AUTH' });
-    expect(stage.log).toContain('needs WRITE on /zookeeper/config');
+    const outcomes = await stage.at(1, (client) => Promise.allSettled([1, 2, 3].map(() => client.reconfig(change))));
+    expect(outcomes).toMatchObject(Array(3).fill({ reason: { code } }));
+    expect(stage.log.match(/reconfig is refused/g)).toHaveLength(1);
+    expect(stage.log.includes('needs WRITE on /zookeeper/config')).toBe(code === 'NO_AUTH');
   });
 
   it('an incremental change of groups, and other writes to the znode', async () => {
@@ -312,9 +327,83 @@ it('a new voter with the longest history is elected, and completes the change', 
   expect([stage.mode(5), stage.list(1)?.voters]).toEqual(['leader', [3, 4, 5]]);
 });
 
-it('a server that cannot store a list stops, and the others go on', async () => {
+it('a line with a TLS port is stored and passed on, also by a server that has no such port', async () => {
   const stage = await new Stage().begin();
-  stage.folder(1).inject({ operation: 'rename', code: 'EIO' });
+  const both = `${line(1)};0.0.0.0:2281`;
+  stage.stop(2);
+  await stage.change(3, { joining: [both, '4=s4:2888:3888:observer;;[::1]:2281'] });
+  await stage.start(1, 2);
+  expect(stage.list(2)?.text.split('\n')).toEqual(
+    expect.arrayContaining([both, 'server.4=s4:2888:3888:observer;;[::1]:2281']),
+  );
+  expect(stage.log).toContain('s1: the line of server 1 names a TLS port, which is not open');
+  await stage.write(1);
+});
+
+describe('a zoo.cfg that cannot be replaced', () => {
+  async function mounted(): Promise<Stage> {
+    const stage = new Stage();
+    const isRewrite = (operation: string, file: string) => operation === 'rename' && /^zoo\.cfg(\.tmp)?$/.test(file);
+    for (const id of [1, 2, 3, 4])
+      stage.folder(id).inject({ code: 'EIO', when: isRewrite, times: Number.POSITIVE_INFINITY });
+    return stage.begin([1, 2, 3], [4]);
+  }
+
+  it('stays as it is, and a change survives a power loss of all servers', async () => {
+    const stage = await mounted();
+    const before = stage.text(2, 'zoo.cfg');
+    await stage.change(3, { joining: ['4=s4:2888:3888;2182'], leaving: ['1'] });
+    expect(stage.log).toMatch(/s2: the member list is stored in .*, and not beside zoo.cfg: .*EIO/);
+    await stage.start(1, 2, 3, 4);
+    expect(stage.log).toMatch(/s2: the members come from \S*ensemble.dynamic.1\w+: .* has no effect/);
+    expect([1, 2, 3, 4].map((id) => stage.list(id)?.voters)).toEqual(Array(4).fill([2, 3, 4]));
+    for (const server of ['s1:2181', 's4:2182']) await stage.write(server);
+    expect(stage.text(2, 'zoo.cfg')).toBe(before);
+    expect(stage.log).not.toContain('this server stops');
+  });
+
+  it('loses no acknowledged change in a power loss at any moment', { tags: ['long'] }, async () => {
+    for (let afterMs = 0, isOver = false; !isOver; afterMs += 1) {
+      const stage = await mounted();
+      let isAcknowledged = false;
+      await stage.at(3, async (client) => {
+        const acknowledge = () => (isAcknowledged = true);
+        client.reconfig({ joining: [line(4)], leaving: ['1'] }).then(acknowledge, () => undefined);
+        await stage.pause(afterMs);
+      });
+      isOver = stage.log.match(/the members are now/g)?.length === 8 && afterMs > 40;
+      await stage.start(1, 2, 3, 4);
+      await stage.write(2);
+      const voters = isAcknowledged ? [2, 3, 4] : stage.list(3)?.voters;
+      expect([2, 3, 4].map((id) => stage.list(id)?.voters)).toEqual([voters, voters, voters]);
+      expect(afterMs).toBeLessThan(500);
+    }
+  });
+
+  it.each<[string, (stage: Stage) => void]>([
+    ['a file in the data folder', (stage) => stage.data(1).place('ensemble.dynamic.200000000', Buffer.from(line(1)))],
+    ['a version in the configuration', (stage) => stage.place(1, [line(1), 'version=200000000'])],
+  ])('lets an operator override the stored list with %s', async (_, override) => {
+    const stage = await mounted();
+    await stage.change(3, { joining: [line(4)] });
+    stage.stop(1, 2, 3, 4);
+    override(stage);
+    await stage.start(1);
+    await stage.write(1);
+    expect(stage.list(1)?.voters).toEqual([1]);
+  });
+
+  it('causes a warning when reconfigEnabled is turned off again', async () => {
+    const stage = await mounted();
+    stage.place(1, ['reconfigEnabled=false', ...lines(1, 2, 3)]);
+    await stage.start(1);
+    expect(stage.log).toMatch(/s1: \S*ensemble.dynamic.100000000 has no effect, because reconfigEnabled is off/);
+  });
+});
+
+it('a server that can store a list nowhere stops, and the others go on', async () => {
+  const stage = await new Stage().begin();
+  for (const disk of [stage.folder(1), stage.data(1)]) disk.inject({ operation: 'rename', code: 'EIO' });
   await stage.change(3, { joining: [line(4, 'observer')] });
   expect(stage.log).toContain("s1: this server stops: the member list can't be stored");
   await stage.start(1);

@@ -8,6 +8,7 @@ import { readSslSettings } from '../../config/ssl-settings.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { Address, Millis } from '../../ports.ts';
 import { lastLineOf } from '../../quorum/membership/dynamic-config-files.ts';
+import { withStoredPorts } from '../stored-ports.ts';
 import { ExitCode } from './exit-code.ts';
 import { findServer } from './running-server.ts';
 import { type ConfigSource, pidFileIn, readConfig } from './zoo-cfg-file.ts';
@@ -49,7 +50,8 @@ export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Pr
 }
 
 /** The plain port, if there is one. */
-function portToAsk(config: ServerConfig): Address & { readonly tls?: ServerTlsOptions | undefined } {
+function portToAsk(configured: ServerConfig): Address & { readonly tls?: ServerTlsOptions | undefined } {
+  const config = withStoredPorts(configured);
   const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress = clientPortAddress, tls } = config;
   const former = clientPort === NO_CLIENT_PORT ? formerAddress(config) : undefined;
   if (former !== undefined && former.port !== secureClientPort)

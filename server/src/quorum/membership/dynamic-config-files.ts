@@ -6,8 +6,8 @@
  *     F                     names the current list in `dynamicConfigFile`
  *     F.bak                 F as it was with its static list
  *
- * Each file is replaced atomically, and a list is durable before F names it. A server without a zoo.cfg keeps only the
- * lists, in its data folder. The newest one counts there.
+ * Each file is replaced atomically, and a list is durable before F names it. The data folder has only lists, named
+ * `ensemble.dynamic.<version>`. The newest one counts there.
  */
 import { decodeConfig, logicalLines, readKey, readProperties, type ServerId } from 'zookeeper-protocol-ts';
 import type { Ensemble, Member } from '../../ensemble.ts';
@@ -15,10 +15,13 @@ import type { Disk, Done } from '../../ports.ts';
 import { inOrder, planned, replaceFile, type Step } from '../../storage/steps.ts';
 import { parseEnsemble } from './ensemble-text.ts';
 
+/** Stands for F in the data folder. */
+export const STORED_LIST_STEM = 'ensemble';
+
 const LIST_KEY = /^((server|group|weight)\..*|version|peerType|dynamicConfigFile)$/;
 
 /** New values by key. Undefined removes the key. */
-type SettingChanges = ReadonlyMap<string, string | undefined>;
+export type SettingChanges = ReadonlyMap<string, string | undefined>;
 
 export class DynamicConfigFiles {
   readonly #disk: Disk;
@@ -29,16 +32,22 @@ export class DynamicConfigFiles {
   constructor(disk: Disk, zooCfg: string | undefined) {
     this.#disk = disk;
     this.#zooCfg = zooCfg;
-    this.#stem = zooCfg ?? 'ensemble';
+    this.#stem = zooCfg ?? STORED_LIST_STEM;
   }
 
-  /** The list to start with. F may name a newer one than `configured`, if the server restarts within its process. */
-  current(configured: Ensemble): Ensemble {
-    const newest = committedLists(this.#stem, this.#disk.list()).find(({ name }) => this.#mayUse(name));
-    if (newest === undefined || newest.version <= configured.version) return configured;
-    const list = listIn(this.#read(newest.name));
-    if (list === undefined) throw new Error(`${this.#disk.name}/${newest.name} is no valid member list`);
-    return list.withVersion(newest.version);
+  /** The newer lists, oldest first. F may name one, if the server restarts within its process. */
+  after(configured: Ensemble): Ensemble[] {
+    const names = this.#disk.list().filter((name) => name.startsWith(`${this.#stem}.dynamic.`) && this.#mayUse(name));
+    return listsAfter(configured, this.#stem, { name: this.#disk.name, names, read: (name) => this.#read(name) });
+  }
+
+  pathOf({ version }: Pick<Ensemble, 'version'>): string {
+    return `${this.#disk.name}/${this.#stem}.dynamic.${version.toString(16)}`;
+  }
+
+  newestPath(): string | undefined {
+    const [newest] = committedLists(this.#stem, this.#disk.list());
+    return newest && this.pathOf(newest);
   }
 
   #mayUse(name: string): boolean {
@@ -63,8 +72,29 @@ export class DynamicConfigFiles {
     const name = `${this.#stem}.dynamic.next`;
     planned(() => {
       if (list !== undefined) return [this.#replace(name, Buffer.from(list.text.split('\n').sort().join('\n')))];
-      return this.#disk.list().includes(name) ? [(next) => this.#disk.remove(name, next)] : [];
+      return this.#removing((each) => each === name);
     }, done);
+  }
+
+  /** Durably removes the committed lists with a higher version. */
+  removeAfter({ version }: Ensemble, done: Done): void {
+    planned(() => {
+      const steps = this.#removing((name) => committedLists(this.#stem, [name]).some((list) => list.version > version));
+      return steps.length === 0 ? [] : [...steps, (next) => this.#disk.syncDirectory(next)];
+    }, done);
+  }
+
+  /** Removes what would mislead once the lists are stored elsewhere: a proposal, and the rewrite of F that failed. */
+  removeUnfinished(done: Done): void {
+    planned(
+      () => this.#removing((name) => name === `${this.#stem}.dynamic.next` || name === `${this.#stem}.tmp`),
+      done,
+    );
+  }
+
+  #removing(isMeant: (name: string) => boolean): Step[] {
+    const names = this.#disk.list().filter(isMeant);
+    return names.map((name) => (next) => this.#disk.remove(name, next));
   }
 
   /** Reads F anew, because the operator may have edited it since the start. */
@@ -79,7 +109,7 @@ export class DynamicConfigFiles {
   }
 
   #read(name: string): Buffer {
-    const file = this.#disk.open(name);
+    const file = this.#disk.open(name, 'read');
     try {
       return Buffer.from(file.readAt(0, file.size));
     } finally {
@@ -95,6 +125,24 @@ export class DynamicConfigFiles {
 interface Folder {
   readonly names: readonly string[];
   readonly read: (name: string) => Uint8Array;
+}
+
+/**
+ * The committed lists that are newer than `configured`, oldest first.
+ * @throws Error if the newest one is damaged. An older one only tells how the ports have moved
+ */
+export function listsAfter(
+  configured: Ensemble,
+  zooCfg: string,
+  folder: Folder & { readonly name: string },
+): Ensemble[] {
+  const newer = committedLists(zooCfg, folder.names).filter(({ version }) => version > configured.version);
+  const lists = newer.flatMap(({ name, version }, index) => {
+    const list = listIn(folder.read(name))?.withVersion(version);
+    if (list === undefined && index === 0) throw new Error(`${folder.name}/${name} is no valid member list`);
+    return list ?? [];
+  });
+  return lists.reverse();
 }
 
 /** A server's line in the newest list that has one, among the files in the folder of `zooCfg`. */

@@ -1,7 +1,17 @@
-/** The leader's checks of a reconfig request, in the order of Apache ZooKeeper's `PrepRequestProcessor`. */
+/**
+ * The leader's checks of a reconfig request, in the order of Apache ZooKeeper's `PrepRequestProcessor`: another change,
+ * the version, the lines, the new quorum, the permission. The checks that only this server makes come last.
+ */
 import { ErrorCode, type ReconfigRequest, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { EnsembleLineError, EnsembleLines, serverIdOf } from '../../config/ensemble-lines.ts';
-import { addressesOf, type Ensemble, isLocalHost, type Member, memberText } from '../../ensemble.ts';
+import {
+  addressesOf,
+  type Ensemble,
+  isLocalHost,
+  type Member,
+  type MemberAddress,
+  memberText,
+} from '../../ensemble.ts';
 import type { Membership } from '../../membership.ts';
 import type { LearnerProgress } from '../../zab/learner-progress.ts';
 import { parseEnsemble, splitLine } from './ensemble-text.ts';
@@ -25,7 +35,20 @@ const ANY_VERSION = -1n;
 /** A notification carries up to two lists, and its receiver accepts 512 KiB. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
-export function nextEnsemble(request: ReconfigRequest, leader: LeaderState): Verdict {
+const NOT_ALLOWED = 'it needs WRITE on /zookeeper/config. Log in as the super user, who can also grant it with setAcl';
+
+/** @param isAllowed whether the sender may write `/zookeeper/config` */
+export function nextEnsemble(request: ReconfigRequest, leader: LeaderState, isAllowed: boolean): Verdict {
+  try {
+    return judge(request, leader, isAllowed);
+  } catch (error) {
+    if (!(error instanceof EnsembleLineError)) throw error;
+    return { refused: ErrorCode.BAD_ARGUMENTS, advice: error.message };
+  }
+}
+
+/** @throws EnsembleLineError */
+function judge(request: ReconfigRequest, leader: LeaderState, isAllowed: boolean): Verdict {
   const { committed, proposed } = leader.membership;
   if (proposed !== undefined) {
     const advice = `the change to version ${proposed.version.toString(16)} is under way: wait for it, and try again`;
@@ -35,20 +58,17 @@ export function nextEnsemble(request: ReconfigRequest, leader: LeaderState): Ver
     const versions = `version ${request.configId.toString(16)}, but the list has ${committed.version.toString(16)}`;
     return { refused: ErrorCode.BAD_VERSION, advice: `it is based on ${versions}: read the list again` };
   }
-  let next: Ensemble;
-  try {
-    const lines = request.newMembers === null ? changedLines(request, committed) : entriesOf(request.newMembers);
-    next = ensembleOf(lines).withVersion(leader.zxid);
-    requireUsable(next, leader);
-  } catch (error) {
-    if (!(error instanceof EnsembleLineError)) throw error;
-    return { refused: ErrorCode.BAD_ARGUMENTS, advice: error.message };
-  }
+  const lines = request.newMembers === null ? changedLines(request, committed) : entriesOf(request.newMembers);
+  const next = ensembleOf(lines).withVersion(leader.zxid);
+  requireUsable(next, leader);
+  if (request.newMembers === null) requireDistinctAddresses(next, (host) => !isLocalHost(host));
   const absent = next.voters.flatMap((id) => whyAbsent(id, leader) ?? []).join('; ');
   if (!next.hasQuorum((id) => whyAbsent(id, leader) === undefined)) {
     const advice = `a quorum of the ${next.voters.length} new voters must follow the leader first: ${absent}`;
     return { refused: ErrorCode.NEW_CONFIG_NO_QUORUM, advice };
   }
+  if (!isAllowed) return { refused: ErrorCode.NO_AUTH, advice: NOT_ALLOWED };
+  requireSafe(next);
   return { text: next.text, warning: absent === '' ? undefined : `some new voters don't follow yet: ${absent}` };
 }
 
@@ -89,33 +109,47 @@ function ensembleOf(entries: readonly string[]): Ensemble {
 }
 
 function requireUsable(next: Ensemble, { standaloneEnabled, multiAddressEnabled }: LeaderState): void {
-  const members = [...next.members];
-  requireDistinctAddresses(members);
-  const several = members.find((member) => addressesOf(member).length > 1);
+  const several = [...next.members].find((member) => addressesOf(member).length > 1);
   if (several !== undefined && !multiAddressEnabled) {
     throw new EnsembleLineError(`server ${several.id} has several addresses: set multiAddress.enabled=true first`);
-  }
-  if (next.undialable !== undefined) {
-    const advice = 'use its name, and quorumListenOnAllIPs=true';
-    throw new EnsembleLineError(`the others can't dial the wildcard address of server ${next.undialable}: ${advice}`);
   }
   if (next.voters.length < 2 && standaloneEnabled) {
     throw new EnsembleLineError('only one voter would remain: that needs standaloneEnabled=false on all servers');
   }
   if (!next.hasQuorum(() => true)) throw new EnsembleLineError('all weights are 0: give a voter a weight');
+}
+
+/** Refuses lists that Apache ZooKeeper accepts, and then can't work with. */
+function requireSafe(next: Ensemble): void {
+  for (const member of next.members) {
+    // Other characters would mean something else in the file that stores the list.
+    const odd = allAddressesOf(member).find(({ host }) => !/^[\w.:%-]+$/.test(host));
+    if (odd !== undefined) throw new EnsembleLineError(`server ${member.id}: "${odd.host}" is no host name or address`);
+  }
+  requireDistinctAddresses(next, () => true);
+  if (next.undialable !== undefined) {
+    const advice = 'use its name, and quorumListenOnAllIPs=true';
+    throw new EnsembleLineError(`the others can't dial the wildcard address of server ${next.undialable}: ${advice}`);
+  }
   if (parseEnsemble(next.text)?.text !== next.text) throw new EnsembleLineError('the list is malformed');
 }
 
-function requireDistinctAddresses(members: readonly Member[]): void {
+const clientAddressesOf = ({ clientAddress, secureClientAddress }: Member): MemberAddress[] =>
+  [clientAddress, secureClientAddress].filter((address) => address !== undefined);
+
+const allAddressesOf = (member: Member): MemberAddress[] => [
+  ...addressesOf(member).flatMap((each) => [each.quorumAddress, each.electionAddress]),
+  ...clientAddressesOf(member),
+];
+
+function requireDistinctAddresses({ members }: Ensemble, counts: (host: string) => boolean): void {
   const users = new Map<string, ServerId>();
   for (const member of members) {
-    const { id, clientAddress } = member;
-    const addresses = addressesOf(member).flatMap((each) => [each.quorumAddress, each.electionAddress]);
-    for (const { host, port } of clientAddress === undefined ? addresses : [...addresses, clientAddress]) {
-      // Other characters would mean something else in the file that stores the list.
-      if (!/^[\w.:%-]+$/.test(host)) throw new EnsembleLineError(`server ${id}: "${host}" is no host name or address`);
+    const { id } = member;
+    for (const { host, port } of allAddressesOf(member).filter((each) => counts(each.host))) {
       // A wildcard or loopback client address belongs to the member's machine.
-      const machine = isLocalHost(host) && port === clientAddress?.port ? member.quorumAddress.host : host;
+      const isOfClients = clientAddressesOf(member).some((each) => each.port === port);
+      const machine = isLocalHost(host) && isOfClients ? member.quorumAddress.host : host;
       const address = `${machine.toLowerCase().replace(/^localhost$/, '127.0.0.1')}:${port}`;
       const user = users.get(address);
       if (user !== undefined) {

@@ -5,17 +5,17 @@ import { Ensemble } from '../../ensemble.ts';
 import { Membership } from '../../membership.ts';
 import type { Address, Disk, Done, RunLog } from '../../ports.ts';
 import { inOrder, type Step } from '../../storage/steps.ts';
-import { DynamicConfigFiles } from './dynamic-config-files.ts';
 import { ENSEMBLE_READER, inOneLine, listsIn } from './ensemble-text.ts';
+import { ListStore } from './list-store.ts';
 import { ListedPorts } from './listed-ports.ts';
 
 export interface StoredMembershipOptions {
   readonly config: ServerConfig;
   /** Just recovered. */
   readonly database: Database;
-  /** The folder of `config.configFile`. */
+  /** The folder of `config.configFile`, if it is writable. */
   readonly configDisk?: Disk | undefined;
-  /** Holds the lists of a server without a zoo.cfg. */
+  /** Holds the lists that can't be stored there. */
   readonly snapshotDisk: Disk;
   readonly runLog: RunLog;
 }
@@ -25,7 +25,7 @@ export class StoredMembership {
   readonly membership: Membership;
   readonly #self: ServerId;
   readonly #runLog: RunLog;
-  readonly #files: DynamicConfigFiles;
+  readonly #files: ListStore;
   #committed: Ensemble;
   #proposed: Ensemble | undefined | 'unknown' = 'unknown';
   #isSaving = false;
@@ -36,18 +36,18 @@ export class StoredMembership {
     const self = toServerId(config.serverId);
     const configured = config.ensemble ?? Ensemble.of(self);
     const reader = config.reconfigEnabled && !configured.isAlone ? ENSEMBLE_READER : undefined;
-    const zooCfg = configDisk && config.configFile?.split(/[\\/]/).at(-1);
+    const name = config.configFile?.split(/[\\/]/).at(-1);
+    const zooCfg = configDisk === undefined || name === undefined ? undefined : { disk: configDisk, name };
     this.#self = self;
     this.#runLog = runLog;
-    this.#files = new DynamicConfigFiles(configDisk ?? snapshotDisk, zooCfg);
-    const ensemble = reader === undefined ? configured : this.#files.current(configured);
+    this.#files = new ListStore({ zooCfg, dataDisk: snapshotDisk, runLog });
+    if (reader === undefined) this.#files.warnIfIgnored(configured);
+    const later = reader === undefined ? [] : this.#files.after(configured);
+    const ensemble = later.at(-1) ?? configured;
     const formerSelf = ensemble.member(self) ?? this.#files.lastLineOf(self) ?? configured.member(self);
     this.#committed = ensemble;
-    const atStart = configured.member(self);
-    const former = atStart === undefined && ensemble === configured ? formerSelf?.clientAddress : undefined;
-    this.#ports = new ListedPorts(config, { listed: atStart?.clientAddress, former });
-    // The list that the server starts with may be newer than its settings.
-    if (ensemble !== configured) this.#ports.follow(formerSelf?.clientAddress);
+    this.#ports = ListedPorts.after(config, later, formerSelf);
+    this.#warnIfNoTlsPort(ensemble);
     this.membership = new Membership({ self, ensemble, reader, formerSelf });
     this.membership.onRecovered(listsIn(database));
     this.#warnIfUnlisted(ensemble);
@@ -63,8 +63,8 @@ export class StoredMembership {
   }
 
   /** Where the TLS port belongs. */
-  get secureClientPort(): number | undefined {
-    return this.#ports.securePort;
+  get secureClientAddress(): Address | undefined {
+    return this.#ports.secureAddress;
   }
 
   /** @param done called once the files match the lists. A call during a save joins it, and its `done` is dropped */
@@ -75,7 +75,8 @@ export class StoredMembership {
     if (committed !== this.#committed) {
       this.#runLog.info(`the members are now: ${inOneLine(committed.text)}`);
       this.#warnIfUnlisted(committed);
-      this.#ports.follow(committed.member(this.#self)?.clientAddress);
+      this.#ports.follow(committed.member(this.#self));
+      this.#warnIfNoTlsPort(committed);
       steps.push((next) => this.#files.saveCommitted(committed, this.#ports.settings, next));
     }
     if (proposed !== this.#proposed) {
@@ -92,6 +93,13 @@ export class StoredMembership {
       this.#isSaving = false;
       this.save(done);
     });
+  }
+
+  #warnIfNoTlsPort(list: Ensemble): void {
+    const listed = list.member(this.#self)?.secureClientAddress;
+    if (listed === undefined || this.#ports.secureAddress !== undefined) return;
+    const advice = `set secureClientPort=${listed.port} and ssl.keyStore.location, and restart`;
+    this.#runLog.warn(`the line of server ${this.#self} names a TLS port, which is not open: ${advice}`);
   }
 
   #warnIfUnlisted(list: Ensemble): void {
