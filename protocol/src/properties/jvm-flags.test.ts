@@ -13,6 +13,18 @@ describe('propertiesOfJvmFlags', () => {
     ]);
   });
 
+  test.each([
+    ["-Da=it's -Xss1m", { a: "it's" }],
+    ['-Da=5" -Db=c', { a: '5"', b: 'c' }],
+    ["-Da=it's -Db=it's", { a: "it's", b: "it's" }],
+    ["-Da='x -Db='y", { a: "'x", b: "'y" }],
+    ["-Da=it's -Db='c d'", { a: "it's", b: 'c d' }],
+    [`-Da="it's" -Db=x"y z"`, { a: "it's", b: 'xy z' }],
+    ['-Da="x -Db=y" \'-Dc=z -Dd\'', { a: 'x -Db=y', c: 'z -Dd' }],
+  ])('takes a lone quote as part of its value, and removes a pair: %s', (flags, properties) => {
+    expect(Object.fromEntries(propertiesOfJvmFlags(flags))).toEqual(properties);
+  });
+
   test('reads nothing in nothing', () => {
     expect(propertiesOfJvmFlags('').size).toBe(0);
   });

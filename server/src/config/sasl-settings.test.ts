@@ -23,7 +23,7 @@ const parse = (lines: string, jaas: string | undefined, options: Partial<ZooCfgO
 test.each([
   ['', { sasl: { users: { bob: 'b' }, allowFailedClients: false }, requiredAuthSchemes: [], quorumSasl: undefined }],
   ['authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider', { authSchemes: new Set(['sasl']) }],
-  ['sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl', { requiredAuthSchemes: ['sasl'] }],
+  ['sessionRequireClientSASLAuth=true', { requiredAuthSchemes: ['sasl'] }],
   ['enforce.auth.enabled=true enforce.auth.schemes=digest,sasl', { requiredAuthSchemes: ['digest', 'sasl'] }],
   [
     'superUser=a superUser.2=b allowSaslFailedClients=true',
@@ -48,11 +48,6 @@ test.each([
 });
 
 test.each([
-  [
-    'requireClientAuthScheme=sasl',
-    DIGEST,
-    'zoo.cfg:1: requireClientAuthScheme: requires nothing, as in the original: set sessionRequireClientSASLAuth',
-  ],
   ['sessionRequireClientSASLAuth=true', undefined, 'there is no JAAS file'],
   ['sessionRequireClientSASLAuth=true', '', 'there is no section Server in jaas.conf'],
   ['enforce.auth.enabled=true', DIGEST, 'needs enforce.auth.schemes'],

@@ -23,10 +23,9 @@ const JAAS_PROPERTY = 'java.security.auth.login.config';
 /** Names the module whose default export is a `GssProvider`. Not a ZooKeeper setting. */
 export const GSS_PROVIDER_KEY = 'sasl.gssProvider';
 
-const KEYS = new Set([
+export const SASL_KEYS: ReadonlySet<string> = new Set([
   'sessionRequireClientSASLAuth',
   'enforce.auth.enabled',
-  'requireClientAuthScheme',
   'enforce.auth.schemes',
   'allowSaslFailedClients',
   'letAnySaslUserDoX',
@@ -51,7 +50,7 @@ const isProvider = ({ key, value }: Setting): boolean =>
 
 /** Whether {@link readSaslSettings} reads it. The original reads `quorum.auth.*` from zoo.cfg only. */
 export const isSaslSetting = (setting: Setting): boolean =>
-  (KEYS.has(setting.key) && (setting.isInFile || !setting.key.startsWith('quorum.'))) ||
+  (SASL_KEYS.has(setting.key) && (setting.isInFile || !setting.key.startsWith('quorum.'))) ||
   isSuperUser(setting) ||
   isProvider(setting);
 
@@ -180,13 +179,6 @@ class SaslSettings {
   #requiredSchemes(hasSasl: boolean): readonly string[] {
     const saslOnly = this.#enabled('sessionRequireClientSASLAuth');
     const setting = saslOnly ?? this.#enabled('enforce.auth.enabled');
-    const myth = this.#settings.get('requireClientAuthScheme');
-    if (myth !== undefined && setting === undefined) {
-      throw badSetting(
-        myth,
-        'requires nothing, as in the original: set sessionRequireClientSASLAuth=true, or remove this line',
-      );
-    }
     if (setting === undefined) {
       this.#remark('enforce.auth.schemes', 'has no effect without enforce.auth.enabled=true');
       return [];

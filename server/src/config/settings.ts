@@ -78,7 +78,7 @@ export function settingsOfProperties(
 }
 
 /** Whether Apache ZooKeeper reads this property without the prefix, so that zoo.cfg can't set it. */
-const isPlainProperty = (name: string, value: string): boolean =>
+export const isPlainProperty = (name: string, value: string): boolean =>
   JAVA_PROPERTIES.has(name) || verdictOn(name, value, 'plain property') !== undefined;
 
 /** The Java properties that Apache ZooKeeper would have, by their whole names. */
@@ -89,10 +89,11 @@ const nameOf = ({ key, from }: Setting): string => (from === 'property' ? PROPER
 
 /**
  * Applies a setting to the draft.
+ * @param whyUnread the warning for a setting that nothing reads at its place
  * @returns warnings about the setting
  * @throws ConfigError
  */
-export function apply(setting: Setting, draft: ConfigDraft): Remark[] {
+export function apply(setting: Setting, draft: ConfigDraft, whyUnread: (setting: Setting) => string): Remark[] {
   const { key, value, from } = setting;
   const verdict = verdictOn(key, value, from);
   if (verdict?.kind === 'refused') throw badSetting(setting, verdict.why);
@@ -136,19 +137,5 @@ function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
 export const badSetting = ({ place, key }: Pick<Setting, 'place' | 'key'>, problem: string): ConfigError =>
   new ConfigError(`${place}: ${key}: ${problem}`);
 
-/** Explains why the setting has no effect at its location. */
-function whyUnread({ key, value, isInFile }: Setting): string {
-  if (!isInFile) {
-    return ZOO_CFG_KEYS.has(key)
-      ? 'has no effect: it is read from zoo.cfg only'
-      : 'has no effect: this version does not know this setting';
-  }
-  const short = key.startsWith(PROPERTY_PREFIX) ? key.slice(PROPERTY_PREFIX.length) : undefined;
-  if (short !== undefined && isPlainProperty(short, value)) return atCommandLine(short, value);
-  if (short !== undefined) return `has no effect, as in Apache ZooKeeper: in zoo.cfg it is called ${short}`;
-  if (isPlainProperty(key, value)) return atCommandLine(key, value);
-  return 'has no effect: this version does not know this setting';
-}
-
-const atCommandLine = (name: string, value: string): string =>
+export const atCommandLine = (name: string, value: string): string =>
   `has no effect in zoo.cfg, as in Apache ZooKeeper: set it in JVMFLAGS, as -D${name}=${maskedValue(name, value)}`;

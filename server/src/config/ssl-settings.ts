@@ -6,34 +6,49 @@ import type { ServerTlsOptions, TlsStore } from './tls-options.ts';
 const FAMILIES = ['metricsProvider.ssl.', 'ssl.quorum.', 'ssl.'] as const;
 export type SslFamily = (typeof FAMILIES)[number];
 
+/** The family of a setting that this file reads. Other names cause a warning, like any unknown setting. */
 export const sslFamilyOf = ({ key }: Setting): SslFamily | undefined =>
-  FAMILIES.find((prefix) => key.startsWith(prefix));
+  SSL_KEYS.has(key) ? FAMILIES.find((prefix) => key.startsWith(prefix)) : undefined;
+
+const OF_STORES = ['location', 'type', 'password', 'passwordPath'].flatMap((part) => [
+  `keyStore.${part}`,
+  `trustStore.${part}`,
+]);
+const OF_ALL = [
+  ...[...OF_STORES, 'keyStore.keyLocation', 'protocol', 'enabledProtocols', 'ciphersuites', 'sslProvider'],
+  ...['hostnameVerification', 'clientHostnameVerification', 'handshakeDetectionTimeoutMillis'],
+];
+const OF_SOCKETS = [...OF_ALL, 'clientAuth', 'crl', 'ocsp', 'allowReverseDnsLookup', 'context.supplier.class'];
+
+export const SSL_KEYS: ReadonlySet<string> = new Set([
+  ...[...OF_SOCKETS, 'authProvider'].map((name) => `ssl.${name}`),
+  ...OF_SOCKETS.map((name) => `ssl.quorum.${name}`),
+  ...[...OF_ALL, 'need.client.auth', 'want.client.auth'].map((name) => `metricsProvider.ssl.${name}`),
+]);
 
 /** Follows each setting of the family, or refuses it by name. @throws ConfigError */
 export function readSslSettings(settings: readonly Setting[], family: SslFamily): ServerTlsOptions {
-  const unread = new UnreadSettings(settings, family);
-  for (const [name, accepted, why] of RESTRICTED) unread.matching(name, accepted, why);
-  const protocol = unread.matching('protocol', /^TLS(v1\.[23])?$/, 'must be TLSv1.2 or TLSv1.3');
-  const detectionMs = unread.matching('handshakeDetectionTimeoutMillis', /^[+-]?\d{1,9}$/, 'must be a whole number');
-  const options: ServerTlsOptions = {
-    keyStore: storeOf(unread, 'keyStore'),
-    trustStore: storeOf(unread, 'trustStore'),
-    clientAuth: family === 'metricsProvider.ssl.' ? clientAuthOfJetty(unread) : clientAuthOf(unread),
-    hostnameVerification: unread.flag('hostnameVerification'),
-    clientHostnameVerification: unread.flag('clientHostnameVerification'),
-    enabledProtocols: unread.list('enabledProtocols') ?? protocolsOf(protocol, family),
-    ciphersuites: unread.list('ciphersuites'),
+  const given = new FamilySettings(settings, family);
+  for (const [name, accepted, why] of RESTRICTED) given.matching(name, accepted, why);
+  const protocol = given.matching('protocol', /^TLS(v1\.[23])?$/, 'must be TLSv1.2 or TLSv1.3');
+  const detectionMs = given.matching('handshakeDetectionTimeoutMillis', /^[+-]?\d{1,9}$/, 'must be a whole number');
+  return {
+    keyStore: storeOf(given, 'keyStore'),
+    trustStore: storeOf(given, 'trustStore'),
+    clientAuth: family === 'metricsProvider.ssl.' ? clientAuthOfJetty(given) : clientAuthOf(given),
+    hostnameVerification: given.flag('hostnameVerification'),
+    clientHostnameVerification: given.flag('clientHostnameVerification'),
+    enabledProtocols: given.list('enabledProtocols') ?? protocolsOf(protocol, family),
+    ciphersuites: given.list('ciphersuites'),
     handshakeDetectionTimeoutMs: Number(detectionMs) > 0 ? Number(detectionMs) : undefined,
   };
-  unread.refuseRest();
-  return options;
 }
 
 /** Reads only the clients' trust store, for a server whose client ports have no TLS. @throws ConfigError */
 export function readClientTrustStore(settings: readonly Setting[]): TlsStore | undefined {
-  const unread = new UnreadSettings(settings, 'ssl.');
-  const trustStore = storeOf(unread, 'trustStore');
-  if (trustStore !== undefined) for (const [name, accepted, why] of RESTRICTED) unread.matching(name, accepted, why);
+  const given = new FamilySettings(settings, 'ssl.');
+  const trustStore = storeOf(given, 'trustStore');
+  if (trustStore !== undefined) for (const [name, accepted, why] of RESTRICTED) given.matching(name, accepted, why);
   return trustStore;
 }
 
@@ -58,30 +73,30 @@ function protocolsOf(protocol: string | undefined, family: SslFamily): string[] 
   return protocol === 'TLSv1.2' || (protocol === 'TLSv1.3' && family !== 'ssl.quorum.') ? [protocol] : undefined;
 }
 
-function storeOf(unread: UnreadSettings, store: 'keyStore' | 'trustStore'): TlsStore | undefined {
+function storeOf(given: FamilySettings, store: 'keyStore' | 'trustStore'): TlsStore | undefined {
   const [location, type, password, passwordPath] = ['location', 'type', 'password', 'passwordPath'].map(
-    (part) => unread.take(`${store}.${part}`)?.value,
+    (part) => given.take(`${store}.${part}`)?.value,
   );
-  const key = store === 'keyStore' ? unread.take('keyStore.keyLocation') : undefined;
+  const key = store === 'keyStore' ? given.take('keyStore.keyLocation') : undefined;
   if (location !== undefined) return { location, type, password, passwordPath, ...(key && { keyLocation: key.value }) };
   if (key !== undefined)
     throw badSetting(key, `needs ${key.key.replace(/keyLocation$/, 'location')} for the certificate`);
   return undefined;
 }
 
-function clientAuthOf(unread: UnreadSettings): ServerTlsOptions['clientAuth'] {
-  const value = unread.matching('clientAuth', /^(need|want|none)$/i, 'must be need, want or none')?.toLowerCase();
+function clientAuthOf(given: FamilySettings): ServerTlsOptions['clientAuth'] {
+  const value = given.matching('clientAuth', /^(need|want|none)$/i, 'must be need, want or none')?.toLowerCase();
   return value === 'want' || value === 'none' ? value : 'need';
 }
 
-function clientAuthOfJetty(unread: UnreadSettings): ServerTlsOptions['clientAuth'] {
-  const [needs = true, wants = true] = [unread.flag('need.client.auth'), unread.flag('want.client.auth')];
+function clientAuthOfJetty(given: FamilySettings): ServerTlsOptions['clientAuth'] {
+  const [needs = true, wants = true] = [given.flag('need.client.auth'), given.flag('want.client.auth')];
   if (needs) return 'need';
   return wants ? 'want' : 'none';
 }
 
-/** Reading a setting removes it, so the rest is unknown. An empty value counts as not set. */
-class UnreadSettings {
+/** The settings of one family. An empty value counts as not set. */
+class FamilySettings {
   readonly #byName: Map<string, Setting>;
 
   constructor(settings: readonly Setting[], family: SslFamily) {
@@ -91,7 +106,6 @@ class UnreadSettings {
 
   take(name: string): Setting | undefined {
     const setting = this.#byName.get(name);
-    this.#byName.delete(name);
     return setting?.value === '' ? undefined : setting;
   }
 
@@ -108,10 +122,5 @@ class UnreadSettings {
 
   list(name: string): string[] | undefined {
     return this.matching(name, /\w/, 'must be a list of names')?.match(/[^\s,]+/g) ?? undefined;
-  }
-
-  refuseRest(): void {
-    const [unknown] = this.#byName.values();
-    if (unknown !== undefined) throw badSetting(unknown, 'is not a TLS setting that this server knows');
   }
 }

@@ -45,12 +45,9 @@ it.each([
   'ssl.clientAuth=required',
   'ssl.hostnameVerification=yes',
   'ssl.protocol=SSLv3',
-  'ssl.keystore.password=hush',
   'authProvider.x509=a.B',
-  'X509AuthenticationProvider.clientCertIdType=SAN',
 ])('refuses %s by name and line', (line) => {
   expect(() => parse(`${SECURE} ${line}`)).toThrow(`zoo.cfg:6: ${line.split('=')[0]}: `);
-  expect(() => parse(`${SECURE} ${line}`)).not.toThrow('hush');
 });
 
 it.each([
@@ -62,18 +59,20 @@ it.each([
     `${MEMBER} sslQuorum=true ssl.quorum.keyStore.location=/k ssl.quorum.clientAuth=none`,
     'needs ssl.quorum.trustStore',
   ],
-  ['admin.needClientAuth=true', 'needs admin.forceHttps'],
   [`${PROMETHEUS} metricsProvider.httpsPort=1`, 'needs metricsProvider.ssl.keyStore.location'],
 ])('%s %s', (lines, problem) => expect(() => parse(lines)).toThrow(problem));
 
-it.each([stores('ssl'), 'client.portUnification=true', 'admin.portUnification=true', `${MEMBER} portUnification=true`])(
-  '%s alone leaves the ports plain, with a warning',
-  (lines) => {
-    const { config, warnings } = parse(lines);
-    expect(config.tls ?? config.quorumTls ?? config.admin?.tls).toBeUndefined();
-    expect(warnings[0]).toContain('has no effect');
-  },
-);
+it.each([
+  stores('ssl'),
+  'client.portUnification=true',
+  'admin.portUnification=true',
+  'metricsProvider.httpsPort=1',
+  `${MEMBER} portUnification=true`,
+])('%s alone leaves the ports plain, with a warning', (lines) => {
+  const { config, warnings } = parse(lines);
+  expect(config.tls ?? config.quorumTls ?? config.admin?.tls).toBeUndefined();
+  expect(warnings[0]).toContain('has no effect');
+});
 
 it.each([
   ['', false],

@@ -47,7 +47,7 @@ function settleX509(draft: ConfigDraft, settings: readonly Setting[]): void {
   for (const setting of settings) {
     const { key, value } = setting;
     if (key.startsWith('authProvider.') && value === X509_PROVIDER) draft.authSchemes = new Set(['x509']);
-    else if (hasIdentities && /^(authProvider\.x509$|X509AuthenticationProvider\.(?!superUser$))/.test(key)) {
+    else if (hasIdentities && key === 'authProvider.x509') {
       throw badSetting(setting, 'is not supported: the identity is always the subject of the certificate');
     }
   }
@@ -125,16 +125,17 @@ class TlsPorts {
       return { tls: this.#required('admin.forceHttps', 'ssl.quorum.', own), portUnification: false };
     const tls = adminServer?.portUnification ? this.#offered('admin.portUnification', 'ssl.quorum.', own) : undefined;
     if (adminNeedsClientAuth) {
-      if (tls === undefined) throw this.#bad('admin.needClientAuth', 'needs admin.forceHttps');
-      this.#warn('admin.needClientAuth', 'does not restrict plain HTTP: set admin.forceHttps');
+      const what = tls === undefined ? 'has no effect and protects nothing' : 'does not restrict plain HTTP';
+      this.#warn('admin.needClientAuth', `${what}: set admin.forceHttps`);
     }
     return tls === undefined ? {} : { tls };
   }
 
   /** Its x509 identities come from the clients' trust store, also if no client port uses that. */
   ofAdminIdentities(): Partial<AdminServerConfig> {
-    const { tls, adminEnabled, adminNeedsClientAuth, adminServer } = this.#draft;
-    if (adminEnabled === false || !adminNeedsClientAuth) return {};
+    const { tls, adminEnabled, adminForcesHttps, adminNeedsClientAuth, adminServer } = this.#draft;
+    const hasHttps = adminForcesHttps || adminServer?.portUnification;
+    if (adminEnabled === false || !adminNeedsClientAuth || !hasHttps) return {};
     const clientTrustStore = tls === undefined ? readClientTrustStore(this.#surroundings.settings) : tls.trustStore;
     if (clientTrustStore === undefined && (adminServer?.snapshotEnabled || adminServer?.restoreEnabled)) {
       this.#warn(
@@ -149,7 +150,10 @@ class TlsPorts {
     const { usesPrometheus, prometheusServer, prometheusHttpsPort: port = -1 } = this.#draft;
     if (port < 0) return {};
     const key = 'metricsProvider.httpsPort';
-    if (!usesPrometheus) throw this.#bad(key, 'needs the Prometheus provider in metricsProvider.className');
+    if (!usesPrometheus) {
+      this.#warn(key, 'has no effect: it needs the Prometheus provider in metricsProvider.className');
+      return {};
+    }
     const tls = this.#required(key, 'metricsProvider.ssl.', {});
     if (prometheusServer?.port === 0) this.#warn('metricsProvider.httpPort', FREE_PLAIN_PORT);
     return prometheusServer?.port === undefined ? { tls, port } : { tls, securePort: port };

@@ -105,9 +105,12 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     asksFor: TRUE,
     why: 'has no effect: the server does not start on data with TTL znodes of 3.5.3',
   },
-  { from: 'zoo.cfg', keys: /^quorum\.auth\./, why: 'has no effect: this version does not know this setting' },
   { from: 'zoo.cfg', keys: /^jvm\.pause\./, inOrder: FALSE, why: 'has no effect: there is no Java machine to pause' },
-  { from: 'zoo.cfg', keys: /^metricsProvider\./, why: 'has no effect: there are no worker threads' },
+  {
+    from: 'zoo.cfg',
+    keys: /^metricsProvider\.(numWorkerThreads|maxQueueSize|workerShutdownTimeoutMs)$/,
+    why: 'has no effect: there are no worker threads',
+  },
   {
     from: 'property',
     keys: /^authProvider\./,
@@ -120,7 +123,6 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
     asksFor: TRUE,
     why: 'has no effect on TLS: this is no certified mode, and host names are still checked',
   },
-  { from: 'property', keys: /^X509AuthenticationProvider\./, why: 'has no effect: no client port uses TLS' },
   { from: 'property', keys: /^serverCnxnFactory$/, inOrder: /\.NettyServerCnxnFactory$/, why: ONE_THREAD },
   {
     from: 'property',
@@ -174,8 +176,13 @@ const WITHOUT_EFFECT: readonly Unsupported[] = [
   },
   {
     from: 'property',
-    keys: /^((root|console|log|tracelog)\.|log\.)|^jmx\./,
-    why: 'has no effect: the run log goes to the standard error output, and there is no JMX',
+    keys: /^(root|console|log|tracelog)\./,
+    why: 'has no effect: the run log goes to the standard error output, and ZOO_LOG_LEVEL sets its level',
+  },
+  {
+    from: 'property',
+    keys: /^jmx\./,
+    why: 'has no effect: there is no JMX; use the AdminServer, the word mntr, or Prometheus',
   },
   {
     from: 'property',

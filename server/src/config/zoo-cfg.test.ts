@@ -416,7 +416,6 @@ describe('parseZooCfg', () => {
   test.each([
     ['electionAlg=0', 'only 3 is supported'],
     ['admin.forceHttps=true', 'needs ssl.quorum.keyStore.location'],
-    ['metricsProvider.httpsPort=7001', 'needs the Prometheus provider'],
     ['metricsProvider.className=com.example.Provider', 'a Java class can not be loaded'],
     ['DigestAuthenticationProvider.digestAlg=MD2', '"MD2" is none of md5, sha1'],
     ['admin.commandURL=commands', '"commands" does not begin with a slash'],

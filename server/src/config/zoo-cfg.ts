@@ -28,6 +28,7 @@ import {
 } from './settings.ts';
 import { sslFamilyOf } from './ssl-settings.ts';
 import { settleTls } from './tls-ports.ts';
+import { whyUnread } from './unknown-settings.ts';
 
 /**
  * Reads a configuration from zoo.cfg and Java properties (`QuorumPeerConfig`). It accepts the same values in the same
@@ -85,7 +86,7 @@ export function parseZooCfg(text: string, options: ZooCfgOptions, sources: Comma
   const { lines, others } = splitOffEnsemble(settings, options);
   const draft: ConfigDraft = {};
   const remarks = others.flatMap((setting) =>
-    isSaslSetting(setting) || sslFamilyOf(setting) ? [] : apply(setting, draft),
+    isSaslSetting(setting) || sslFamilyOf(setting) ? [] : apply(setting, draft, whyUnread),
   );
   if (others.some(isEnsembleProvider)) draft.ensembleNames ??= [];
   const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });

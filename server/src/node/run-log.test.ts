@@ -25,6 +25,20 @@ describe('TextRunLog', () => {
     ]);
   });
 
+  test.each([
+    ['debug', 'debug info warn error'],
+    ['info', 'info warn error'],
+    ['warn', 'warn error'],
+    ['error', 'error'],
+  ] as const)('at the level %s writes %s, the audit log and announcements', (level, written) => {
+    const lines: string[] = [];
+    const log = new TextRunLog({ output: (line) => lines.push(JSON.parse(line).msg) > 0, format: 'json', level });
+    for (const each of ['debug', 'info', 'warn', 'error'] as const) log[each](each);
+    log.logWithFields('info', 'audit', { logger: 'audit' });
+    log.announce('token');
+    expect(lines.join(' ')).toBe(`${written} audit token`);
+  });
+
   test('leaves the number out for a server alone', () => {
     const { log, lines } = makeLog();
     log.info('serving');

@@ -13,8 +13,8 @@ import { startWithAdmin } from '../../support/server/admin-surface.fixture.ts';
 
 const CALLS = ['hello', 'sign-in', 'sign-out', ...READS.keys(), ...WRITES.keys()];
 
-async function embed(token?: string): Promise<string> {
-  const web = new EmbeddedConsole('/console', { ZKCONSOLE_ALLOW_WRITES: 'true' }, token);
+async function embed(token?: string, env = {}): Promise<string> {
+  const web = new EmbeddedConsole('/console', { ZKCONSOLE_ALLOW_WRITES: 'true', ...env }, token);
   const server = await startWithAdmin(
     { info() {}, warn() {}, error() {} },
     { httpHandlers: [{ path: '/console', handle: (...args) => web.handle(...args), close: () => web.close() }] },
@@ -58,6 +58,22 @@ describe.each([
     expect((await browser.send(`?token=${token}`)).headers['set-cookie']?.[0]).toMatch(/; HttpOnly; SameSite=Strict$/);
     await expect.poll(() => browser.read('/')).toBe('');
   });
+});
+
+it.each([
+  ['on its own port', async () => (await startAll({ allowsHttp: true })).url],
+  ['in a server', () => embed(undefined, { ZKCONSOLE_ALLOW_HTTP: 'true' })],
+])('with plain HTTP allowed, the console %s admits a visitor from elsewhere only with the token', async (_, start) => {
+  const [page, token] = (await start()).split('?token=');
+  const mapped = { host: 'docker.example:18080', 'x-forwarded-for': '192.0.2.7' };
+  const send = (name: string, headers = {}) => new Caller(page).send(name, '{}', { ...mapped, ...headers });
+  for (const name of CALLS) expect((await send(`api/${name}`)).status, name).toBe(401);
+  const { headers } = await send(`api/hello?token=${token}`);
+  // Consoles behind several mapped ports of one host must not replace each other's cookie.
+  const cookie = headers['set-cookie']?.[0].split(';')[0];
+  expect(cookie).toBe(`zkconsole-token-18080=${token}`);
+  expect(JSON.parse((await send('api/hello', { cookie })).text)).toMatchObject({ isAdmitted: true });
+  expect((await send('api/hello', { cookie, origin: 'http://other.example' })).status).toBe(403);
 });
 
 it('the address that zkconsole passes to a browser works once', async () => {

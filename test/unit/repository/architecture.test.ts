@@ -41,7 +41,7 @@ const packages = {
     commands: [],
   },
   server: {
-    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls'],
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/internal', 'zookeeper-protocol-ts/tls'],
     commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
   },
   console: {

@@ -85,7 +85,6 @@ describe('a security setting', () => {
     `JVMFLAGS="–D${NAME}=true"`,
     `JVMFLAGS="-Xmx1g${SASL}"`,
     `JVMFLAGS=-Dzookeeper.ssl.keyStore.password=hush\nJVMFLAGS+=${SASL}`,
-    'JVMFLAGS=-DsessionRequireClientSASLAuth=true',
     `${NAME}=true`,
     'sessionRequireClientSASLAuth=true',
     'enforce.auth.enabled = true',
@@ -126,6 +125,7 @@ it.each([
   ['export JAVA_HOME=$(dirname $(readlink -f /usr/bin/java))', 'JAVA_HOME has no effect'],
   ['ZOO_LOG_DIR=/var/log/zookeeper', 'set it in the environment'],
   ['CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.password=hush', 'set it in the environment'],
+  ['JVMFLAGS=-DsessionRequireClientSASLAuth=true', 'protects nothing'],
   ['ulimit -n 65536', 'is not run'],
 ])('%j causes a warning', (script, warning) => {
   const { warnings } = read(script);
@@ -137,7 +137,7 @@ it('a file named environment counts only if it is about ZooKeeper', () => {
   expect(readAll({ environment: 'PATH=/bin' }).warnings).toEqual([]);
 });
 
-it('flags of the environment cause a warning only if they are restrictions', () => {
+it('a restriction of Java in the environment causes a warning', () => {
   expect(read('', { JVMFLAGS: '-Xmx1g -Djava.security.manager' }).warnings).toEqual([
     'JVMFLAGS: -Djava.security.manager: has no effect: only Java can enforce it',
   ]);

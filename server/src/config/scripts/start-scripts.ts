@@ -1,12 +1,23 @@
 /**
  * The Java properties that Apache ZooKeeper's `zkServer.sh` would pass: from the environment, and from the scripts that
- * `zkEnv.sh` includes. A security setting there is followed, or it stops the start. Anything else that is not followed
+ * `zkEnv.sh` includes. A security setting that Java might follow is followed, or it stops the start. Anything else that is not followed
  * causes a warning. No message quotes a value, which may be a password.
  */
 import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
+import { wordsOfJvmFlags } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config.ts';
 import type { Environment } from '../image-variables.ts';
 import { settingsOfProperties } from '../settings.ts';
+import { knownKeyLike, SECURITY_WORDS, whyUnknown } from '../unknown-settings.ts';
+import {
+  AUTOCREATE_DISABLE,
+  adviceOnFlag,
+  FLAG_VARIABLES,
+  remarkOnVariable,
+  SCRIPT_VARIABLES,
+  SERVER_HEAP,
+  warningsOfEnvironment,
+} from './script-variables.ts';
 import { type ReadScript, ShellVariables } from './shell-variables.ts';
 import { ANY_TEXT, isUnknown, SOME_VALUE } from './shell-words.ts';
 
@@ -35,16 +46,10 @@ export interface JavaFlags {
   readonly choice: { readonly folder: string; readonly name: string; readonly place: string } | undefined;
 }
 
-/** A later variable overrides an earlier one. Java itself reads the three `…_OPTIONS`. */
-const FLAG_VARIABLES = ['JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS', 'SERVER_JVMFLAGS', 'JVMFLAGS', '_JAVA_OPTIONS'];
-const SERVER_HEAP = 'ZK_SERVER_HEAP';
 const SIZES_MEMORY = /^-(Xm[xs]|XX:((Max|Min|Initial)(RAM\w*|HeapSize)|MaxDirectMemorySize)=)/;
-const AUTOCREATE_DISABLE = 'ZOO_DATADIR_AUTOCREATE_DISABLE';
 /** Debian's scripts include this file, and its service passes `JAVA_OPTS`. */
 const OF_DEBIAN = { file: 'environment', mark: /ZOOMAIN|ZOOCFG|JVMFLAGS/, variable: 'JAVA_OPTS' };
 
-/** Parts of the names of ZooKeeper's settings that decide who gets in, and what they may do. */
-const SECURITY = 'auth|sasl|ssl|tls|x509|acl|kerberos|secure|super|passw|fips|unification|cert|audit|admin\\.|4lw';
 const JAAS_PROPERTY = 'java\\.security\\.auth\\.login';
 /** Restrictions that only a Java machine can enforce. */
 const OF_JAVA =
@@ -52,12 +57,12 @@ const OF_JAVA =
   'com\\.sun\\.(net\\.ssl\\.checkRevocation|security\\.enableCRLDP)|ocsp\\.enable';
 const JAVA_RESTRICTION = new RegExp(`^(${OF_JAVA})`);
 const SECURITY_SETTING = new RegExp(
-  `(?:(?<![\\w/.])|(?<=D))(zookeeper\\.(?!log\\.)[\\w.-]*?(${SECURITY})[\\w.-]*|(${JAAS_PROPERTY}|${OF_JAVA})[\\w.]*)`,
+  `(?:(?<![\\w/.])|(?<=D))(zookeeper\\.(?!log\\.)[\\w.-]*?(${SECURITY_WORDS})[\\w.-]*|(${JAAS_PROPERTY}|${OF_JAVA})[\\w.]*)`,
   'i',
 );
 
 /** The name of the first security setting that the text mentions. */
-export const securitySettingIn = (text: string): string | undefined => SECURITY_SETTING.exec(text)?.[0];
+const securitySettingIn = (text: string): string | undefined => SECURITY_SETTING.exec(text)?.[0];
 
 /** @throws ConfigError */
 export function readJavaFlags({ folders, environment, read }: StartScriptsOptions): JavaFlags {
@@ -77,11 +82,13 @@ export function readJavaFlags({ folders, environment, read }: StartScriptsOption
     shell.set('ZOOCFGDIR', folder);
     include(folder, OF_DEBIAN.file);
     include(folder, 'zookeeper-env.sh');
+    const early = choiceIn(shell);
     // These may have named another folder.
     for (const each of new Set([folder, shell.get('ZOOCFGDIR')])) include(each, 'java.env');
-    const place = placeOf(shell, 'ZOOCFG') ?? placeOf(shell, 'ZOOCFGDIR');
-    if (place !== undefined)
-      choice = { place, folder: shell.get('ZOOCFGDIR') ?? folder, name: shell.get('ZOOCFG') || 'zoo.cfg' };
+    // zkEnv.sh has joined folder and name by now, so java.env can only replace the whole path.
+    const late = choiceIn(shell);
+    const isReplaced = late !== undefined && late.name !== (early?.name ?? (environment.ZOOCFG || 'zoo.cfg'));
+    choice = isReplaced ? { ...late, folder: late.name.includes('/') ? '.' : late.folder } : early;
   }
   const flags = new Flags(shell);
   // What the environment sets stays in force, even if a script replaces the variable.
@@ -89,15 +96,28 @@ export function readJavaFlags({ folders, environment, read }: StartScriptsOption
   flags.takeFrom(names, (name) => shell.get(name));
   const { properties, places } = flags;
   const heapFlags = flags.heapFlagsOf(names);
-  const followed = [...names, AUTOCREATE_DISABLE, SERVER_HEAP, 'ZK_CLIENT_HEAP', 'ZOOCFG', 'ZOOCFGDIR'];
-  const warnings = [...flags.warnings, ...warningsOfRest(shell, followed, properties)];
+  const followed = [
+    ...names,
+    ...[...SCRIPT_VARIABLES].flatMap(([name, { kind }]) => (kind === 'followed' ? name : [])),
+  ];
+  const warnings = [
+    ...warningsOfEnvironment(environment),
+    ...flags.warnings,
+    ...warningsOfRest(shell, followed, properties),
+  ];
   return { properties, places, heapFlags, warnings: [...new Set(warnings)], choice };
+}
+
+function choiceIn(shell: ShellVariables): JavaFlags['choice'] {
+  const place = placeOf(shell, 'ZOOCFG') ?? placeOf(shell, 'ZOOCFGDIR');
+  if (place === undefined) return undefined;
+  return { place, folder: shell.get('ZOOCFGDIR') ?? '.', name: shell.get('ZOOCFG') || 'zoo.cfg' };
 }
 
 const placeOf = ({ assignments }: ShellVariables, variable: string): string | undefined =>
   assignments.findLast(({ name }) => name === variable)?.place;
 
-const wordsOf = (flags = ''): string[] => flags.match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? [];
+const wordsOf = (flags = ''): string[] => wordsOfJvmFlags(flags);
 
 const unquoted = (word: string): string => word.replace(/^(["'])(.*)\1$/, '$2');
 
@@ -153,6 +173,8 @@ class Flags {
       throw new ConfigError(`${place}: a file of flags may hold security settings: write its flags into ${variable}`);
     const [[name, value] = []] = propertiesOfJvmFlags(word);
     if (isInScript && !this.#follows(word, name, place)) return;
+    const remark = remarkOnFlag(word, name, { isCommon: !isInScript && variable.endsWith('_OPTIONS') });
+    if (remark !== undefined) this.warnings.push(`${place}: ${labelOf(word, name)} ${remark}`);
     if (name === undefined || value === undefined) return;
     if (JAVA_RESTRICTION.test(name)) this.warnings.push(`${place}: -D${name}: has no effect: only Java can enforce it`);
     this.properties.set(name, value);
@@ -169,7 +191,7 @@ class Flags {
   /** Checks a word that a script has added. @param name the property that it sets, if any */
   #follows(word: string, name: string | undefined, place: string): boolean {
     const security = securitySettingIn(word);
-    const label = name === undefined ? (/^-[\w:+-]+/.exec(word)?.[0] ?? 'a word among the flags') : `-D${name}`;
+    const label = labelOf(word, name);
     const at = `${place}: ${isUnknown(label) ? 'a flag' : label}`;
     if (isUnknown(word)) {
       const isNamed = name === undefined ? TUNES_JAVA.test(word) : !name.includes(SOME_VALUE);
@@ -184,17 +206,39 @@ class Flags {
     const inValue = securitySettingIn(/=.*?(-D.*)/s.exec(word)?.[1] ?? '');
     const lost = name === undefined ? security : (inValue ?? (security === name ? undefined : securitySettingIn(name)));
     if (lost !== undefined) throw notFollowed(place, lost);
-    const isRead = name !== undefined && settingsOfProperties(new Map([[name, '']])).length > 0;
-    if (name !== undefined && !isRead && isSecurityKey(name)) throw notFollowed(place, `zookeeper.${name}`);
-    const unless = name === undefined ? '' : ', unless the JAAS file refers to it';
-    if (!isRead && !isReadElsewhere(name) && !SIZES_MEMORY.test(word))
-      this.warnings.push(`${at} has no effect on this server${unless}`);
     return true;
   }
 }
 
+/** Names a flag without its value. */
+const labelOf = (word: string, name: string | undefined): string =>
+  name === undefined ? (/^-[\w:+-]+/.exec(word)?.[0] ?? 'a word among the flags') : `-D${name}`;
+
 /** `sasl-settings.ts` reads these. */
-const isReadElsewhere = (name = ''): boolean => /^java\.security\.(auth\.login\.config|krb5\.realm)$/.test(name);
+const READ_ELSEWHERE = /^java\.security\.(auth\.login\.config|krb5\.realm)$/;
+
+/**
+ * The end of the warning for a flag that no setting takes.
+ * @param isCommon whether the flag is for all Java programs of the machine
+ */
+function remarkOnFlag(
+  word: string,
+  name: string | undefined,
+  { isCommon }: { readonly isCommon: boolean },
+): string | undefined {
+  if (SIZES_MEMORY.test(unquoted(word))) return undefined;
+  if (name !== undefined) {
+    if (READ_ELSEWHERE.test(name) || JAVA_RESTRICTION.test(name)) return undefined;
+    if (settingsOfProperties(new Map([[name, '']])).length > 0) return undefined;
+    const nothing = isSecurityKey(name) ? 'has no effect and protects nothing' : 'has no effect';
+    if (knownKeyLike(name) === name) return `${nothing}, as in Apache ZooKeeper: set ${name} in zoo.cfg`;
+    if (isSecurityKey(name)) return whyUnknown(name);
+  }
+  if (isCommon) return undefined;
+  const advice = adviceOnFlag(unquoted(word));
+  if (advice !== undefined) return `has no effect: ${advice}`;
+  return `has no effect on this server${name === undefined ? '' : ', unless the JAAS file refers to it'}`;
+}
 
 const notFollowed = (place: string, setting: string): ConfigError =>
   new ConfigError(
@@ -202,8 +246,6 @@ const notFollowed = (place: string, setting: string): ConfigError =>
       `write SERVER_JVMFLAGS="$SERVER_JVMFLAGS -D${setting}=…", or remove it`,
   );
 
-/** `zkserver` and `zkcli` read these from their environment only. */
-const OF_ENVIRONMENT = /^(ZOO_LOG_(DIR|FORMAT)|ZOOPIDFILE|CLIENT_JVMFLAGS|NODE_OPTIONS|KRB5\w+)$/;
 /** The console's variables decide who may use it. */
 const OF_CONSOLE = /^ZKCONSOLE_/;
 /** A key of zoo.cfg, written without its prefix, or as if it were a variable. */
@@ -237,8 +279,8 @@ function* warningsOfRest(
     const lost = mentioned.find((setting) => setting !== undefined && !properties.has(setting));
     if (lost !== undefined && name !== 'CLIENT_JVMFLAGS')
       throw notFollowed(`${place}: ${name}${last === assignment ? '' : ` is replaced at ${last?.place}`}`, lost);
-    if (OF_ENVIRONMENT.test(name)) yield `${place}: ${name} has no effect here: set it in the environment`;
-    else yield `${place}: ${name} ${last === assignment ? 'has no effect on this server' : 'is replaced further down'}`;
+    const remark = last === assignment ? remarkOnVariable(name, value, 'script') : 'is replaced further down';
+    if (remark !== undefined) yield `${place}: ${name} ${remark}`;
   }
   for (const [name, place] of shell.missing) {
     if (!followed.includes(name) && !name.endsWith('JVMFLAGS'))

@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { toError } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../../config/config.ts';
 import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
 import { ExitCode } from './exit-code.ts';
+import { withNotedPorts } from './port-file.ts';
 import { findServer, isTrueWithin, type RunningServer } from './running-server.ts';
 import { modeOf } from './status.ts';
 import { type ConfigSource, outputFile, pidFileIn, readConfig, readFolders } from './zoo-cfg-file.ts';
@@ -44,7 +45,7 @@ export async function start(source: ConfigSource): Promise<number> {
   process.stdout.write('Starting zookeeper ... ');
   const pidFile = pidFileIn(dataDir);
   const running = await findServer(source.file, { dataDir, pidFile });
-  if (running !== undefined && !(await isLeaving(running, config))) {
+  if (running !== undefined && !(await isLeaving(running, withNotedPorts(config, running)))) {
     console.log(`already running as ${running.description}.`);
     return ExitCode.FAILED;
   }
@@ -71,6 +72,8 @@ export async function start(source: ConfigSource): Promise<number> {
   console.log('STARTED');
   // Scripts compare the standard output with that of zkServer.sh.
   for (const line of report.greetings) console.error(line);
+  // A person may look for it in Apache ZooKeeper's folder `logs`.
+  if (process.stderr.isTTY) console.error(`The run log is in ${resolve(output)}`);
   writePid(pidFile, child.pid ?? 0);
   return ExitCode.OK;
 }

@@ -19,6 +19,7 @@ import { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { keepMyid } from './myid-file.ts';
+import { forgetPorts, notePorts } from './port-file.ts';
 import { runLogOfEnvironment } from './run-log-settings.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
@@ -51,13 +52,14 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   tuneV8();
   // Only now, so that an id with which the server can't start doesn't stay in the folder.
   const ofMyid = myid === undefined ? undefined : keepMyid(config.dataDir, myid);
-  if (ofMyid !== undefined) runLog.warn(ofMyid);
   const ofPort = source.file === undefined ? openPortWarning(config, server) : undefined;
-  if (ofPort !== undefined) runLog.warn(ofPort);
+  for (const warning of [ofMyid, ofPort, notePorts(config, source, server)])
+    if (warning !== undefined) runLog.warn(warning);
   const greetings = greetingsOf(httpHandlers ?? [], server, config.admin);
   for (const line of greetings) runLog.announce(line);
   void tellStarter({ kind: 'serving', greetings });
   const failure = await Promise.race([server.failed, interruption]);
+  forgetPorts(config);
   try {
     await server.close();
   } catch (error) {

@@ -1,7 +1,9 @@
-import { lstatSync, readFileSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { decodeConfig, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
+import { OF_RUN_LOG } from '../../config/scripts/script-variables.ts';
+import { isUnknown } from '../../config/scripts/shell-words.ts';
 import { type JavaFlags, readJavaFlags } from '../../config/scripts/start-scripts.ts';
 
 /** The folder of zoo.cfg and the scripts, if `--config` or a variable names one. */
@@ -10,9 +12,17 @@ export const namedConfigFolder = (): string | undefined =>
 
 /** Reads the environment, and the scripts beside a zoo.cfg and in the named folder. @throws ConfigError */
 export function javaFlagsFor(zooCfg: string | undefined): JavaFlags {
-  const folders = [zooCfg && dirname(zooCfg), namedConfigFolder()].flatMap((each) => (each ? resolve(each) : []));
-  return readJavaFlags({ folders: [...new Set(folders)], environment: process.env, read: readScript });
+  const named = [zooCfg && dirname(zooCfg), namedConfigFolder()].flatMap((each) => (each ? resolve(each) : []));
+  const folders = [...new Set(named)];
+  const flags = readJavaFlags({ folders, environment: process.env, read: readScript });
+  const ofLoggers = folders
+    .flatMap((folder) => LOGGER_FILES.map((name) => join(folder, name)))
+    .flatMap((file) => (existsSync(file) ? `${file} is not read: ${OF_RUN_LOG}` : []));
+  return { ...flags, warnings: [...flags.warnings, ...ofLoggers] };
 }
+
+/** Java finds these because `zkEnv.sh` puts the folder on the class path. */
+const LOGGER_FILES = ['logback.xml', 'log4j.properties'];
 
 /**
  * The zoo.cfg that the scripts of a folder choose, if they do.
@@ -21,13 +31,18 @@ export function javaFlagsFor(zooCfg: string | undefined): JavaFlags {
  * @throws ConfigError
  */
 export function fileChosenIn(folder: string, { hasZooCfg }: { readonly hasZooCfg: boolean }): string | undefined {
+  let choice: JavaFlags['choice'];
   try {
-    const { choice } = readJavaFlags({ folders: [resolve(folder)], environment: process.env, read: readScript });
-    return choice && resolve(choice.folder, choice.name);
+    ({ choice } = readJavaFlags({ folders: [resolve(folder)], environment: process.env, read: readScript }));
   } catch (error) {
-    if (error instanceof ConfigError && (hasZooCfg || namedConfigFolder() === undefined)) return undefined;
-    throw error;
+    const hasScript = (): boolean => ['zookeeper-env.sh', 'java.env'].some((name) => existsSync(join(folder, name)));
+    if (!(error instanceof ConfigError) || (!hasZooCfg && hasScript())) throw error;
   }
+  if (choice !== undefined && isUnknown(choice.folder + choice.name))
+    throw new ConfigError(
+      `${choice.place}: only a shell could work out which zoo.cfg this is: name the file after the command`,
+    );
+  return choice && resolve(choice.folder, choice.name);
 }
 
 function readScript(file: string): string | undefined {

@@ -10,6 +10,7 @@ import type { Address, Millis } from '../../ports.ts';
 import { lastLineOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { withStoredPorts } from '../stored-ports.ts';
 import { ExitCode } from './exit-code.ts';
+import { withNotedPorts } from './port-file.ts';
 import { findServer } from './running-server.ts';
 import { type ConfigSource, pidFileIn, readConfig } from './zoo-cfg-file.ts';
 
@@ -18,18 +19,19 @@ const PATIENCE_MS = 10_000;
 
 /** Asks the server for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
 export async function status(source: ConfigSource): Promise<number> {
-  const { config } = await readConfig(source, { skipsSasl: true });
+  const { config: configured } = await readConfig(source, { skipsSasl: true });
+  const { dataDir } = configured;
+  const server = await findServer(source.file, { dataDir, pidFile: pidFileIn(dataDir) });
+  const config = withNotedPorts(configured, server);
   const { port, tls, ...bound } = portToAsk(config);
   const host = bound.host === ALL_ADDRESSES ? 'localhost' : bound.host;
   console.log(
-    port === NO_CLIENT_PORT
+    !isKnown(port)
       ? 'Client port not found.'
       : `Client port found: ${port}. Client address: ${host}. Client SSL: ${tls !== undefined}.`,
   );
   const mode = await modeOf(config);
   console.log(mode ?? 'Error contacting service. It is probably not running.');
-  const { dataDir } = config;
-  const server = await findServer(source.file, { dataDir, pidFile: pidFileIn(dataDir) });
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
     console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);
@@ -40,7 +42,7 @@ export async function status(source: ConfigSource): Promise<number> {
 /** `Mode: standalone`, for example; undefined if nobody answers on the client port. */
 export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Promise<string | undefined> {
   const { port, tls, ...bound } = portToAsk(config);
-  if (port === NO_CLIENT_PORT) return undefined;
+  if (!isKnown(port)) return undefined;
   // Windows can't connect to a wildcard.
   const host = isAnyAddress(bound.host) ? 'localhost' : bound.host;
   const socket = tls === undefined ? connect({ host, port }) : await connectWithTls({ host, port }, tls);
@@ -48,6 +50,9 @@ export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Pr
   const mode = /^Mode: .*$/m.exec(await ask('srvr', socket, patienceMs))?.[0];
   return mode && printable(mode);
 }
+
+/** 0 stands for a free port that no running server has noted. */
+const isKnown = (port: number): boolean => port !== NO_CLIENT_PORT && port !== 0;
 
 /** The plain port, if there is one. */
 function portToAsk(configured: ServerConfig): Address & { readonly tls?: ServerTlsOptions | undefined } {
