@@ -47,6 +47,8 @@ export interface QuorumPeerOptions {
   readonly commitLogCount: number;
   /** The largest request of a client. Default: 1 048 575 bytes. A standalone server ignores it. */
   readonly frameBytesMax?: number;
+  /** Default: the sizes for a server without a memory limit. */
+  readonly sizes?: { readonly recentBytesMax: number; readonly backlogBytesMax: number };
   /** The stored epochs. A standalone server ignores them. */
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
@@ -107,6 +109,7 @@ export class QuorumPeer {
   readonly #timing: ZabTiming;
   readonly #counterMax: number | undefined;
   readonly #version: AnnouncedVersion;
+  readonly #backlogBytesMax: number | undefined;
   readonly #abstainsWhileEmpty: boolean;
   readonly #history: History;
   readonly #election: FastLeaderElection;
@@ -140,6 +143,7 @@ export class QuorumPeer {
     recent = [],
     commitLogCount,
     frameBytesMax = FRAME_BYTES_MAX_DEFAULT,
+    sizes,
     epochs,
     timing,
     counterMax,
@@ -148,6 +152,7 @@ export class QuorumPeer {
   }: QuorumPeerOptions) {
     this.#self = self;
     this.#version = version;
+    this.#backlogBytesMax = sizes?.backlogBytesMax;
     this.#abstainsWhileEmpty = abstainsWhileEmpty;
     this.#counterMax = counterMax;
     this.membership = membership;
@@ -158,6 +163,7 @@ export class QuorumPeer {
     const recentMax = membership.committed.isAlone ? 0 : commitLogCount;
     this.#history = new History(lastZxid, {
       recentMax,
+      recentBytesMax: sizes?.recentBytesMax,
       recent: recentMax > 0 ? recent.map(Batch.of) : [],
       proposalBytesMax: proposalBytesMax(frameBytesMax),
     });
@@ -620,7 +626,7 @@ export class QuorumPeer {
       return this.#intercept(outputs, now);
     }
     const link = this.nextLink();
-    const learner = new Learner({ ...options, leader: vote.leader, link });
+    const learner = new Learner({ ...options, leader: vote.leader, link, backlogBytesMax: this.#backlogBytesMax });
     this.#status = { kind: 'learning', learner, vote, mandate };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
     return [...closes, ...this.#intercept(learner.start(), now)];

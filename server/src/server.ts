@@ -16,6 +16,7 @@ import { ServerStatistics } from './admin/server-statistics.ts';
 import { onlyLeads, type ServerView } from './admin/server-view.ts';
 import { OWN_VERSION } from './admin/version.ts';
 import { toWatchesView, UNKNOWN_MACHINE } from './admin/view-parts.ts';
+import { bufferSizesFor } from './config/buffer-sizes.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from './config/config.ts';
 import { ClientConnection, type ConnectionOwner } from './connection/client-connection.ts';
 import { ConnectionMemory } from './connection/connection-memory.ts';
@@ -48,6 +49,7 @@ import { StoredMembership } from './quorum/membership/stored-membership.ts';
 import { QuorumAuthentication } from './quorum/quorum-authentication.ts';
 import { QuorumDriver, type QuorumDriverUser } from './quorum/quorum-driver.ts';
 import { QuorumMetrics } from './quorum/quorum-metrics.ts';
+import { QUEUED_BYTES_MAX } from './quorum/quorum-stream.ts';
 import { StoredHistory } from './quorum/stored-history.ts';
 import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
@@ -280,8 +282,9 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     const onClientAddress = () => this.#clientPorts.moveTo(lists, this.#runLog);
     onClientAddress();
     const timing = { tickTimeMs, initLimit, syncLimit };
+    const sizes = bufferSizesFor(this.#config);
     const peer = new QuorumPeer({
-      ...{ self, membership, lastZxid, recent, epochs, timing, frameBytesMax },
+      ...{ self, membership, lastZxid, recent, epochs, timing, frameBytesMax, sizes },
       commitLogCount: this.#config.commitLogCount,
       version: OWN_VERSION,
       abstainsWhileEmpty,
@@ -289,6 +292,11 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     });
     const agreement = new QuorumDriver({
       ...{ self, lists, onClientAddress, peer, timing, network, frameBytesMax, ports: this.#config },
+      // Whatever the window of writes is, a quorum must fit.
+      queuedBytesMax: Math.max(
+        sizes.peerQueuedBytesMax,
+        Math.min(4 * this.#config.logQueuedBytesMax, QUEUED_BYTES_MAX),
+      ),
       history: this.#history,
       metrics: isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
       disk: snapshotDisk,

@@ -4,6 +4,7 @@ import type { Millis } from '../ports.ts';
 import { CONNECTION_THROTTLE_DEFAULTS, type ConnectionThrottleLimits } from '../session/connection-throttle.ts';
 import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
+import { bufferSizesFor } from './buffer-sizes.ts';
 import { type AuthenticationConfig, problemsOfAuthentication } from './sasl-config.ts';
 import {
   problemOfTlsConfig,
@@ -105,6 +106,11 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly largeRequestBytesMax: number;
   /** Limit for open sessions. The server refuses further ones. Not a ZooKeeper setting. Default: 1 000 000. */
   readonly sessionsMax: number;
+  /**
+   * The memory that the server should stay below, in bytes. It shrinks caches, and the defaults of the five limits
+   * below. The tree must fit beside them. Not a ZooKeeper setting. Default: no limit.
+   */
+  readonly memoryBytesMax?: number | undefined;
   /**
    * Memory limit for the watches of all connections, in bytes. Not a ZooKeeper setting. Default: 1 GiB, about 3 million
    * watches.
@@ -272,6 +278,7 @@ export const PROMETHEUS_DEFAULTS: PrometheusConfig = { host: '0.0.0.0', port: 70
 /** Limits that Apache ZooKeeper doesn't have, under their names in zoo.cfg. */
 export const OWN_LIMITS = [
   'sessionsMax',
+  'memoryBytesMax',
   'watchBytesMax',
   'connectionWatchBytesMax',
   'inboundBytesMax',
@@ -305,6 +312,8 @@ shareClasses({ ConfigError });
  */
 export function completeConfig(options: ServerConfigOptions): ServerConfig {
   const tickTimeMs = options.tickTimeMs ?? 3000;
+  const { memoryBytesMax, frameBytesMax = FRAME_BYTES_MAX_DEFAULT } = options;
+  const sizes = bufferSizesFor({ memoryBytesMax, frameBytesMax });
   const config: ServerConfig = {
     serverId: options.serverId ?? 1,
     ensemble: options.ensemble,
@@ -331,7 +340,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     maxClientCnxns: options.maxClientCnxns ?? 60,
     maxCnxns: options.maxCnxns ?? 0,
     sessionlessTimeoutMs: options.sessionlessTimeoutMs ?? 10_000,
-    frameBytesMax: options.frameBytesMax ?? FRAME_BYTES_MAX_DEFAULT,
+    frameBytesMax,
     globalOutstandingLimit: options.globalOutstandingLimit ?? 1000,
     requestThrottleMaxRequests: options.requestThrottleMaxRequests ?? 0,
     requestThrottleDropStale: options.requestThrottleDropStale ?? true,
@@ -342,11 +351,12 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     largeRequestThreshold: options.largeRequestThreshold ?? -1,
     largeRequestBytesMax: options.largeRequestBytesMax ?? 100 * MIB,
     sessionsMax: options.sessionsMax ?? 1_000_000,
-    watchBytesMax: options.watchBytesMax ?? 1024 * MIB,
-    connectionWatchBytesMax: options.connectionWatchBytesMax ?? 384 * MIB,
-    inboundBytesMax: options.inboundBytesMax ?? 256 * MIB,
-    outboundBytesMax: options.outboundBytesMax ?? 256 * MIB,
-    logQueuedBytesMax: options.logQueuedBytesMax ?? 64 * MIB,
+    memoryBytesMax,
+    watchBytesMax: options.watchBytesMax ?? sizes.watchBytesMax,
+    connectionWatchBytesMax: options.connectionWatchBytesMax ?? sizes.connectionWatchBytesMax,
+    inboundBytesMax: options.inboundBytesMax ?? sizes.inboundBytesMax,
+    outboundBytesMax: options.outboundBytesMax ?? sizes.outboundBytesMax,
+    logQueuedBytesMax: options.logQueuedBytesMax ?? sizes.logQueuedBytesMax,
     fourLetterWords: new Set(options.fourLetterWords ?? ['srvr']),
     preallocateBytes: options.preallocateBytes ?? PREALLOCATE_BYTES_DEFAULT,
     logFileBytesMax: options.logFileBytesMax,
@@ -431,7 +441,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   requireConnectionThrottle(config.connectionThrottle);
   requireWithin('largeRequestThreshold', config.largeRequestThreshold, -1, INT_MAX);
   requireWithin('largeRequestBytesMax', config.largeRequestBytesMax, 1, Number.MAX_SAFE_INTEGER);
-  for (const key of OWN_LIMITS) requireWithin(key, config[key], 1, Number.MAX_SAFE_INTEGER);
+  for (const key of OWN_LIMITS) requireWithin(key, config[key] ?? 1, 1, Number.MAX_SAFE_INTEGER);
   requireWithin('snapCount', config.snapCount, 2, INT_MAX);
   requireWithin('commitLogCount', config.commitLogCount, 1, INT_MAX);
   requireWithin('snapshotRetainCount', config.snapshotRetainCount, 1, INT_MAX);

@@ -6,6 +6,7 @@ import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { whenNotHeld } from './held-files.ts';
 import { isRegularFile } from './lock/pid-file.ts';
+import { countBuffered } from './spent-buffers.ts';
 import { nextTick, setImmediate } from './time/real-timers.ts';
 
 /**
@@ -234,12 +235,14 @@ class OpenFile implements DiskFile {
     } catch (error) {
       throw withPath(toError(error), this.#path);
     }
+    countBuffered(filled);
     return bytes.subarray(0, filled);
   }
 
   write(offset: number, bytes: Uint8Array, done: Done): void {
     const finished = this.#begin(done);
     if (finished === undefined) return;
+    countBuffered(bytes.length);
     const end = offset + bytes.length;
     const entersHole = end > this.#holeStart;
     if (entersHole) this.#holeStart = end;

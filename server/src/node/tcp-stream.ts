@@ -1,6 +1,7 @@
 import type * as net from 'node:net';
 import { holdProcess, letGo } from 'zookeeper-protocol-ts';
 import type { Address, Stream, StreamHandler, TlsReport } from '../ports.ts';
+import { countBuffered } from './spent-buffers.ts';
 import { clearTimeout, nextTick, setTimeout } from './time/real-timers.ts';
 
 /** How long a closed stream may stall, and how long it waits for the client after all bytes are sent. */
@@ -57,6 +58,7 @@ export class TcpStream implements Stream {
 
   static readonly #onData = function (this: AttachedSocket, bytes: Buffer): void {
     const stream = this[STREAM];
+    countBuffered(bytes.length);
     if (!stream.#ended) stream.#handler?.onBytes(bytes);
   };
 
@@ -66,6 +68,7 @@ export class TcpStream implements Stream {
 
   write(bytes: Uint8Array): void {
     if (this.#ended) return;
+    countBuffered(bytes.length);
     this.#unsentBytes += bytes.length;
     if (this.#unsent !== undefined) return void this.#unsent.push(bytes);
     this.#unsent = [bytes];

@@ -86,6 +86,7 @@ export interface QuorumDriverOptions {
   /** Undefined for a standalone server. */
   readonly metrics?: QuorumMetrics | undefined;
   readonly frameBytesMax: number;
+  readonly queuedBytesMax?: QuorumStreamOwner['queuedBytesMax'];
   /** How other servers are reached, and reach this one. */
   readonly ports?: PeerPortSettings & MultiAddressSettings;
   /** For timeouts, and for leases: see `QuorumPeer.step`. */
@@ -104,6 +105,7 @@ const EPOCH_FILES: Readonly<Record<EpochKind, EpochFile>> = { accepted: 'accepte
  */
 export class QuorumDriver implements QuorumStreamOwner {
   readonly frameBytesMax: number;
+  readonly queuedBytesMax: number | undefined;
   /** The server replaces it when its role changes. */
   consumer: BatchConsumer;
   readonly #options: QuorumDriverOptions;
@@ -141,6 +143,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   constructor(options: QuorumDriverOptions) {
     this.#options = options;
     this.frameBytesMax = options.frameBytesMax;
+    this.queuedBytesMax = options.queuedBytesMax;
     this.#peer = options.peer;
     this.#history = options.history;
     this.#user = options.user;

@@ -12,6 +12,8 @@ import { SnapshotStream } from './snapshot-stream.ts';
 export interface QuorumStreamOwner {
   /** The largest request of a client, in bytes. */
   readonly frameBytesMax: number;
+  /** Default: {@link QUEUED_BYTES_MAX}. */
+  readonly queuedBytesMax?: number | undefined;
   onMessage(link: LinkId, message: QuorumMessage): void;
   /** Called once, whoever ended it. */
   onLinkClosed(link: LinkId, reason: string): void;
@@ -67,7 +69,7 @@ export class QuorumStream implements StreamHandler {
     this.#stream = stream;
     this.#sender = sender;
     const bytesMax = proposalBytesMax(owner.frameBytesMax);
-    this.#queuedBytesMax = Math.max(QUEUED_BYTES_MAX, 4 * bytesMax);
+    this.#queuedBytesMax = Math.max(owner.queuedBytesMax ?? QUEUED_BYTES_MAX, 4 * bytesMax);
     this.#packets = new QuorumPacketReader({
       bytesMax: sender === 'leader' ? Math.max(LEADER_BYTES_MAX, bytesMax) : bytesMax,
     });
@@ -258,4 +260,4 @@ const HISTORY_BYTES_QUEUED_MAX = 128 * 1024;
  * A peer with more unread bytes is disconnected, so that it can't exhaust the leader's memory. `WriteWindow` keeps a
  * quorum far below it. Four of the largest transactions always fit.
  */
-const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
+export const QUEUED_BYTES_MAX = 256 * 1024 * 1024;

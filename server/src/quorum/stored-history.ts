@@ -1,5 +1,6 @@
 import { toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
+import { bufferSizesFor } from '../config/buffer-sizes.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
 import { assert } from '../invariant.ts';
@@ -270,6 +271,7 @@ export class StoredHistory {
       checkDigest: config.digestEnabled,
       trustEmpty: config.trustEmptySnapshot,
       recentMax: config.ensemble === undefined ? 0 : config.commitLogCount,
+      recentBytesMax: bufferSizesFor(config).recentBytesMax,
       withDigest: config.digestEnabled,
       withLastZxid: config.serializeLastZxid,
       retained: config.snapshotRetainCount,

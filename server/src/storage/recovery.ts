@@ -5,7 +5,7 @@ import { Fifo } from '../fifo.ts';
 import type { Disk, Done } from '../ports.ts';
 import { Stamp } from '../tree/stamp.ts';
 import type { TxnRecord } from '../txn-record.ts';
-import { memoryOf, RECENT_BYTES_KEPT } from '../zab/proposal.ts';
+import { memoryOf, RECENT_BYTES_MAX } from '../zab/proposal.ts';
 import { logsInOrder, type Replay, type Replayed, type ReplayStart, repairLogs, replayLogs } from './log-replay.ts';
 import { type Gzip, isUnfinishedSnapshotName, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { readSnapshot, type SnapshotDigest } from './snapshot-reader.ts';
@@ -20,8 +20,10 @@ export interface RecoveryOptions {
   readonly gzip?: Gzip | undefined;
   /** Compare the tree with the digest of the snapshot (`digest.enabled`). */
   readonly checkDigest: boolean;
-  /** How many of the last log entries to return, for synchronizing other servers. Their size has a limit too. Default: none. */
+  /** How many of the last log entries to return, for synchronizing other servers. Default: none. */
   readonly recentMax?: number;
+  /** They take at most half of this. Default: {@link RECENT_BYTES_MAX}. */
+  readonly recentBytesMax?: number;
   /** Without a snapshot, believe that the logs are the whole history (`snapshot.trust.empty`). */
   readonly trustEmpty: boolean;
   /** Called before a snapshot is read; the function that it returns is called afterwards. */
@@ -175,10 +177,12 @@ export interface RecentEntry {
 /** The last transactions of a replay. */
 class RecentEntries {
   readonly #max: number;
+  readonly #bytesMax: number;
   readonly #ranges = new Fifo<ByteRange>();
   #bytes = 0;
 
-  constructor({ recentMax = 0 }: RecoveryOptions) {
+  constructor({ recentMax = 0, recentBytesMax = RECENT_BYTES_MAX }: RecoveryOptions) {
+    this.#bytesMax = recentBytesMax / 2;
     this.#max = recentMax;
   }
 
@@ -186,7 +190,7 @@ class RecentEntries {
     if (this.#max === 0) return;
     this.#bytes += memoryOf(length);
     let oldest: ByteRange | undefined;
-    while (this.#ranges.length >= this.#max || (this.#bytes > RECENT_BYTES_KEPT && this.#ranges.length > 0)) {
+    while (this.#ranges.length >= this.#max || (this.#bytes > this.#bytesMax && this.#ranges.length > 0)) {
       oldest = this.#ranges.shift();
       this.#bytes -= memoryOf(oldest?.length ?? 0);
     }

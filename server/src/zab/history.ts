@@ -2,7 +2,7 @@ import { counterOf, epochOf, type ServerId, type Zxid } from 'zookeeper-protocol
 import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Batch } from './batch.ts';
-import { memoryOf, type Proposal, RECENT_BYTES_KEPT, RECENT_BYTES_MAX } from './proposal.ts';
+import { memoryOf, type Proposal, RECENT_BYTES_MAX } from './proposal.ts';
 
 /** How a learner gets from its history to the leader's. */
 export type Sync =
@@ -15,6 +15,8 @@ export interface HistoryOptions {
   /** Keep at least this many delivered proposals (`commitLogCount`). 0 if there are no learners. */
   readonly recentMax: number;
   readonly recent?: readonly Batch[];
+  /** Default: {@link RECENT_BYTES_MAX}. */
+  readonly recentBytesMax?: number | undefined;
   /** The largest proposal that a learner is sure to accept. Default: no limit. */
   readonly proposalBytesMax?: number;
 }
@@ -50,6 +52,7 @@ export class History {
   #recentCount = 0;
   #recentBytes = 0;
   readonly #recentMax: number;
+  readonly #recentBytesMax: number;
   readonly #proposalBytesMax: number;
   /** `#recent` is trimmed when it exceeds either limit. */
   #trimBeyond = { count: 0, bytes: 0 };
@@ -58,8 +61,17 @@ export class History {
    * @param lastZxid where the recovered history ends: all of it is in the database, and durable
    * @param options `recent`: the end of that history
    */
-  constructor(lastZxid: Zxid, { recentMax, recent = [], proposalBytesMax = Number.POSITIVE_INFINITY }: HistoryOptions) {
+  constructor(
+    lastZxid: Zxid,
+    {
+      recentMax,
+      recent = [],
+      recentBytesMax = RECENT_BYTES_MAX,
+      proposalBytesMax = Number.POSITIVE_INFINITY,
+    }: HistoryOptions,
+  ) {
     this.#recentMax = recentMax;
+    this.#recentBytesMax = recentBytesMax;
     this.#proposalBytesMax = proposalBytesMax;
     this.#lastLogged = lastZxid;
     this.#lastDelivered = lastZxid;
@@ -156,7 +168,7 @@ export class History {
     for (let count = 0, bytes = 0; from > 0 && count < this.#recentMax; from--) {
       const batch = this.#recent[from - 1];
       bytes += memoryOf(batch?.txnBytes ?? 0, batch?.count);
-      if (count > 0 && bytes > RECENT_BYTES_KEPT) break;
+      if (count > 0 && bytes > this.#recentBytesMax / 2) break;
       count += batch?.count ?? 0;
     }
     const durable = this.#recent.findLastIndex(({ last }) => last <= this.#lastSynced) + 1;
@@ -172,7 +184,7 @@ export class History {
     // Trim rarely, because each trim copies the remaining proposals.
     this.#trimBeyond = {
       count: Math.max(this.#recentMax, this.#recentCount) * 2,
-      bytes: Math.max(RECENT_BYTES_MAX, this.#recentBytes * 2),
+      bytes: Math.max(this.#recentBytesMax, this.#recentBytes * 2),
     };
   }
 

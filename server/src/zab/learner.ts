@@ -21,6 +21,8 @@ export interface LearnerOptions {
   readonly timing: ZabTiming;
   readonly now: Millis;
   readonly version?: AnnouncedVersion;
+  /** Default: {@link BACKLOG_BYTES_MAX}. */
+  readonly backlogBytesMax?: number | undefined;
 }
 
 /**
@@ -98,9 +100,22 @@ export class Learner {
   #acked: Zxid;
   #heardAt: Millis;
   readonly #dialUntil: Millis;
+  readonly #backlogBytesMax: number;
   #nextDial = Number.POSITIVE_INFINITY;
 
-  constructor({ self, membership, leader, link, history, epochs, timing, now, version }: LearnerOptions) {
+  constructor({
+    self,
+    membership,
+    leader,
+    link,
+    history,
+    epochs,
+    timing,
+    now,
+    version,
+    backlogBytesMax,
+  }: LearnerOptions) {
+    this.#backlogBytesMax = backlogBytesMax ?? BACKLOG_BYTES_MAX;
     this.#self = self;
     this.#version = version;
     this.#membership = membership;
@@ -415,7 +430,7 @@ export class Learner {
   }
 
   #deliver(): Output[] {
-    const bytesMax = this.isEstablished ? Number.POSITIVE_INFINITY : this.#history.pendingBytes - BACKLOG_BYTES_MAX;
+    const bytesMax = this.isEstablished ? Number.POSITIVE_INFINITY : this.#history.pendingBytes - this.#backlogBytesMax;
     return this.#history.deliverUpTo(this.#committed, bytesMax).map(toDelivery);
   }
 

@@ -13,11 +13,11 @@ export interface Proposal {
  */
 export const proposalBytesMax = (frameBytesMax: number): number => frameBytesMax + Math.max(frameBytesMax, 1024);
 
-/** The memory for the recent proposals, whatever `commitLogCount` says. Apache ZooKeeper has no such limit. */
+/**
+ * The default memory for the recent proposals, whatever `commitLogCount` says. Half of it is in use after recovery, and
+ * after the oldest proposals were dropped. Apache ZooKeeper has no such limit.
+ */
 export const RECENT_BYTES_MAX = 64 * 1024 * 1024;
-
-/** How much of it is in use after recovery, and after the oldest proposals were dropped. */
-export const RECENT_BYTES_KEPT = RECENT_BYTES_MAX / 2;
 
 /** The memory that transactions take. A learner gets each in a batch of its own, which is larger than a small one. */
 export const memoryOf = (txnBytes: number, count = 1): number => txnBytes + 256 * count;

@@ -6,10 +6,19 @@ import { toError } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../../config/config.ts';
 import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
 import { ExitCode } from './exit-code.ts';
+import { heapArgumentsFor } from './larger-heap.ts';
+import { memoryPlanOf } from './memory.ts';
 import { withNotedPorts } from './port-file.ts';
 import { findServer, isTrueWithin, type RunningServer } from './running-server.ts';
 import { modeOf } from './status.ts';
-import { type ConfigSource, outputFile, pidFileIn, readConfig, readFolders } from './zoo-cfg-file.ts';
+import {
+  type ConfigSource,
+  type Configuration,
+  outputFile,
+  pidFileIn,
+  readConfig,
+  readFolders,
+} from './zoo-cfg-file.ts';
 
 /**
  * A server in the background: `zkserver start` and `stop`, with the messages of `zkServer.sh`. The run log goes to
@@ -26,9 +35,10 @@ export type StartReport =
 const program = (): string => process.argv[1] ?? '';
 
 /** The program and its arguments for a server in the foreground. */
-function foreground({ file, flags }: ConfigSource): string[] {
+function foreground({ file, flags }: ConfigSource, configuration: Configuration): string[] {
   const ofFlags = Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag}=${value}`));
-  return [...process.execArgv, program(), FOREGROUND, ...(file === undefined ? ofFlags : [file])];
+  const forNode = [...heapArgumentsFor(memoryPlanOf(configuration)), ...process.execArgv];
+  return [...forNode, program(), FOREGROUND, ...(file === undefined ? ofFlags : [file])];
 }
 
 /** How long the previous server may take to release the data folder. */
@@ -36,7 +46,9 @@ const LEAVE_MS = 5000;
 
 /** Starts a server and waits until it serves. @returns the exit code */
 export async function start(source: ConfigSource): Promise<number> {
-  const { config } = await readConfig(source);
+  const configuration = await readConfig(source);
+  const { config } = configuration;
+  const words = foreground(source, configuration);
   const { dataDir, createsFolders } = config;
   if (!createsFolders && !existsSync(dataDir)) {
     console.error(`ZooKeeper data directory is missing at ${dataDir}: fix the path, or allow datadir.autocreate`);
@@ -53,7 +65,7 @@ export async function start(source: ConfigSource): Promise<number> {
   mkdirSync(dirname(output), { recursive: true });
   const outputStart = existsSync(output) ? statSync(output).size : 0;
   const descriptor = openSync(output, 'a');
-  const child = spawn(process.execPath, foreground(source), {
+  const child = spawn(process.execPath, words, {
     detached: true,
     stdio: ['ignore', descriptor, descriptor, 'ipc'],
     windowsHide: true,
@@ -176,8 +188,9 @@ export async function stop(source: ConfigSource): Promise<number> {
 
 /** Prints what `start` runs. */
 export async function printCommand(source: ConfigSource): Promise<number> {
-  await readConfig(source);
-  const words = [process.execPath, ...foreground(source)].map((word) => `"${word}"`).join(' ');
+  const words = [process.execPath, ...foreground(source, await readConfig(source))]
+    .map((word) => `"${word}"`)
+    .join(' ');
   console.log(`${words} >> "${outputFile()}" 2>&1 < /dev/null`);
   return ExitCode.OK;
 }

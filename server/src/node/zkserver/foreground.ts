@@ -18,6 +18,8 @@ import { servedHandlers } from '../http-handlers.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
+import { dieWithParent, heapArgumentsFor, runAgainWith } from './larger-heap.ts';
+import { followLimit, memoryPlanOf } from './memory.ts';
 import { keepMyid } from './myid-file.ts';
 import { forgetPorts, notePorts } from './port-file.ts';
 import { runLogOfEnvironment } from './run-log-settings.ts';
@@ -28,16 +30,21 @@ import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
 export async function startForeground(source: ConfigSource, httpHandlers?: readonly HttpHandler[]): Promise<number> {
   const zooCfg = await readConfig(source);
   const { config } = zooCfg;
+  const memory = memoryPlanOf(zooCfg);
+  const forHeap = heapArgumentsFor(memory);
+  if (forHeap.length > 0) return runAgainWith(forHeap);
+  dieWithParent();
   const myid = config.ensemble === undefined ? undefined : config.serverId;
   const runLog = runLogOfEnvironment(myid);
   runLog.info(
     source.file === undefined ? 'there is no zoo.cfg: the environment has the settings' : `using ${source.file}`,
   );
   for (const warning of zooCfg.warnings) runLog.warn(warning);
+  const sized = followLimit(zooCfg, memory, runLog);
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;
   try {
-    server = await Promise.race([ZooKeeperServer.start({ ...config, runLog, httpHandlers }), interruption]);
+    server = await Promise.race([ZooKeeperServer.start({ ...sized, runLog, httpHandlers }), interruption]);
   } catch (error) {
     const reason = placed(error, zooCfg);
     console.error(reason);
