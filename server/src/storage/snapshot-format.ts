@@ -18,7 +18,7 @@ import type { DiskFile } from '../ports.ts';
  * file fully contains. This server's snapshots contain nothing later. Apache ZooKeeper's are fuzzy and may contain
  * parts of later transactions. The log must be replayed over them at least up to the digest's zxid.
  *
- * A compressed file is one stream, of gzip (`.gz`) or of snappy (`.snappy`, see `snappy.ts`). The checksums cover the
+ * A compressed file is one stream, of gzip (`.gz`) or of snappy (`.snappy`, see `compression/`). The checksums cover the
  * uncompressed bytes.
  */
 

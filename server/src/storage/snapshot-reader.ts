@@ -6,7 +6,7 @@ import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';
 import { ROOT_PATH, ZnodePath } from '../tree/znode-path.ts';
 import { ADLER32_EMPTY, adler32 } from './adler32.ts';
-import { decompressSnappy } from './snappy.ts';
+import { decompressSnappy } from './compression/snappy.ts';
 import {
   DIGEST_SECTION_BYTES,
   type Gzip,

@@ -4,7 +4,7 @@ import { assertNever } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import { ADLER32_EMPTY, adler32 } from './adler32.ts';
-import { compressSnappyChunk, SNAPPY_HEADER } from './snappy.ts';
+import { compressSnappyChunk, SNAPPY_HEADER } from './compression/snappy.ts';
 import { snapshotContents } from './snapshot-contents.ts';
 import {
   SECTION_END,

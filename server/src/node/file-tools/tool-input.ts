@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { createGunzip } from 'node:zlib';
 import { toError } from 'zookeeper-protocol-ts';
-import { decompressSnappy, SNAPPY_HEADER, SnappyError } from '../../storage/snappy.ts';
+import { decompressSnappy, SNAPPY_HEADER, SnappyError } from '../../storage/compression/snappy.ts';
 import type { ReadableFile } from '../../storage/txn-log-reader.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { ToolError } from './tool-output.ts';
