@@ -14,6 +14,8 @@ import { readTxnLog, type TxnLogEnd, type TxnLogEntry, TxnLogScanner } from './t
 export interface Replay {
   /** Applies the next transaction. The record moves on afterwards; its bytes stay as they are. */
   apply(record: TxnRecord): void;
+  /** Called for each transaction that is left out, because the snapshot should have it. */
+  readonly onSkipped?: ((stamp: Stamp) => void) | undefined;
 }
 
 /** What comes before the first transaction that is replayed. */
@@ -245,7 +247,7 @@ class History {
     }
     this.#file = file;
     this.entries++;
-    if (this.#snapshot !== undefined && stamp.compare(this.#snapshot) <= 0) return;
+    if (this.#snapshot !== undefined && stamp.compare(this.#snapshot) <= 0) return this.#database.onSkipped?.(stamp);
     if (this.transactions > 0 && stamp.compare(this.#last) <= 0 && earlier.has(scanner.entry)) return;
     const isNext = stamp.epoch === this.#last.epoch && stamp.counter === this.#last.counter + 1;
     if (this.transactions === 0) this.#requireStart(stamp.zxid, file);

@@ -71,6 +71,9 @@ function finishRecovery(recovered: Recovered, database: Database, runLog: RunLog
   const { snapshot, unusableSnapshots, unfinishedSnapshots, transactions, files, tornTails, emptyFiles, lastZxid } =
     recovered;
   for (const { file, problem } of unusableSnapshots) runLog.warn(`${file} can't be used: ${problem}`);
+  for (const line of recovered.warnings) runLog.warn(line);
+  if (recovered.formerName !== undefined)
+    runLog.info(`${recovered.formerName} is renamed to ${snapshot?.name}, the name that fits its contents`);
   for (const file of unfinishedSnapshots) runLog.info(`${file} was never finished: removed`);
   for (const { file, offset, problem } of tornTails) {
     runLog.warn(`${file} ends in the remains of an unfinished write: cut at byte ${offset} (${problem})`);

@@ -1,3 +1,4 @@
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { JuteWriter, OpCode, type TxnBody, toSessionId, toXid, toZxid, txn } from 'zookeeper-protocol-ts';
 import { Database } from '../database.ts';
@@ -225,6 +226,91 @@ describe('recover', () => {
     expect(contentsOf(database)).toEqual(contentsOf(story.database));
     expect(refusal([log, snapshot], { snapshots: [] })).toMatchObject({ code: 'FOLDERS_MIXED' });
     expect(refusal([], { snapshots: [snapshot, log] })).toMatchObject({ code: 'FOLDERS_MIXED' });
+  });
+});
+
+describe('a backup that is restored as a file', () => {
+  const story = () => new Story().create('/a', '/b');
+  const backup = (name: string, options: Parameters<typeof snapshotOf>[1] = {}): Files[number] => [
+    name,
+    snapshotOf(story().database, options)[1],
+  ];
+  const logOf = (from: number, to: number) => story().create('/c', '/d', '/e').log(from, to).files;
+  const SNAPPY = { compressor: { kind: 'snappy' } } as const;
+  const ALONE = 'To restore it as a backup, move all other files out of';
+
+  test.each<[string, string, Parameters<typeof snapshotOf>[1]]>([
+    ['snapshot.0', 'snapshot.2', {}],
+    ['snapshot.1', 'snapshot.2', {}],
+    ['snapshot.0', 'snapshot.2', { withDigest: false }],
+    ['snapshot.0', 'snapshot.2', { withLastZxid: false }],
+    ['snapshot.0', 'snapshot.2.snappy', SNAPPY],
+    ['snapshot.2', 'snapshot.2.snappy', SNAPPY],
+    ['snapshot.0.gz', 'snapshot.2', {}],
+  ])('opens as %s, and becomes %s: %j', (name, proper, options) => {
+    const { database, recovered: found, logDisk, operations } = recovered([backup(name, options)]);
+    expect(contentsOf(database)).toEqual(contentsOf(story().database));
+    expect(found).toMatchObject({ lastZxid: 2n, formerName: name, snapshot: { name: proper }, warnings: [] });
+    expect(logDisk.list()).toEqual([proper]);
+    expect(operations.findLast((each) => !each.startsWith('open'))).toMatch(/^syncDirectory/);
+  });
+
+  test('may be compressed with gzip', () => {
+    const gzip = { compress: () => undefined, decompress: gunzipSync };
+    const { logDisk } = recovered([['snapshot.0', gzipSync(backup('')[1])]], { gzip });
+    expect(logDisk.list()).toEqual(['snapshot.2.gz']);
+  });
+
+  test.each<[string, bigint, string, Files]>([
+    ['a higher name', 9n, 'counts as zxid 0x9 because of its name', [backup('snapshot.9')]],
+    ['a higher name, and its own logs', 9n, 'counts as zxid 0x9', [backup('snapshot.9'), ...logOf(1, 2)]],
+    [
+      'no zxid in it',
+      0n,
+      'under the name snapshot.2',
+      [backup('snapshot.0', { withDigest: false, withLastZxid: false })],
+    ],
+    [
+      'another snapshot',
+      1n,
+      `snapshot.1 comes first`,
+      [backup('snapshot.0'), ...new Story().create('/x').snapshot().files],
+    ],
+    [
+      'no name of a snapshot',
+      0n,
+      'copy it there as snapshot.0',
+      [backup('backup'), ['currentEpoch', Buffer.from('0')]],
+    ],
+  ])('with %s, the server starts at zxid %d and warns', (_, lastZxid, warning, files) => {
+    expect(recovered(files).recovered).toMatchObject({ lastZxid, warnings: [expect.stringContaining(warning)] });
+  });
+
+  test.each<[string, string, Files]>([
+    ['a higher name that hides a log', `rename it to snapshot.2. ${ALONE}`, [backup('snapshot.9'), ...logOf(1, 5)]],
+    ['logs that begin later', ALONE, [backup('snapshot.0'), ...logOf(3, 5)]],
+    [
+      'parts of transactions',
+      'rename it to snapshot.3 and set digest.enabled=false',
+      [withDigest(backup('snapshot.0'), { zxid: 3n, digest: 1n })],
+    ],
+  ])('with %s, it is refused with the remedy', (_, remedy, files) => {
+    expect(refusal(files).message).toContain(remedy);
+  });
+
+  test('beside all logs gives their data, and the log names the remedy', () => {
+    const files = [backup('snapshot.0'), ...logOf(1, 5)];
+    expect(recovered(files, { checkDigest: false }).recovered).toMatchObject({
+      lastZxid: 5n,
+      warnings: [expect.stringContaining(`the logs were applied to it. ${ALONE}`)],
+    });
+    const ofOthers = recovered([backup('snapshot.0'), ...new Story().create('/x', '/y', '/z').log(1, 3).files]);
+    expect(ofOthers.database.tree.find('/a')).toBeUndefined();
+    expect(ofOthers.recovered.unusableSnapshots[0]?.problem).toContain(ALONE);
+  });
+
+  test('that hides a part of a log is refused if no digest shows that the rest belongs to it', () => {
+    expect(refusal([backup('snapshot.4'), ...logOf(1, 5)]).code).toBe('FOLDERS_MIXED');
   });
 });
 

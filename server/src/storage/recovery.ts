@@ -7,8 +7,15 @@ import { Stamp } from '../tree/stamp.ts';
 import type { TxnRecord } from '../txn-record.ts';
 import { memoryOf, RECENT_BYTES_MAX } from '../zab/proposal.ts';
 import { logsInOrder, type Replay, type Replayed, type ReplayStart, repairLogs, replayLogs } from './log-replay.ts';
-import { type Gzip, isUnfinishedSnapshotName, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
-import { readSnapshot, type SnapshotDigest } from './snapshot-reader.ts';
+import {
+  type Gzip,
+  isUnfinishedSnapshotName,
+  type SnapshotName,
+  snapshotName,
+  snapshotsIn,
+} from './snapshot-format.ts';
+import { type NamedSnapshot, passedOverBackups, readNamedSnapshot } from './snapshot-naming.ts';
+import type { SnapshotDigest } from './snapshot-reader.ts';
 import { inOrder, onFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 import { zxidOfRecord } from './txn-log-format.ts';
@@ -33,6 +40,10 @@ export interface RecoveryOptions {
 export interface Recovered extends Replayed {
   /** The snapshot that the history starts with; undefined if there is none. */
   readonly snapshot: SnapshotName | undefined;
+  /** The name that the snapshot had, if that was wrong. Recovery renames it. */
+  readonly formerName: string | undefined;
+  /** About files that look like a restored backup. */
+  readonly warnings: readonly string[];
   /** The last transactions, oldest first, without a gap up to the end. */
   readonly recent: readonly RecentEntry[];
   /** Newer snapshots that can't be used, newest first. */
@@ -87,15 +98,21 @@ function restore(options: RecoveryOptions): { recovered: Recovered; database: Da
   const candidates = snapshotsIn(names).slice(0, CANDIDATES_MAX);
   const unfinishedSnapshots = names.filter(isUnfinishedSnapshotName);
   const unusableSnapshots: UnusableSnapshot[] = [];
+  const warnings = passedOverBackups(options);
+  const findings = { unusableSnapshots, unfinishedSnapshots, warnings };
   let problem: StorageError | undefined;
-  for (const snapshot of candidates) {
-    const attempt = restoreFrom(snapshot, options);
+  for (const candidate of candidates) {
+    const attempt = restoreFrom(candidate, options);
     if (!(attempt instanceof StorageError)) {
-      const { replayed, database, recent } = attempt;
-      return { recovered: { ...replayed, recent, snapshot, unusableSnapshots, unfinishedSnapshots }, database };
+      const { replayed, database, recent, proper, warning } = attempt;
+      if (warning !== undefined) warnings.push(warning);
+      // Only the ending is wrong if that name is taken.
+      const snapshot = names.includes(proper.name) ? candidate : proper;
+      const formerName = snapshot === candidate ? undefined : candidate.name;
+      return { recovered: { ...replayed, ...findings, recent, snapshot, formerName }, database };
     }
     problem ??= attempt;
-    unusableSnapshots.push({ file: snapshot.name, problem: attempt.message });
+    unusableSnapshots.push({ file: candidate.name, problem: attempt.message });
   }
   const start: ReplayStart = candidates.length === 0 && trustEmpty ? { kind: 'trust' } : { kind: 'beginning' };
   const database = new Database();
@@ -107,7 +124,7 @@ function restore(options: RecoveryOptions): { recovered: Recovered; database: Da
   const replayed = withoutSnapshot(logDisk, start, { apply }, problem);
   if (problem !== undefined && replayed.transactions === 0) throw problem;
   return {
-    recovered: { ...replayed, recent: recent.entries, snapshot: undefined, unusableSnapshots, unfinishedSnapshots },
+    recovered: { ...replayed, ...findings, recent: recent.entries, snapshot: undefined, formerName: undefined },
     database,
   };
 }
@@ -126,47 +143,70 @@ function withoutSnapshot(
   }
 }
 
+interface Restored extends Pick<NamedSnapshot, 'proper' | 'warning'> {
+  readonly replayed: Replayed;
+  readonly database: Database;
+  readonly recent: readonly RecentEntry[];
+}
+
 /** Restores from one snapshot. Returns the result, or the reason why the snapshot is unusable. */
-function restoreFrom(
-  candidate: SnapshotName,
-  options: RecoveryOptions,
-): { replayed: Replayed; database: Database; recent: readonly RecentEntry[] } | StorageError {
-  const { logDisk, snapshotDisk, gzip, checkDigest } = options;
-  const recent = new RecentEntries(options);
+function restoreFrom(candidate: SnapshotName, options: RecoveryOptions): Restored | StorageError {
+  let snapshot: NamedSnapshot | undefined;
   try {
     const onLoaded = options.timeSnapshotLoad?.();
-    const file = snapshotDisk.open(candidate.name);
-    const { tree, sessions, zxid, digest } = closing(file, () => readSnapshot(file, candidate, gzip));
+    snapshot = readNamedSnapshot(candidate, options);
     onLoaded?.();
-    const expected = checkDigest ? digest : undefined;
-    // Nothing is half applied before the first transaction.
-    const digestsCountFrom = checkDigest && zxid === ZERO_ZXID ? zxid : expected?.zxid;
-    const database = new Database({ tree, sessions, lastZxid: zxid, digestsCountFrom });
-    const checkedAt = expected && Stamp.of(expected.zxid);
-    const check = (): void => {
-      if (expected && checkedAt?.compare(database.last) === 0) requireDigest(database, expected, candidate.name);
-    };
-    check();
-    const replayed = replayLogs(
-      logDisk,
-      { kind: 'snapshot', zxid },
-      {
-        apply: (record) => {
-          database.applyRecord(record);
-          recent.push(record.range);
-          check();
-        },
-      },
-    );
-    if (digest !== undefined && digest.zxid > replayed.lastZxid)
-      throw halfReplayed(candidate, digest, replayed.lastZxid);
-    return { replayed, database, recent: recent.entries };
+    return replayOver(snapshot, candidate.name, options);
   } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    if (snapshot?.advice !== undefined) error.message += `. ${snapshot.advice}`;
     // An older snapshot cannot fix a problem in the logs.
-    if (error instanceof StorageError && /^(SNAPSHOT_|DIGEST_)/.test(error.code)) return error;
+    if (/^(SNAPSHOT_|DIGEST_)/.test(error.code)) return error;
     throw error;
   }
 }
+
+function replayOver(snapshot: NamedSnapshot, file: string, options: RecoveryOptions): Restored {
+  const { logDisk, checkDigest } = options;
+  const { tree, sessions, digest, proper, endsAt, warning } = snapshot;
+  const { zxid } = proper;
+  const recent = new RecentEntries(options);
+  const expected = checkDigest ? digest : undefined;
+  // Nothing is half applied before the first transaction, or in a file that ends before its name.
+  const digestsCountFrom = checkDigest && (zxid === ZERO_ZXID || endsAt !== undefined) ? zxid : expected?.zxid;
+  const database = new Database({ tree, sessions, lastZxid: zxid, digestsCountFrom });
+  const checkedAt = expected && Stamp.of(expected.zxid);
+  const check = (): void => {
+    if (expected && checkedAt?.compare(database.last) === 0) requireDigest(database, expected, file);
+  };
+  check();
+  const end = endsAt === undefined ? undefined : Stamp.of(endsAt);
+  let lacksTransactions = false;
+  const onSkipped = (stamp: Stamp): void => {
+    lacksTransactions ||= end !== undefined && stamp.compare(end) > 0;
+  };
+  let hasDigests = false;
+  const apply = (record: TxnRecord): void => {
+    hasDigests ||= record.digest !== undefined;
+    database.applyRecord(record);
+    recent.push(record.range);
+    check();
+  };
+  const replayed = replayLogs(logDisk, { kind: 'snapshot', zxid }, { apply, onSkipped });
+  if (digest !== undefined && digest.zxid > replayed.lastZxid) throw halfReplayed(file, digest, replayed.lastZxid);
+  // Later transactions whose digests fit show that a server has gone on from this file.
+  const isContinued = checkDigest && hasDigests && database.digestMismatches === 0;
+  if (lacksTransactions && endsAt !== undefined && !isContinued) throw overnamed(file, endsAt);
+  return { replayed, database, recent: recent.entries, proper, warning };
+}
+
+const overnamed = (file: string, endsAt: Zxid): StorageError =>
+  new StorageError(
+    'FOLDERS_MIXED',
+    `it ends at zxid ${toHex(endsAt)}, and its name hides later transactions in the logs. ` +
+      `To apply them to it, rename it to ${snapshotName(endsAt)}`,
+    { file },
+  );
 
 /** A transaction as stored in the log. */
 export interface RecentEntry {
@@ -212,7 +252,7 @@ function requireDigest({ tree }: Database, { zxid, digest }: SnapshotDigest, fil
   throw new StorageError('DIGEST_MISMATCH', `${what} (digest.enabled=false skips this check)`, { file });
 }
 
-const halfReplayed = ({ name }: SnapshotName, digest: SnapshotDigest, last: Zxid): StorageError =>
+const halfReplayed = (name: string, digest: SnapshotDigest, last: Zxid): StorageError =>
   new StorageError(
     'SNAPSHOT_UNREADABLE',
     `it may hold parts of transactions up to zxid ${toHex(digest.zxid)}, and the logs end at ${toHex(last)}`,
@@ -231,18 +271,12 @@ function refuseMixedFolders({ logDisk, snapshotDisk }: RecoveryOptions): void {
 
 function repair({ logDisk, snapshotDisk }: RecoveryOptions, recovered: Recovered, done: Done): void {
   const steps: Step[] = recovered.unfinishedSnapshots.map((name) => (next) => snapshotDisk.remove(name, next));
-  const { snapshot } = recovered;
+  const { snapshot, formerName } = recovered;
+  if (snapshot !== undefined && formerName !== undefined)
+    steps.push((next) => snapshotDisk.rename(formerName, snapshot.name, next));
   // Apache ZooKeeper renames snapshots without syncing. This one must be durable before the logs that it covers are
   // purged.
-  if (snapshot !== undefined) steps.push(onFile(snapshotDisk, snapshot.name, (file, next) => file.sync(next)));
+  if (snapshot !== undefined) steps.push(onFile(snapshotDisk, snapshot.name, (file, next) => file.sync(next), 'read'));
   if (steps.length > 0) steps.push((next) => snapshotDisk.syncDirectory(next));
   inOrder([...steps, (next) => repairLogs(logDisk, recovered, next)], done);
-}
-
-function closing<T>(file: { close(): void }, run: () => T): T {
-  try {
-    return run();
-  } finally {
-    file.close();
-  }
 }

@@ -67,7 +67,7 @@ export function removeObsolete({ logDisk, snapshotDisk }: RetentionOptions, obso
  * bytes.
  */
 function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
-  const file = disk.open(name);
+  const file = disk.open(name, 'read');
   try {
     if (compression !== 'none') return compressionOf(file) === compression;
     return (

@@ -26,11 +26,11 @@ export function planned(plan: () => readonly Step[], done: Done): void {
 }
 
 /** The step that opens a file, works on it and closes it. */
-export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Done) => void): Step {
+export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Done) => void, use?: 'read'): Step {
   return (next) => {
     let file: DiskFile;
     try {
-      file = disk.open(name);
+      file = disk.open(name, use);
     } catch (error) {
       return next(toError(error, `${name} can't be opened`));
     }

@@ -10,7 +10,8 @@ import { shareClasses, toHex, type Zxid } from 'zookeeper-protocol-ts';
  * - `SNAPSHOT_NEEDED`: the logs start in the middle of the history, and no snapshot reaches up to them.
  * - `SNAPSHOT_UNREADABLE`: a snapshot, or each of them, is damaged or of an unknown form.
  * - `DIGEST_MISMATCH`: the tree rebuilt from a snapshot and the log does not match the snapshot's digest.
- * - `FOLDERS_MIXED`: there are logs in the folder of the snapshots, or snapshots in that of the logs.
+ * - `FOLDERS_MIXED`: there are logs in the folder of the snapshots, or snapshots in that of the logs; or a
+ *   restored backup lies beside the logs of another history.
  * - `EPOCH_UNREADABLE`: an epoch file does not hold a number.
  * - `EPOCH_INCONSISTENT`: the epoch files contradict each other or the history.
  * - `FOLDER_UNUSABLE`: the data folder can't be created, read or written.
