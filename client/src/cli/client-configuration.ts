@@ -86,7 +86,9 @@ function readMaxBuffer(properties: ClientProperties): number | undefined {
 
 async function readTls(properties: ClientProperties): Promise<TlsOptions> {
   refuseIfSet(properties, UNSUPPORTED_TLS);
-  const { readKeyStore, readTrustStore, toOpenSslCiphers, toProtocolRange } = await import('zookeeper-protocol-ts/tls');
+  const { readKeyStore, readTrustStore, toOpenSslCiphers, toProtocolRange, toTrustAnchor } = await import(
+    'zookeeper-protocol-ts/tls'
+  );
   const [keyStore, trustStore] = [`${SSL}keyStore`, `${SSL}trustStore`].map((setting) => {
     const [location, type, password, passwordPath] = ['location', 'type', 'password', 'passwordPath'].map((name) =>
       properties.text(`${setting}.${name}`),
@@ -103,7 +105,8 @@ async function readTls(properties: ClientProperties): Promise<TlsOptions> {
   const isAnyProtocol = properties.text(`${SSL}protocol`) === 'TLS';
   return toConnectionOptions({
     ...(keyStore && readKeyStore({ ...keyStore, keyLocation })),
-    ca: trustStore && readTrustStore(trustStore),
+    // Java ends a chain at any trusted certificate. The option covers a server's own, from Node 20.18 on.
+    ...(trustStore && { ca: readTrustStore(trustStore).map(toTrustAnchor), allowPartialTrustChain: true }),
     ciphers: fromList('ciphersuites', toOpenSslCiphers),
     ...(fromList('enabledProtocols', toProtocolRange) ?? (isAnyProtocol ? {} : fromList('protocol', toProtocolRange))),
     ...(properties.flag(`${SSL}hostnameVerification`) === false && { checkServerIdentity: () => undefined }),

@@ -81,7 +81,7 @@ export class Link {
     this.monitor = new Monitor(hosts, withTls(transport, tls), this.#closing.signal);
     void this.monitor.run(this.#notify);
     // Below a chroot, any client could write this path.
-    if (chroot === '') void this.#followMembers();
+    if (chroot === '') void this.#followMembers({ isSecure: Boolean(tls) });
   }
 
   /** Why there is no connection. Undefined while connected, and during the first attempt. */
@@ -124,10 +124,12 @@ export class Link {
     return nearest?.[1];
   }
 
-  async #followMembers(): Promise<void> {
+  async #followMembers({ isSecure }: { readonly isSecure: boolean }): Promise<void> {
     try {
       for await (const { node } of this.client.watch('/zookeeper/config', { signal: this.#closing.signal })) {
-        const members = toHostList(node?.text() ?? '');
+        const config = node?.text() ?? '';
+        // Of a line `;plain;secure`, a link with TLS needs the second port.
+        const members = toHostList(isSecure ? config.replace(/;[^;\n]*;/g, ';') : config);
         await this.monitor.setMembers(members === undefined ? [] : parseConnectString(members).hosts);
       }
     } catch {

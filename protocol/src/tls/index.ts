@@ -3,3 +3,4 @@ export { CertificateAuthority, type CertificateOptions, type IssuedCertificate }
 export { toOpenSslCiphers, toProtocolRange } from './cipher-suites.ts';
 export { readKeyStore, readTrustStore, type StoreFile } from './store-file.ts';
 export { TlsSettingError } from './tls-setting-error.ts';
+export { toTrustAnchor } from './trust-anchor.ts';

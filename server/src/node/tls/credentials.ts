@@ -1,9 +1,16 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { toError } from 'zookeeper-protocol-ts';
-import { readKeyStore, readTrustStore, toOpenSslCiphers, toProtocolRange } from 'zookeeper-protocol-ts/tls';
+import {
+  readKeyStore,
+  readTrustStore,
+  toOpenSslCiphers,
+  toProtocolRange,
+  toTrustAnchor,
+} from 'zookeeper-protocol-ts/tls';
 import { ConfigError } from '../../config/config.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
+import { hasNamesakes, isNamesake, withoutKey } from './namesakes.ts';
 
 /** Keys, certificates, protocols and ciphers, loaded and checked. */
 export interface Credentials {
@@ -11,6 +18,8 @@ export interface Credentials {
   readonly secureContext: SecureContext;
   readonly certificate: X509Certificate;
   readonly trusted: readonly X509Certificate[];
+  /** Only if authorities share a name: `options.ca` without their keys. */
+  readonly caWithoutNamesakes: string[] | undefined;
 }
 
 /**
@@ -30,7 +39,7 @@ export function loadCredentials(name: string, given: ServerTlsOptions): Credenti
     const options: SecureContextOptions = {
       key,
       cert,
-      ca: trusted.map(asTrustAnchor),
+      ca: trusted.map((each) => toTrustAnchor(each.toString())),
       ...toProtocolRange(
         `${name}.enabledProtocols`,
         usableProtocols(name, enabledProtocols, ciphersuites, certificate),
@@ -42,7 +51,10 @@ export function loadCredentials(name: string, given: ServerTlsOptions): Credenti
       secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
     };
     const secureContext = named(keyStore?.location ?? name, () => createSecureContext(options));
-    return { options, secureContext, certificate, trusted };
+    const caWithoutNamesakes = hasNamesakes(trusted)
+      ? trusted.map((each) => toTrustAnchor(String(isNamesake(each, trusted) ? withoutKey(each) : each)))
+      : undefined;
+    return { options, secureContext, certificate, trusted, caWithoutNamesakes };
   } catch (error) {
     throw new ConfigError(toError(error).message, { cause: error });
   }
@@ -79,18 +91,6 @@ function usableProtocols(
   );
   if (usable.length > 0) return usable;
   throw new Error(`${name}.ciphersuites: no suite fits ${protocols.join(' or ')} and the server's ${keyType} key`);
-}
-
-/** OpenSSL's trust settings, in DER: trusted for serverAuth and clientAuth. */
-const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
-
-/** Java ends a chain at any certificate of the trust store. OpenSSL ends it at an intermediate one only with trust settings. */
-function asTrustAnchor(certificate: X509Certificate): string {
-  if (certificate.subject === certificate.issuer) return certificate.toString();
-  const lines = Buffer.concat([certificate.raw, TRUSTED_FOR_TLS])
-    .toString('base64')
-    .replace(/.{1,64}/g, '$&\n');
-  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
 }
 
 const textOf = (pem: string | Uint8Array): string => (typeof pem === 'string' ? pem : Buffer.from(pem).toString());

@@ -7,7 +7,7 @@ import { certificateNames } from '../../tls/certificate-names.ts';
 import { clearTimeout, setTimeout } from '../time/real-timers.ts';
 import type { Credentials } from './credentials.ts';
 import { RenewedCredentials } from './renewed-credentials.ts';
-import { leadsToTrusted } from './trusted-chain.ts';
+import { leadsToTrusted, problemOfChain, UNJUDGED } from './trusted-chain.ts';
 
 export type HandshakeOutcome =
   /** Without `tls`, the peer speaks plain text. */
@@ -32,7 +32,10 @@ const HANDSHAKE_RECORD = 0x16;
 export class TlsContext {
   readonly credentials: RenewedCredentials;
   readonly #options: TlsContextOptions;
-  readonly #servers = new WeakMap<Credentials, Server>();
+  /** By the trust store that OpenSSL gets. */
+  readonly #servers = new WeakMap<object, Server>();
+  /** Hosts that showed a chain which only OpenSSL can judge. For them it gets the keys of authorities with one name too. */
+  readonly #unjudgedHosts = new Set<string | undefined>();
   /** Inbound handshakes, by the addresses of their connections. */
   readonly #accepting = new Map<string, Settle>();
   readonly #unfinished = new Set<Settle>();
@@ -65,7 +68,7 @@ export class TlsContext {
       socket.pause().unshift(bytes);
       if (bytes[0] !== HANDSHAKE_RECORD) return settle({ kind: 'open', socket: socket.resume() });
       this.#accepting.set(key, settle);
-      this.#server().emit('connection', socket);
+      this.#server(socket.remoteAddress).emit('connection', socket);
     });
   }
 
@@ -85,7 +88,7 @@ export class TlsContext {
       'the peer closed the connection: has it sslQuorum or portUnification, and does it trust this server?';
     secure.once('error', (error) => settle(failed(this.#explain(error) ?? hungUp)));
     secure.once('close', () => settle(failed(hungUp)));
-    secure.once('secureConnect', () => settle(established(secure, current)));
+    secure.once('secureConnect', () => settle(established(secure, current, 'serverAuth')));
   }
 
   /** Whether this trust store covers the peer of a connection that another context has admitted. */
@@ -121,18 +124,24 @@ export class TlsContext {
   }
 
   /** It never listens: it only wraps the sockets that it is given. */
-  #server(): Server {
+  #server(host: string | undefined): Server {
     const { current } = this.credentials;
-    const known = this.#servers.get(current);
+    const ca = this.#unjudgedHosts.has(host) ? undefined : current.caWithoutNamesakes;
+    const known = this.#servers.get(ca ?? current);
     if (known !== undefined) return known;
     const requestCert = this.#options.tls.clientAuth !== 'none';
-    const server = createServer({ ...current.options, requestCert, rejectUnauthorized: false });
+    const server = createServer({ ...current.options, ...(ca && { ca }), requestCert, rejectUnauthorized: false });
     server.on('secureConnection', (secure) => {
       // Node leaves a socket open after an error in the TLS layer.
       secure.on('error', () => secure.destroy());
       const settle = this.#accepting.get(keyOf(secure));
-      if (settle === undefined) secure.destroy();
-      else settle(established(secure, current));
+      if (settle === undefined) return void secure.destroy();
+      const outcome = established(secure, current, 'clientAuth');
+      if (ca !== undefined && outcome.kind === 'open' && UNJUDGED.test(outcome.tls?.certificate?.problem ?? '')) {
+        if (this.#unjudgedHosts.size >= UNJUDGED_HOSTS_MAX) this.#unjudgedHosts.clear();
+        this.#unjudgedHosts.add(secure.remoteAddress);
+      }
+      settle(outcome);
     });
     server.on('tlsClientError', (error, secure) => {
       // A failed socket has lost its addresses, but the one below has not. Without it, `close` reports a vaguer cause.
@@ -140,7 +149,7 @@ export class TlsContext {
       this.#accepting.get(keyOf(below))?.(failed(this.#explain(error) ?? HUNG_UP));
       secure.destroy();
     });
-    this.#servers.set(current, server);
+    this.#servers.set(ca ?? current, server);
     return server;
   }
 
@@ -166,6 +175,8 @@ export class TlsContext {
   }
 }
 
+const UNJUDGED_HOSTS_MAX = 10_000;
+
 const HUNG_UP = "the peer closed the connection: does it trust this server's certificate?";
 
 const failed = (failure: string): HandshakeOutcome => ({ kind: 'closed', failure });
@@ -173,21 +184,26 @@ const failed = (failure: string): HandshakeOutcome => ({ kind: 'closed', failure
 const keyOf = (socket: Socket): string =>
   [socket.remoteAddress, socket.remotePort, socket.localAddress, socket.localPort].join();
 
-function established(socket: TLSSocket, credentials: Credentials): HandshakeOutcome {
+/** What the peer's certificate must permit. */
+type Usage = 'serverAuth' | 'clientAuth';
+
+function established(socket: TLSSocket, credentials: Credentials, usage: Usage): HandshakeOutcome {
   try {
-    return { kind: 'open', socket, tls: reportOf(socket, credentials) };
+    return { kind: 'open', socket, tls: reportOf(socket, credentials, usage) };
   } catch (error) {
     return failed(toError(error).message);
   }
 }
 
-function reportOf(socket: TLSSocket, { trusted }: Credentials): TlsReport {
+function reportOf(socket: TLSSocket, { trusted, caWithoutNamesakes }: Credentials, usage: Usage): TlsReport {
   const { raw, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate();
   if (raw === undefined) return { certificate: undefined };
   // Java trusts a certificate that is itself in the trust store, whoever issued it.
   const isCurrent = Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
   const isTrusted = socket.authorized || (isCurrent && trusted.some((each) => each.raw.equals(raw)));
-  const problem = isTrusted ? undefined : String(socket.authorizationError);
+  const verdict = () =>
+    caWithoutNamesakes ? problemOfChain(socket, trusted, usage) : String(socket.authorizationError);
+  const problem = isTrusted ? undefined : verdict();
   // In Deno, `raw` is a plain Uint8Array.
   return { certificate: { ...certificateNames(Buffer.from(raw)), validFrom, validTo, problem } };
 }
