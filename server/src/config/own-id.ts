@@ -40,7 +40,7 @@ export function ownIdIn(ensemble: Ensemble, sources: IdSources): OwnId {
     if (fallback !== undefined) return idAt(myidFile, fallback);
     const hosts = `${named.length === 0 ? 'no member has' : 'several members have'} the host name ${hostName}`;
     throw new ConfigError(
-      `${myidFile}: the file is missing, and ${hosts}: write this server's id into it, or set ZOO_MY_ID`,
+      `${myidFile}: ENOENT: the file is missing, and ${hosts}: write this server's id into it, or set ZOO_MY_ID`,
     );
   }
   const stored = idAt(myidFile, myid);

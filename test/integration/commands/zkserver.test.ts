@@ -154,7 +154,7 @@ describe('zkserver start-foreground', () => {
     [
       'a member without its number',
       ['clientPort=2181', 'server.1=a:2888:3888', 'server.2=b:2888:3888'],
-      /myid: the file is missing/,
+      /myid: ENOENT/,
     ],
   ])('refuses %s with one line that names file, line and key', async (_what, settings, message) => {
     const server = run(['start-foreground', await zooCfg(...settings)]);
@@ -304,11 +304,11 @@ describe('zkserver start', () => {
 
 describe('zkserver', () => {
   it('refuses what it does not know with its usage', async () => {
-    const [unknown, twoFiles] = [run(['frobnicate']), run(['status', 'a.cfg', 'b.cfg'])];
-    expect([await unknown.ended, await twoFiles.ended]).toEqual([2, 2]);
+    const [unknown, withoutFile] = [run(['frobnicate']), run(['status'])];
+    expect([await unknown.ended, await withoutFile.ended]).toEqual([2, 2]);
     expect(unknown.output()).toContain(
       'usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version}',
     );
-    expect(twoFiles.output()).toContain('usage: zkserver');
+    expect(withoutFile.output()).toContain('usage: zkserver');
   });
 });

@@ -12,8 +12,7 @@ import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
-import { CONFIG_FLAGS, findConfig } from './config-source.ts';
-import { readFolders } from './zoo-cfg-file.ts';
+import { CONFIG_FLAGS, findFolders } from './config-source.ts';
 
 const RETAINED_MIN = 3;
 
@@ -36,7 +35,7 @@ export async function cleanup(words: readonly string[]): Promise<void> {
   const count = /^\d+$/.test(flags.count ?? '') ? Number(flags.count) : 0;
   if (flags.help || rest.length > 0 || count < RETAINED_MIN) throw new ToolError(USAGE);
   const { dataDir, dataLogDir } =
-    first === undefined ? readFolders(findConfig(flags)) : { dataLogDir: first, dataDir: second ?? first };
+    first === undefined ? findFolders(flags) : { dataLogDir: first, dataDir: second ?? first };
   for (const folder of [dataDir, dataLogDir]) {
     if (!existsSync(folder)) throw new ToolError(`Path '${resolve(folder)}' does not exist.\n${USAGE}`);
     // The server has never run. Creating the folder would make `initialize` fail.

@@ -42,6 +42,25 @@ export function findConfig(given: ConfigArguments, { keepsDefaultData = false } 
   return { file, flags, warnings };
 }
 
+/**
+ * For commands about an existing server: without any trace of one, the operator is probably in the wrong folder, and the
+ * default port may be another server's.
+ * @returns the message, if there is no trace
+ */
+export function lackOf({ file, flags }: ConfigSource): string | undefined {
+  const isNamed = file !== undefined || Object.values(flags).some((value) => value !== undefined);
+  if (isNamed || settingVariablesIn(process.env).length > 0 || existsSync(DEFAULT_DATA_DIR)) return undefined;
+  return `Unable to find config file at ${resolve(configFolders()[0] ?? '.', 'zoo.cfg')}: name it, or set ZOOCFGDIR or --data-dir`;
+}
+
+/** The folders for `initialize` and `cleanup`. @throws ConfigError */
+export function findFolders(given: ConfigArguments): ReturnType<typeof readFolders> {
+  const source = findConfig(given);
+  const lack = lackOf(source);
+  if (lack !== undefined) throw new ConfigError(lack);
+  return readFolders(source);
+}
+
 interface Found {
   readonly file: string | undefined;
   readonly warnings?: readonly string[];

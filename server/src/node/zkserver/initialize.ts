@@ -8,9 +8,8 @@ import { DATA_FILE_MODE, DATA_FOLDER_MODE } from '../file-modes.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type FolderLock, lockFolder } from '../lock/folder-lock.ts';
-import { CONFIG_FLAGS, findConfig } from './config-source.ts';
+import { CONFIG_FLAGS, findFolders } from './config-source.ts';
 import { myidFileIn } from './myid-file.ts';
-import { readFolders } from './zoo-cfg-file.ts';
 
 const USAGE = 'usage: zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]';
 
@@ -31,7 +30,7 @@ export async function initialize(words: readonly string[]): Promise<void> {
   const variable = process.env.ZOO_MY_ID?.trim();
   const myid =
     flags.myid !== undefined ? serverIdOf(flags.myid) : variable ? idAt('ZOO_MY_ID', variable).id : undefined;
-  const { dataDir, dataLogDir } = readFolders(findConfig(flags));
+  const { dataDir, dataLogDir } = findFolders(flags);
   const folders = [dataDir, dataLogDir].map(versionFolder);
   if (flags.force) {
     await empty(folders.filter((folder) => existsSync(folder)));

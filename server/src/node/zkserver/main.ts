@@ -5,7 +5,7 @@ import { ConfigError } from '../../config/config.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
 import { FOREGROUND } from '../lock/pid-file.ts';
 import { cleanup } from './cleanup.ts';
-import { CONFIG_FLAGS, type ConfigArguments, findConfig } from './config-source.ts';
+import { CONFIG_FLAGS, type ConfigArguments, findConfig, lackOf } from './config-source.ts';
 import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
@@ -39,6 +39,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   The run log goes to ZOO_LOG_DIR, or to the working folder; ZOOPIDFILE names another pid file.`;
 
 const VERSION: ReadonlySet<string> = new Set(['version', '--version', '-version', '-v', '-V']);
+const ON_A_NEW_SERVER: ReadonlySet<string> = new Set(['start', 'print-cmd']);
 const HELP: ReadonlySet<string> = new Set(['help', '--help', '-help', '-h', '-?']);
 
 /** Runs a command. @returns the exit code */
@@ -66,6 +67,8 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
     if (given !== undefined && (run !== undefined || command === FOREGROUND)) {
       const source = findConfig({ config, ...given }, { keepsDefaultData: true });
       if (run === undefined) return await startForeground(source, httpHandlers);
+      const lack = ON_A_NEW_SERVER.has(command) ? undefined : lackOf(source);
+      if (lack !== undefined) throw new ConfigError(`${lack}\n${USAGE}`);
       console.error(`Using config: ${source.file ?? ENVIRONMENT}`);
       for (const warning of source.warnings ?? []) console.error(warning);
       return await run(source);
