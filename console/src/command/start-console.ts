@@ -82,8 +82,10 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     port: Object(server.address()).port,
   };
   const page = `${https ? 'https' : 'http'}://${hostName(address)}${basePath}/`;
+  // Behind a container's published port, nobody outside knows this host's name.
+  const shown = options.allowsHttp && publicUrl !== undefined ? publicUrl.href.replace(/\/?$/, '/') : page;
   return {
-    url: web.token === undefined ? page : `${page}?token=${web.token.value}`,
+    url: web.token === undefined ? page : `${shown}?token=${web.token.value}`,
     newLaunchUrl() {
       const url = new URL(publicUrl ?? page);
       if (web.token === undefined) return url.href;
