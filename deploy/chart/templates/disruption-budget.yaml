@@ -1,0 +1,14 @@
+{{- /* A single server has no quorum to protect, and a budget would not keep it running. */ -}}
+{{- if gt (int .Values.replicas) 1 }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "zk.labels" . | nindent 4 }}
+spec:
+  # Also with five pods: two of them may not be voters yet.
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "zk.selector" . | nindent 6 }}
+{{- end }}

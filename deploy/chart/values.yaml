@@ -1,0 +1,66 @@
+# docs/deploy.md has the procedures.
+
+# Build it from deploy/Dockerfile, and push it to your registry.
+image:
+  repository: curator-ts
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of pods, and of voters at the first start. Pods that are added later vote only after `reconfig -add`.
+replicas: 3
+# Confirms that `reconfig -remove` has removed the members that a smaller `replicas` deletes.
+membersRemoved: false
+# A Secret whose key `digest` is `super:BASE64(SHA1(super:PASSWORD))`. Only the super user can run `reconfig`.
+superUserSecret: ""
+
+storage:
+  size: 8Gi
+  # Default: the cluster's default class.
+  className: ""
+
+# The server sizes its buffers from the memory limit. A CPU limit would throttle it in the middle of a heartbeat.
+resources:
+  requests: { cpu: 250m, memory: 512Mi }
+  limits: { memory: 512Mi }
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. With it, clients and members must use TLS.
+  secret: ""
+  # Whether clients must show a certificate: need, want or none.
+  clientAuth: need
+
+metrics:
+  # Serves /metrics on port 7000.
+  enabled: false
+  # Adds a PodMonitor for the Prometheus operator.
+  podMonitor: false
+
+# Only members reach the quorum, election and AdminServer ports. The lists hold NetworkPolicy peers; an empty one admits nobody.
+networkPolicy:
+  enabled: true
+  clientsFrom: [{ podSelector: {} }]
+  metricsFrom: [{ namespaceSelector: {} }]
+
+# error, warn, info or debug.
+logLevel: info
+# More settings of zoo.cfg, such as `snapCount: 50000`.
+config: {}
+# More variables, as in a container's `env`.
+env: []
+
+# `required` gives each member its own node. `preferred` is for a cluster with fewer nodes than members.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+clusterDomain: cluster.local
+
+# Where the platform chooses the ids, set runAsUser and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }

@@ -1,0 +1,72 @@
+/** Runs Helm and Compose, and reads what they render. */
+import { execFile, spawnSync } from 'node:child_process';
+import { devNull, tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { parseAllDocuments } from 'yaml';
+
+export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+export const CHART = join(REPOSITORY, 'deploy/chart');
+
+export const run = promisify(execFile);
+
+// biome-ignore lint/suspicious/noExplicitAny: the shape is another program's, and `only` checks it where it is read
+export type Rendered = any;
+
+/** @throws Error if `value` has a field that the caller doesn't know: the test would then run something else than users do */
+export function only(what: string, value: Rendered, known: string): Rendered {
+  const unknown = Object.keys(value ?? {}).filter((key) => !known.split(/\s+/).includes(key));
+  if (unknown.length > 0) throw new Error(`${what}: the test doesn't understand ${unknown.join(', ')}`);
+  return value ?? {};
+}
+
+/** @throws Error unless a field has the one value that the caller knows */
+export function exactly(what: string, value: unknown, known: unknown): void {
+  if (JSON.stringify(value) !== JSON.stringify(known))
+    throw new Error(`${what}: the test doesn't understand ${JSON.stringify(value)}`);
+}
+
+/** Helm never sees the user's own cluster. */
+export async function helm(words: readonly string[], kubeconfig = devNull): Promise<string> {
+  const env = {
+    PATH: process.env.PATH,
+    HOME: kubeconfig === devNull ? tmpdir() : dirname(kubeconfig),
+    KUBECONFIG: kubeconfig,
+  };
+  return (await run('helm', words, { env })).stdout;
+}
+
+export const flagsOf = (values: object): string[] => ['--set-json', JSON.stringify(values)];
+
+/** The objects of the release `zk`. */
+export async function renderChart(values: object): Promise<Rendered[]> {
+  const text = await helm(['template', 'zk', CHART, '--namespace=shop', ...flagsOf(values)]);
+  return parseAllDocuments(text).map((document) => {
+    if (document.errors[0] !== undefined) throw document.errors[0];
+    return document.toJS();
+  });
+}
+
+/** @param variables what a user would put into `.env` */
+export async function renderCompose(files: readonly string[], variables: object): Promise<Rendered> {
+  const words = [`--env-file=${devNull}`, ...files.map((file) => `--file=${file}`), 'config', '--format=json'];
+  const env = { PATH: process.env.PATH, ...variables };
+  const { stdout, stderr } = await run('docker-compose', words, { cwd: join(REPOSITORY, 'deploy'), env });
+  if (stderr !== '') throw new Error(`docker-compose warns: ${stderr}`);
+  // The output is a Compose file again, so it still has $$ for $.
+  return JSON.parse(stdout.replaceAll('$$', () => '$'));
+}
+
+/**
+ * Whether a suite must be skipped. It prints the reason.
+ * @throws Error with that reason in the gate, which sets INTEROP_REQUIRED
+ */
+export function isSkipped(suite: string, programs: readonly string[], otherReason?: string): boolean {
+  const missing = programs.find((program) => spawnSync(program, ['--help']).error !== undefined);
+  const reason = missing === undefined ? otherReason : `${missing} is not on the PATH`;
+  if (reason === undefined) return false;
+  if (process.env.INTEROP_REQUIRED !== undefined) throw new Error(reason);
+  console.warn(`skipped, ${suite}: ${reason}`);
+  return true;
+}
