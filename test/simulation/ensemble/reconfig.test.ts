@@ -160,7 +160,8 @@ describe('a bad request changes nothing, and the log has advice', () => {
     [{ leaving: ['1', '2', '3'] }, 'BAD_ARGUMENTS'],
     [{ newMembers: lines(7, 8) }, 'NEW_CONFIG_NO_QUORUM'],
     [{ leaving: ['1'] }, 'NO_AUTH'],
-    // Apache ZooKeeper has nothing against this line.
+    // Apache ZooKeeper has nothing against these lines.
+    [{ newMembers: lines(1, 2, 2) }, 'NO_AUTH'],
     [{ joining: ['server.999=0.0.0.0:1234:2345:observer;3456'] }, 'NO_AUTH'],
   ])('a stranger who sends %o gets %s, as from Apache ZooKeeper', async (change, code) => {
     const stage = await new Stage(['skipACL=no']).begin();

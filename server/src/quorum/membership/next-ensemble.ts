@@ -68,6 +68,7 @@ function judge(request: ReconfigRequest, leader: LeaderState, isAllowed: boolean
     return { refused: ErrorCode.NEW_CONFIG_NO_QUORUM, advice };
   }
   if (!isAllowed) return { refused: ErrorCode.NO_AUTH, advice: NOT_ALLOWED };
+  requireDistinctKeys(lines);
   requireSafe(next);
   return { text: next.text, warning: absent === '' ? undefined : `some new voters don't follow yet: ${absent}` };
 }
@@ -95,13 +96,9 @@ function changedLines({ joiningServers, leavingServers }: ReconfigRequest, commi
 function ensembleOf(entries: readonly string[]): Ensemble {
   if (entries.join().length > TEXT_BYTES_MAX) throw new EnsembleLineError('the list is longer than 64 KiB');
   const lines = new EnsembleLines();
-  const keys = new Set<string>();
   for (const [key, value] of entries.map(splitLine)) {
     if (key === 'version') continue;
     if (!lines.take(key, value)) throw new EnsembleLineError(`"${key}" is none of server.N, group.N and weight.N`);
-    const plainKey = key.replace(/[+-]?\d+$/, (id) => String(Number(id)));
-    if (keys.has(plainKey)) throw new EnsembleLineError(`${plainKey} is listed twice: give each its own number`);
-    keys.add(plainKey);
   }
   const ensemble = lines.complete({ standaloneEnabled: false });
   if (ensemble === undefined) throw new EnsembleLineError('the list would be empty: keep at least one voter');
@@ -117,6 +114,16 @@ function requireUsable(next: Ensemble, { standaloneEnabled, multiAddressEnabled 
     throw new EnsembleLineError('only one voter would remain: that needs standaloneEnabled=false on all servers');
   }
   if (!next.hasQuorum(() => true)) throw new EnsembleLineError('all weights are 0: give a voter a weight');
+}
+
+/** Apache ZooKeeper takes the last of two lines for one server. */
+function requireDistinctKeys(entries: readonly string[]): void {
+  const keys = new Set<string>();
+  for (const [key] of entries.map(splitLine)) {
+    const plainKey = key.replace(/[+-]?\d+$/, (id) => String(Number(id)));
+    if (keys.has(plainKey)) throw new EnsembleLineError(`${plainKey} is listed twice: give each its own number`);
+    if (key !== 'version') keys.add(plainKey);
+  }
 }
 
 /** Refuses lists that Apache ZooKeeper accepts, and then can't work with. */
