@@ -29,7 +29,11 @@ it.each([
   '# the members\nserver.1 = a:1:2;3 \\\n server.2=b:1:2;3',
   '\ufeffserver.1=a:1:2;3\u00a0server.2=b:1:2;3',
 ])('reads the members in %j', (ZOO_SERVERS) => {
-  expect(valuesOf({ ZOO_SERVERS })).toEqual({ dataDir: 'zookeeper-data', 'server.1': 'a:1:2;3', 'server.2': 'b:1:2;3' });
+  expect(valuesOf({ ZOO_SERVERS })).toEqual({
+    dataDir: 'zookeeper-data',
+    'server.1': 'a:1:2;3',
+    'server.2': 'b:1:2;3',
+  });
 });
 
 it('ZOO_CFG_EXTRA wins over the other variables, and a flag over both', () => {

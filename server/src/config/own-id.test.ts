@@ -30,8 +30,11 @@ it.each([
   [{ myid: '', variable: '1' }, '/data/myid: "" is not the number of a server'],
 ])('with %j, the server does not guess', (sources, message) => expect(() => idOf(sources)).toThrow(message));
 
-it.each([{ variable: '1' }, { hostName: 'zk-1' }])('a myid that disagrees with %j is refused, or wins with a warning', (other) => {
-  const problem = /belongs to server 2, but .* means server 1/;
-  expect(() => idOf({ myid: '2', ...other, isStrict: true })).toThrow(problem);
-  expect(idOf({ myid: '2', ...other })).toMatchObject({ id: 2, warning: expect.stringMatching(problem) });
-});
+it.each([{ variable: '1' }, { hostName: 'zk-1' }])(
+  'a myid that disagrees with %j is refused, or wins with a warning',
+  (other) => {
+    const problem = /belongs to server 2, but .* means server 1/;
+    expect(() => idOf({ myid: '2', ...other, isStrict: true })).toThrow(problem);
+    expect(idOf({ myid: '2', ...other })).toMatchObject({ id: 2, warning: expect.stringMatching(problem) });
+  },
+);

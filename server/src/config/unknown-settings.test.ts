@@ -51,5 +51,7 @@ it.each([
 });
 
 it('any other misspelt key leads to the right one', () => {
-  expect(parse('maxClientCxns=5').warnings).toEqual([expect.stringMatching(/does not know.*did you mean maxClientCnxns\?$/)]);
+  expect(parse('maxClientCxns=5').warnings).toEqual([
+    expect.stringMatching(/does not know.*did you mean maxClientCnxns\?$/),
+  ]);
 });

@@ -31,7 +31,8 @@ it.each([...SCRIPT_VARIABLES])('%s is followed, or a warning says what to do', (
     return;
   }
   expect(inScript.warnings).toEqual([]);
-  if (isFlags) for (const { properties } of [inEnvironment, inScript]) expect(properties.get('zookeeper.snapCount')).toBe('5');
+  if (isFlags)
+    for (const { properties } of [inEnvironment, inScript]) expect(properties.get('zookeeper.snapCount')).toBe('5');
 });
 
 it.each([
