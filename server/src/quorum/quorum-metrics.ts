@@ -67,6 +67,11 @@ export class QuorumMetrics {
   #onRoleChanged(role: Role | undefined): void {
     const { summaries } = this.#metrics;
     const now = this.#clock.now();
+    // A hand-over may have skipped the state `election`. It counts as one that took no time.
+    if (role === undefined && this.#electingSince === undefined) {
+      this.onState('election');
+      this.onState('discovery');
+    }
     if (this.#role !== undefined) this.#unavailableSince = now;
     this.#role = role;
     this.#counters.fill(-1);

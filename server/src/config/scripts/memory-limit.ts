@@ -48,7 +48,10 @@ export function planMemory({ setting, variable, containerBytes, machineBytes, he
     { bytes: told, source: VARIABLE },
     { bytes: containerBytes, source: "the container's limit" },
   ].filter((size): size is MemorySize => size.bytes !== undefined);
-  const { heap, warnings } = heapOf(heapFlags, Math.min(machineBytes, ...sizes.map(({ bytes }) => bytes)));
+  const { heap, warnings } = heapOf(
+    heapFlags,
+    sizes.reduce((least, { bytes }) => Math.min(least, bytes), machineBytes),
+  );
   const [limit] = [...sizes, ...(heap === undefined ? [] : [heap])].sort((a, b) => a.bytes - b.bytes);
   return { limit, heapBytes: heap && limit?.bytes, warnings };
 }

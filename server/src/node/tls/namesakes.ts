@@ -39,5 +39,5 @@ function toSequence(...parts: readonly Uint8Array[]): Buffer {
   const digits: number[] = [];
   for (let left = contents.length; left > 0; left >>= 8) digits.unshift(left & 0xff);
   const length = contents.length < 0x80 ? [contents.length] : [0x80 | digits.length, ...digits];
-  return Buffer.concat([Buffer.of(0x30, ...length), contents]);
+  return Buffer.concat([Buffer.from([0x30, ...length]), contents]);
 }
