@@ -129,11 +129,12 @@ export class ComposeDeployment implements Deployment {
     for (const [name, spec] of specs) {
       const isConnected = this.#services[name].network_mode === undefined;
       const host = await this.#site.network.addHost(isConnected ? name : undefined);
-      this.#containers.set(name, await Container.start(this.#site.image, host, spec));
-      if (!needed.has(name)) continue;
-      exactly('depends_on', needed.get(name), { condition: 'service_completed_successfully', required: true });
-      await this.#container(name).completed();
-      await this.#remove(name);
+      const container = await Container.start(this.#site.image, host, spec);
+      if (needed.has(name)) {
+        exactly('depends_on', needed.get(name), { condition: 'service_completed_successfully', required: true });
+        await container.completed().finally(() => container.kill());
+        await host.remove();
+      } else this.#containers.set(name, container);
     }
   }
 

@@ -135,7 +135,8 @@ describe.skipIf(isSkipped('deployments', ['helm', 'docker-compose', 'setpriv'], 
       await client.close();
       for (const index of [0, 1]) await crash(deployment, index);
       deployment.deleteVolume(1);
-      for (const index of [2, 1]) await deployment.create(index);
+      // Member 1 is alone at first, and must not conclude that the ensemble is new.
+      await Promise.all([deployment.create(1), sleep(OBSERVATION_MS).then(() => deployment.create(2))]);
       for (const index of [1, 2])
         await expect.poll(() => members.ask(index, 'srvr')).toMatch(/not currently serving|Mode/);
       await sleep(OBSERVATION_MS);
