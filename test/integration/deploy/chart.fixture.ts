@@ -135,6 +135,7 @@ export class ChartDeployment implements Deployment {
       }
       await this.untilReady(index);
     }
+    for (const index of indexes) await this.untilReady(index);
   }
 
   get #set(): Rendered {

@@ -145,6 +145,19 @@ describe.skipIf(isSkipped('deployments', ['helm', 'docker-compose', 'setpriv'], 
       await deployment.create(0);
       for (const index of THREE) await deployment.untilReady(index);
       for (const index of THREE) await members.expectWrites(index, ['acknowledged']);
+
+      // After the loss of a majority, the operator lets one empty member vote.
+      for (const index of [1, 2]) await crash(deployment, index);
+      for (const index of [1, 2]) deployment.deleteVolume(index);
+      await Promise.all([1, 2].map((index) => deployment.create(index)));
+      const chosen = deployment.member(2);
+      await chosen.until('warned', () => chosen.log.includes('does not vote'));
+      expect(await chosen.exec(['touch', '/data/initialize'])).toMatchObject({ isOk: true });
+      await chosen.stop();
+      await deployment.remove(2);
+      await deployment.create(2);
+      for (const index of THREE) await deployment.untilReady(index);
+      for (const index of THREE) await members.expectWrites(index, ['acknowledged']);
     });
   });
 });
