@@ -146,7 +146,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
   /** Transactions that recovery has replayed, until there is a snapshot of them. */
   #replayed = 0;
   /** Clients that wait for the end of a hand-over. */
-  readonly #arrivals: [ClientConnection, ConnectRequest][] = [];
+  #arrivals: ClientConnection[] = [];
   /** Connections with something to flush at the end of the turn. */
   #written = new Set<ClientConnection>();
   /** The connection that was last added to `#written`. Replies come in runs. */
@@ -387,7 +387,10 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
       serving?.pipeline.stop();
       this.#status.serving = undefined;
       agreement.consumer = this.wrapConsumer(this.#consumer);
-      this.#connections.close('the server has no leader');
+      // Clients of the other servers come here before this one hears of a hand-over. They stay.
+      if (this.#isHandingOver) this.#connections.closeServed('the server has no leader');
+      else this.#connections.close('the server has no leader');
+      this.#arrivals = [...this.#connections].filter(({ connectRequest }) => connectRequest !== undefined);
     }
     if (role === undefined)
       return log(this.#runLog, 'warn', `this server has no leader: ${reason}`, { state: 'looking' });
@@ -592,7 +595,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
    */
   #admit(connection: ClientConnection, request: ConnectRequest): void {
     const serving = this.#serving;
-    if (this.#isHandingOver) this.#arrivals.push([connection, request]);
+    if (this.#isHandingOver) this.#arrivals.push(connection);
     else if (serving === undefined) connection.close('this server has no leader');
     else if (onlyLeads({ mode: serving.role, config: this.#config })) connection.close('leaderServes is no');
     else serving.sessions.onConnectRequest(connection, request);
@@ -604,8 +607,8 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
 
   #admitArrivals(): void {
     if (this.#arrivals.length === 0 || this.#isHandingOver) return;
-    for (const [connection, request] of this.#arrivals.splice(0)) {
-      if (!connection.isClosed) this.#admit(connection, request);
+    for (const connection of this.#arrivals.splice(0)) {
+      if (connection.connectRequest !== undefined) this.#admit(connection, connection.connectRequest);
     }
   }
 

@@ -78,7 +78,7 @@ type Phase =
   /** A four-letter word is being answered. */
   | { readonly kind: 'asking' }
   /** The server is creating or validating the session. Reading pauses until it is done. */
-  | { readonly kind: 'joining'; readonly withReadOnly: boolean }
+  | { readonly kind: 'joining'; readonly request: ConnectRequest }
   | { readonly kind: 'serving'; readonly sessionId: SessionId; readonly timeoutMs: number }
   | { readonly kind: 'closed' };
 
@@ -228,6 +228,11 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return this.#outboundBytes > 0;
   }
 
+  /** The client's request for a session, until it is answered. */
+  get connectRequest(): ConnectRequest | undefined {
+    return this.#phase.kind === 'joining' ? this.#phase.request : undefined;
+  }
+
   get isClosed(): boolean {
     return this.#phase.kind === 'closed';
   }
@@ -264,7 +269,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** Grants a session, and goes on reading. */
   establish(session: Grant): void {
     if (this.#phase.kind !== 'joining') return;
-    this.#writeConnectResponse(this.#phase.withReadOnly, session);
+    this.#writeConnectResponse(this.#phase.request.readOnly !== undefined, session);
     this.#phase = { kind: 'serving', sessionId: session.sessionId, timeoutMs: session.timeoutMs };
     this.#read();
   }
@@ -272,7 +277,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /** Replies that the requested session has expired, and closes the connection. */
   refuse({ isReadOnly = false } = {}): void {
     if (this.#phase.kind !== 'joining') return;
-    this.#writeConnectResponse(this.#phase.withReadOnly, {
+    this.#writeConnectResponse(this.#phase.request.readOnly !== undefined, {
       sessionId: NO_SESSION,
       timeoutMs: 0,
       password: Buffer.alloc(PASSWORD_BYTES),
@@ -453,7 +458,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     const frame = this.#frames.nextReader();
     if (frame === undefined) return;
     const request = connectRequest.read(frame);
-    this.#phase = { kind: 'joining', withReadOnly: request.readOnly !== undefined };
+    this.#phase = { kind: 'joining', request };
     this.#owner.onConnectRequest(this, request);
   }
 

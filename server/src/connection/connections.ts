@@ -112,6 +112,11 @@ export class Connections implements Iterable<ClientConnection> {
     for (const connection of [...this.#open]) connection.close(reason);
   }
 
+  /** Closes the connections that have a session. */
+  closeServed(reason: string): void {
+    for (const connection of [...this.#bySession.values()]) connection.close(reason);
+  }
+
   /** Closes the connection with the most unread bytes. */
   cutOffSlowest(): void {
     let slowest: ClientConnection | undefined;

@@ -42,6 +42,11 @@ test('the young generation stops growing at 16 MB, and grows again after it has 
   ]);
 });
 
+test('the young generation stops growing sooner under a small memory limit', () => {
+  tuneV8(process.versions, 192 * 2 ** 20);
+  expect(flagsAfterCollectionAt(8)).toContain('--semi-space-growth-factor=1');
+});
+
 test('only an old generation below 32 MB may grow fivefold between collections', () => {
   tuneV8();
   expect(flagsAfterCollectionAt(31, 'old_space')).toContain('--heap-growing-percent=400');

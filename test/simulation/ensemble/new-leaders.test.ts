@@ -1,6 +1,6 @@
 /** How an ensemble gets its leader when all servers start together, and when the leader stops in order. */
 import { describe, expect, it } from 'vitest';
-import { CuratorFramework, RetryForever } from 'zookeeper-client-ts';
+import { CuratorFramework, RetryForever, ZooKeeper } from 'zookeeper-client-ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { World } from '../../support/simulator/world.ts';
 import { likeApache, MixedEnsemble } from './versions.fixture.ts';
@@ -88,6 +88,20 @@ describe('a leader that stops', () => {
       size.voters + size.observers - 1,
     );
     expect(stopped.log).not.toMatch(/asks for an election|ended: this server has no leader/);
+  });
+
+  it('keeps a client that comes to a follower before the hand-over does', async () => {
+    const stage = await new Stage().start();
+    const { world, ensemble } = stage;
+    world.network.shape('s3', 's1', { delayMs: [50, 50] });
+    stage.log = '';
+    ensemble.stop('s3');
+    const process = world.spawn('client', { usesPromises: true });
+    await world.perform(process, () =>
+      new ZooKeeper({ connectString: 's1:2181', ports: process.clientPorts }).setData('/', 'x'),
+    );
+    expect(stage.log).toContain('s1: this server has no leader: the leader hands over');
+    expect(stage.log).not.toMatch(/s1: connection of .* ended/);
   });
 
   it("leaves it to an election if a follower is Apache's", async () => {

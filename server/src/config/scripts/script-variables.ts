@@ -41,13 +41,14 @@ const withoutEffect = (advice: string, more: { inOrder?: RegExp; isCommon?: bool
 });
 
 const TABLE: readonly (readonly [names: readonly string[], Treatment])[] = [
-  [[...FLAG_VARIABLES, AUTOCREATE_DISABLE, SERVER_HEAP, 'ZK_CLIENT_HEAP', 'ZOOCFG', 'ZOOCFGDIR'], { kind: 'followed' }],
+  [[...FLAG_VARIABLES, AUTOCREATE_DISABLE, SERVER_HEAP, 'ZOOCFG', 'ZOOCFGDIR'], { kind: 'followed' }],
   [['ZOO_LOG_DIR', 'ZOOPIDFILE', 'CLIENT_JVMFLAGS'], { kind: 'ofEnvironment' }],
   [['ZOO_LOG_LEVEL', 'ZOO_LOG_FORMAT', 'ZOO_MEMORY_LIMIT', 'NODE_OPTIONS'], { kind: 'ofEnvironment' }],
   [[...KEY_VARIABLES.keys(), ...LIST_VARIABLES, 'ZOO_MY_ID', 'ZOO_CONF_DIR'], { kind: 'ofEnvironment' }],
   [['JMXPORT', 'JMXHOSTNAME', 'JMXAUTH', 'JMXSSL', 'JMXLOG4J', 'JMXLOCALONLY'], withoutEffect(NO_JMX)],
   [['JMXDISABLE'], withoutEffect(NO_JMX, { inOrder: /^(?!false$)/ })],
   [['ZOO_LOG4J_PROP'], withoutEffect(OF_RUN_LOG)],
+  [['ZK_CLIENT_HEAP'], withoutEffect('NODE_OPTIONS=--max-old-space-size=N sizes the heap of zkcli')],
   [['ZOO_LOG_FILE'], withoutEffect(LOG_PLACE)],
   [['ZOO_NOEXEC'], withoutEffect('start-foreground is the server itself, without a shell above it')],
   [['ZOOKEEPER_PREFIX', 'ZOOBINDIR', 'ZOOBIN'], withoutEffect('ZOOCFGDIR and ZOO_LOG_DIR name the folders')],

@@ -56,7 +56,7 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   if (config.tls ?? config.quorumTls ?? config.admin?.tls ?? config.prometheus?.tls) {
     process.on('SIGHUP', () => void server.reloadCertificates());
   }
-  tuneV8();
+  tuneV8(process.versions, memory.limit?.bytes);
   // Only now, so that an id with which the server can't start doesn't stay in the folder.
   const ofMyid = myid === undefined ? undefined : keepMyid(config.dataDir, myid);
   const ofPort = source.file === undefined ? openPortWarning(config, server) : undefined;

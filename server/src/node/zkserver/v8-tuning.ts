@@ -14,8 +14,12 @@ const INLINED_BYTES = {
 /**
  * Adjusts V8 for a server. This affects the whole process, so only the command calls it. It sets only numbers that V8
  * reads anew for each decision.
+ * @param limitBytes the memory that the process should stay below
  */
-export function tuneV8(versions: { readonly node: string } = process.versions): void {
+export function tuneV8(
+  versions: { readonly node: string } = process.versions,
+  limitBytes = Number.POSITIVE_INFINITY,
+): void {
   if ('bun' in versions || 'deno' in versions) return;
   if (versions.node.startsWith('20.')) {
     // Code that runs once a turn would stay unoptimized for many thousands of writes. Later versions lack this flag.
@@ -31,7 +35,7 @@ export function tuneV8(versions: { readonly node: string } = process.versions): 
     const bytesOf = (name: string): number => spaces.find((space) => space.space_name === name)?.space_size ?? 0;
     // The young generation doubles, up to 16 MB. A burst of sessions would grow it further, and an idle process keeps
     // that memory. V8 reads `--max-semi-space-size` only at its start.
-    setYoungFactor(bytesOf('new_space') < 12 * MB ? 2 : 1);
+    setYoungFactor(bytesOf('new_space') < Math.min(12 * MB, limitBytes / 32) ? 2 : 1);
     // New buffers count toward the old generation's limit. With a small heap, they would cause several full collections
     // a second. 0 is V8's own rule.
     setOldPercent(bytesOf('old_space') < 32 * MB ? 400 : 0);
