@@ -1,3 +1,4 @@
+// @module-tag long
 /** A program that is told to stop, as `npm run build` made the client. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -76,14 +77,14 @@ describe('closeOnSignals', () => {
       ],
       ['itself', 'closeOnSignals({ close() {} });', { endedBy: 'SIGTERM', output: 'ready\nclosed\n' }],
       ['its copy', `(await import('${copy}')).closeOnSignals({ close() {} });`, { endedBy: 'SIGTERM' }],
-    ])('cooperates with %s', { tags: ['long'] }, async (_, other, expected) => {
+    ])('cooperates with %s', async (_, other, expected) => {
       const ours = `closeOnSignals(client, ${slow});`;
       const result = await stop(order === 'before' ? other + ours : ours + other, 'SIGTERM');
       expect(result).toMatchObject({ ...expected, isAlive: false });
     });
   });
 
-  it('takes a signal that arrives twice for one, also when closing blocks the thread', { tags: ['long'] }, async () => {
+  it('takes a signal that arrives twice for one, also when closing blocks the thread', async () => {
     const echo =
       "{ close() { process.kill(process.pid, 'SIGINT'); for (const end = Date.now() + 600; Date.now() < end; ); } }";
     const result = await stop(`closeOnSignals(client, ${slow}, ${echo});`, 'SIGINT');

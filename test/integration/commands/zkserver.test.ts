@@ -1,3 +1,4 @@
+// @module-tag long
 /** The command `zkserver`, as an operator uses it: in a process of its own. Runs what `npm run build` made. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { CREATOR_ALL_ACL, connect, READ_ACL, systemPorts } from 'zookeeper-client-ts';
 import { startConsole } from 'zookeeper-console-ts';

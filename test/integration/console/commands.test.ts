@@ -1,3 +1,4 @@
+// @module-tag long
 /** `zkconsole`, and the console on the AdminServer's port. The processes run what `npm run build` made. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

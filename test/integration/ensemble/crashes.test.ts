@@ -1,3 +1,4 @@
+// @module-tag long
 /**
  * Ensembles of real processes of ours: killed, frozen, out of disk. Every write that was acknowledged is there afterwards, on all
  * servers, and their trees are the same.

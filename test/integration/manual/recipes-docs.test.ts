@@ -1,3 +1,4 @@
+// @module-tag long
 /**
  * Every code block of `RUNNING_PAGES` runs, each on a server of its own, and prints what the document says: the comment `// → …`
  * behind a `console.log`. Names that are neither declared nor imported in a block come from the packages, or are what readers bring

@@ -1,3 +1,4 @@
+// @module-tag long
 /** Barriers on a server of ours, over connections that break and sessions that end. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {

@@ -1,3 +1,4 @@
+// @module-tag long
 /** Atomic values, counters and shared values on a server of ours, over connections that break between a request and its reply. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {

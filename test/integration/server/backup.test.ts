@@ -1,3 +1,4 @@
+// @module-tag long
 /** The AdminServer's commands `snapshot` and `restore`, over real sockets and files. */
 // @uncompiled: it spies on the exports of a module.
 import { randomBytes } from 'node:crypto';

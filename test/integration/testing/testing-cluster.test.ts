@@ -1,3 +1,4 @@
+// @module-tag long
 /** Clients of an ensemble of ours: what they notice when its leader dies, or is cut off. */
 import { describe, expect, it } from 'vitest';
 import { connect, ExponentialBackoffRetry } from 'zookeeper-client-ts';
