@@ -6,7 +6,7 @@
  *     node examples/dist/queue.js                               with a server of its own
  *     CONNECT=localhost:2181 node examples/dist/queue.js        with yours
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -58,9 +58,10 @@ function start(role: 'produce' | 'work', name: string, connectString: string) {
 
 async function play(connectString: string): Promise<void> {
   const timesDone = new Map<string, number>();
-  const workers = ['alpha', 'bravo', 'charlie'].map((name) => start('work', name, connectString));
+  const workers = [1, 2, 3].map((number) => start('work', `worker ${number}`, connectString));
   const producers = ['delta', 'echo'].map((name) => start('produce', name, connectString));
-  const [alpha] = workers;
+  // The first worker to finish ten jobs. Another may start so late that it gets none.
+  let alpha: ChildProcess | undefined;
   const done = new Promise<void>((resolve, reject) => {
     for (const process of [...workers, ...producers]) {
       // A killed process has no exit code.
@@ -70,7 +71,10 @@ async function play(connectString: string): Promise<void> {
       let jobsDone = 0;
       createInterface({ input: worker.stdout }).on('line', (id) => {
         timesDone.set(id, (timesDone.get(id) ?? 0) + 1);
-        if (worker === alpha && ++jobsDone === 10) worker.kill('SIGKILL');
+        if (alpha === undefined && ++jobsDone === 10) {
+          alpha = worker;
+          alpha.kill('SIGKILL');
+        }
         if (timesDone.size === 2 * JOBS_EACH) resolve();
       });
     }
