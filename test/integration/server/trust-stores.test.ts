@@ -89,7 +89,7 @@ describe.skipIf(!hasOpenSsl3).each([EC, 'rsa:2048'])('two authorities with one n
     const team = (...extensions: string[]) => issue('team', young, [...NO_KEY_IDS, ...extensions]);
     const refused = {
       'a third authority of that name': leaf(stranger),
-      'an expired certificate': issue('app', young, NO_KEY_IDS, { flags: '-days -1' }),
+      'an expired certificate': issue('app', young, NO_KEY_IDS, { flags: '-days 0' }),
       'a certificate for servers': leaf(young, 'extendedKeyUsage=serverAuth'),
       'a key that may not sign': leaf(young, 'keyUsage=keyEncipherment'),
       'an unknown critical extension': leaf(young, '1.2.3.4=critical,ASN1:NULL'),
