@@ -163,9 +163,15 @@ describe.skipIf(missing !== undefined)('with Java Curator on the same path', () 
     expect([first.details, (await delayed.line('ITEM')).details]).toEqual(['due', 'later']);
     expect(first.at).toBeGreaterThanOrEqual(dueAt);
     const theirs = startPeer('dqueue', 'put', '/delays', '300', 'from Java');
-    const { at } = await theirs.line('PUT');
+    await theirs.line('PUT');
+    // Java chooses the time before it reports, and stores the item in the background. Only the name has the exact time.
+    const names = () => client.getChildren().forPath('/delays');
+    await expect.poll(names, { interval: 10 }).toHaveLength(1);
+    const [name] = await names();
+    const theirDueAt = Number.parseInt(name.split('|')[1], 16);
+    expect(theirDueAt).toBeGreaterThan(dueAt + 300);
     expect(await drain(delays.consume({ delivery: 'at-most-once' }), 1)).toEqual(['from Java']);
-    expect(Date.now()).toBeGreaterThanOrEqual(at + 250);
+    expect(Date.now()).toBeGreaterThanOrEqual(theirDueAt);
 
     const ids = new DistributedIdQueue(client, '/ids', { serializer: string });
     for (const [value, id] of [
