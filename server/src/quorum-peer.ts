@@ -440,13 +440,11 @@ export class QuorumPeer {
         return this.#settle(now);
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
-      case 'leading':
-        return (
-          this.#giveUpIfLost(status, now) ?? [
-            ...this.#invite(status, now),
-            ...this.#intercept(status.leader.onTick(now, clockMs), now),
-          ]
-        );
+      case 'leading': {
+        const reason = this.#whyLost(status, now);
+        if (reason !== undefined) return this.#giveUp(status, reason, now);
+        return [...this.#invite(status, now), ...this.#intercept(status.leader.onTick(now, clockMs), now)];
+      }
       case 'learning':
         return this.#intercept(
           status.learner.onTick(now, () => this.nextLink()),
@@ -494,7 +492,7 @@ export class QuorumPeer {
     if (handOver === undefined || now < handOver.dueAt) return [];
     handOver.dueAt = Number.POSITIVE_INFINITY;
     if (!handOver.isPrompt || !('vote' in status) || !roleOf(status).awaitsQuorum) return [];
-    return this.#intercept(roleOf(status).abandon(`server ${handOver.successor} has not taken over in time`), now);
+    return this.#giveUp(status, `server ${handOver.successor} has not taken over in time`, now);
   }
 
   // --- election ------------------------------------------------------------------------------------------------------
@@ -508,26 +506,31 @@ export class QuorumPeer {
     const isLooking = notification.state === 'LOOKING';
     if (membership.isVoter(from) && !roleOf(status).isEstablished) {
       status.mandate.onNotification(from, notification);
-      // The next election must begin with it: a server that has decided doesn't repeat itself.
-      this.#unread.set(from, notification);
       // That voter has missed the hand-over, or has a longer history (ZOOKEEPER-2746).
-      if (isLooking && status.kind === 'leading' && this.#handOver !== undefined)
-        return this.#intercept(status.leader.abandon(`server ${from} asks for an election`), now);
-      const outputs = this.#giveUpIfLost(status, now);
-      if (outputs !== undefined) return outputs;
-      this.#unread.delete(from);
+      const isMissed = isLooking && status.kind === 'leading' && this.#handOver !== undefined;
+      const reason = isMissed ? `server ${from} asks for an election` : this.#whyLost(status, now);
+      if (reason !== undefined) {
+        // The next election must begin with it: a server that has decided doesn't repeat itself.
+        this.#unread.set(from, notification);
+        return this.#giveUp(status, reason, now);
+      }
     }
     return isLooking ? [{ kind: 'notify', to: from, notification: this.#currentVote(status) }] : [];
   }
 
-  /** Begins a new election if the voters have turned away from a leader that has no epoch yet. */
-  #giveUpIfLost(status: WithLeader, now: Millis): Output[] | undefined {
-    const role = roleOf(status);
-    // Once the leader has answered, it has a quorum, and decides for itself.
-    if (status.kind === 'leading' ? role.isEstablished : !role.awaitsQuorum) return undefined;
-    const present = status.kind === 'leading' ? this.#present(status.leader) : undefined;
-    const reason = status.mandate.whyLost(this.membership, now, present);
-    return reason === undefined ? undefined : this.#intercept(role.abandon(reason), now);
+  /** Why the voters won't follow a leader that has no epoch yet; undefined while they may. */
+  #whyLost(status: WithLeader, now: Millis): string | undefined {
+    const { membership } = this;
+    // A leader that has answered its learner has a quorum, and decides for itself.
+    if (status.kind === 'learning')
+      return status.learner.awaitsQuorum ? status.mandate.whyLost(membership, now) : undefined;
+    return status.leader.isEstablished
+      ? undefined
+      : status.mandate.whyLost(membership, now, this.#present(status.leader));
+  }
+
+  #giveUp(status: WithLeader, reason: string, now: Millis): Output[] {
+    return this.#intercept(roleOf(status).abandon(reason), now);
   }
 
   #present({ learners }: Leader): Set<ServerId> {

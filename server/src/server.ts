@@ -49,7 +49,6 @@ import { StoredMembership } from './quorum/membership/stored-membership.ts';
 import { QuorumAuthentication } from './quorum/quorum-authentication.ts';
 import { QuorumDriver, type QuorumDriverUser } from './quorum/quorum-driver.ts';
 import { QuorumMetrics } from './quorum/quorum-metrics.ts';
-import { QUEUED_BYTES_MAX } from './quorum/quorum-stream.ts';
 import { StoredHistory } from './quorum/stored-history.ts';
 import { QuorumPeer, type Role } from './quorum-peer.ts';
 import type { SavedZnode } from './request/prepare-tree.ts';
@@ -292,11 +291,7 @@ export class Server implements ConnectionOwner, QuorumDriverUser, WriteHooks {
     });
     const agreement = new QuorumDriver({
       ...{ self, lists, onClientAddress, peer, timing, network, frameBytesMax, ports: this.#config },
-      // Whatever the window of writes is, a quorum must fit.
-      queuedBytesMax: Math.max(
-        sizes.peerQueuedBytesMax,
-        Math.min(4 * this.#config.logQueuedBytesMax, QUEUED_BYTES_MAX),
-      ),
+      queuedBytesMax: sizes.peerQueuedBytesMax,
       history: this.#history,
       metrics: isAlone ? undefined : new QuorumMetrics(this.metrics, this.#clock),
       disk: snapshotDisk,

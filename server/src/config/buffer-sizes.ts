@@ -23,14 +23,16 @@ export type BufferSizes = Record<keyof typeof SHARES, number>;
 export interface MemoryLimits {
   readonly memoryBytesMax?: number | undefined;
   readonly frameBytesMax: number;
+  readonly logQueuedBytesMax?: number;
 }
 
 /** The default sizes in bytes. However small the limit is, a few of the largest requests fit each. */
-export function bufferSizesFor({
-  memoryBytesMax = Number.POSITIVE_INFINITY,
-  frameBytesMax,
-}: MemoryLimits): BufferSizes {
-  const sizeOf = ([most, share]: readonly [number, number]): number =>
-    Math.min(most * MIB, Math.max(Math.floor(memoryBytesMax * share), 3 * frameBytesMax));
-  return Object.fromEntries(Object.entries(SHARES).map(([key, share]) => [key, sizeOf(share)])) as BufferSizes;
+export function bufferSizesFor(limits: MemoryLimits): BufferSizes {
+  const { memoryBytesMax = Number.POSITIVE_INFINITY, frameBytesMax, logQueuedBytesMax = 0 } = limits;
+  const sizeOf = (key: string, [most, share]: readonly [number, number]): number => {
+    // A quorum must not be dropped for the writes that wait for it, also if a setting allows more of them.
+    const ofWrites = key === 'peerQueuedBytesMax' ? 4 * logQueuedBytesMax : 0;
+    return Math.min(most * MIB, Math.max(Math.floor(memoryBytesMax * share), 3 * frameBytesMax, ofWrites));
+  };
+  return Object.fromEntries(Object.entries(SHARES).map(([key, share]) => [key, sizeOf(key, share)])) as BufferSizes;
 }

@@ -260,4 +260,4 @@ const HISTORY_BYTES_QUEUED_MAX = 128 * 1024;
  * A peer with more unread bytes is disconnected, so that it can't exhaust the leader's memory. `WriteWindow` keeps a
  * quorum far below it. Four of the largest transactions always fit.
  */
-export const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 256 * 1024 * 1024;

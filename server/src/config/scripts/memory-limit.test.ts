@@ -64,6 +64,12 @@ describe('buffers', () => {
     expect(sizesFor(4096 * MIB)).toEqual(sizesFor(undefined));
   });
 
+  it('for another server hold four windows of writes, up to their largest size', () => {
+    const sizeWith = (logQueuedBytesMax) =>
+      bufferSizesFor({ memoryBytesMax: 192 * MIB, frameBytesMax: MIB, logQueuedBytesMax }).peerQueuedBytesMax / MIB;
+    expect([3 * MIB, 32 * MIB, 1024 * MIB].map(sizeWith)).toEqual([16, 128, 256]);
+  });
+
   it('keep the size that a setting gives them', () => {
     const config = completeConfig({ dataDir: 'd', clientPort: 0, memoryBytesMax: 192 * MIB, inboundBytesMax: 99 });
     expect(config).toMatchObject({ inboundBytesMax: 99, outboundBytesMax: 24 * MIB });
