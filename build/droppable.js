@@ -44,7 +44,7 @@ const PLAIN_VALUES = new Set(['Literal', 'Identifier', 'ArrowFunctionExpression'
 
 /** Files that every program with a client, or with a recipe, uses. */
 const ALWAYS_USED =
-  /client.src.(?!schema)|protocol.src.client-operations|recipes.src.(acquire-timeout|limited-call|waiting)/;
+  /client.src.(?!schema)|protocol.src.(client-operations|error-code|framing|op-code|process-hold)|recipes.src.(acquire-timeout|limited-call|waiting)/;
 
 /** Rolldown leaves the mark of a call in minified code. In these files it would cost more than it saves. */
 const isAlwaysUsed = ({ type }, file) => type === 'CallExpression' && ALWAYS_USED.test(file);

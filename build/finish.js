@@ -17,8 +17,10 @@ const filesBelow = (folder) =>
 for (const name of ['protocol', 'client', 'recipes', 'server']) {
   const dist = join(root, name, 'dist');
   for (const file of filesBelow(dist)) {
-    const [, source] = /^(?:commonjs[\\/])?(.*)\.(?:js|d\.ts)(?:\.map)?$/.exec(relative(dist, file)) ?? [];
-    if (source === undefined || !existsSync(join(root, name, 'src', `${source}.ts`))) rmSync(file);
+    const [, stem, isCommonJs] =
+      /^(?:commonjs[\\/])?(.*?)\.(?:d\.)?(c?)[jt]s(?:\.map)?$/.exec(relative(dist, file)) ?? [];
+    if (stem === undefined || !existsSync(join(root, name, 'src', `${stem}.${isCommonJs ? 'cjs' : 'ts'}`)))
+      rmSync(file);
   }
   writeFileSync(join(dist, 'commonjs/package.json'), '{ "type": "commonjs" }\n');
 }
@@ -29,6 +31,5 @@ await buildConsolePage('console/dist/page');
 await build({
   input: join(root, 'server/dist/node/zkserver/main.js'),
   platform: 'node',
-  external: [/^node-forge\b/],
   output: { dir: join(root, 'server/dist/zkserver'), keepNames: true, comments: { jsdoc: false } },
 });

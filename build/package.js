@@ -18,6 +18,7 @@ import { droppableCroner } from './droppable-croner.js';
 import { functionsAsArrows } from './functions-as-arrows.js';
 import { inlineConstants } from './inline-constants.js';
 import { inlineNumbers } from './inline-numbers.js';
+import { plainErrors } from './plain-errors.js';
 
 /** Paths in this file start at the root of the repository and have slashes. */
 const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -46,6 +47,8 @@ const ENTRY_POINTS = [
 ];
 /** These stay out of the shared files, so that only the commands and programs with TLS load them. */
 const RARELY_NEEDED = /client.src.cli[\\/]|protocol.src.tls[\\/]|node.tls.credentials\.js$/;
+/** It stays a file of its own, beside the entry point that imports it, so that users' bundlers see its `require` calls. */
+const PROMETHEUS_REQUIRES = 'prometheus-requires.cjs';
 const PACKAGE_COMMANDS = {
   zktxnlog: 'server/bin/zktxnlog.js',
   zksnapshot: 'server/bin/zksnapshot.js',
@@ -98,10 +101,11 @@ async function joinCode(files, format, folder) {
     cwd: toFile(''),
     input: Object.fromEntries(files),
     platform: 'node',
-    plugins: [inlineConstants(protocol), inlineNumbers, droppable, droppableCroner, functionsAsArrows],
+    plugins: [inlineConstants(protocol), inlineNumbers, plainErrors, droppable, droppableCroner, functionsAsArrows],
     // On a busy machine, it would advise those who install the package to tune these plugins.
     checks: { bundlerTimings: false },
-    external: [/^(croner|debug|node-forge|retry|rxjs|prom-client|@opentelemetry)\b/],
+    external: [/^(croner|debug|retry|rxjs|@opentelemetry)\b/, `./${PROMETHEUS_REQUIRES}`],
+    makeAbsoluteExternalsRelative: false,
     resolve: {
       alias: Object.fromEntries(Object.entries(PACKAGES).map(([name, path]) => [`${name}$`, toFile(`${path}.js`)])),
     },
@@ -117,6 +121,7 @@ async function joinCode(files, format, folder) {
     codeSplitting: { groups: SHARED },
   });
   await bundle.close();
+  write(`${folder}/${PROMETHEUS_REQUIRES}`, read(`recipes/src/telemetry/${PROMETHEUS_REQUIRES}`));
 }
 
 /** Copies the declarations that the entry points reach. Imports between the packages become relative. */

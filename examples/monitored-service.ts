@@ -38,7 +38,7 @@ provider.register();
 await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 
 collectSpans({ requireParentSpan: true });
-collectMetrics();
+collectMetrics({ registry: register });
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
   logger: pinoLogger(log),
   operationTimeoutMs: 10_000,

@@ -1,5 +1,5 @@
 /**
- * Values that follow async work, such as the locks that it holds.
+ * Values that follow async work, such as the locks that it holds and the span that it belongs to.
  *
  * What must always hold:
  * - A finished scope counts for nothing, also for work that outlives it.
@@ -45,11 +45,30 @@ export class AsyncScopes<Value> {
 
 /** Copies of this package share the scopes, because one copy's client may call the listeners of another's recipes. */
 const LOCK_SCOPES = Symbol.for('curator-ts.lock-scopes');
-const shared: { [LOCK_SCOPES]?: AsyncScopes<unknown> } = globalThis as object;
+const SPAN_HOOKS = Symbol.for('curator-ts.spans');
+const shared: { [LOCK_SCOPES]?: AsyncScopes<unknown>; [SPAN_HOOKS]?: SpanHook[] } = globalThis as object;
 shared[LOCK_SCOPES] ??= new AsyncScopes();
+shared[SPAN_HOOKS] ??= [];
 
 /** The locks that the running code holds, and may re-enter. */
 export const lockScopes = shared[LOCK_SCOPES];
 
-/** Calls a program's listener or callback. It must not own the locks of whoever caused the call. */
-export const outsideLocks = <T>(run: () => T): T => lockScopes.outside(run);
+/** How a tracer keeps work out of a trace. Both methods wrap `run`, and leave all other async stores as they are. */
+export interface SpanHook {
+  /** `run` has no span. */
+  drop<T>(run: () => T): () => T;
+  /** `run` has the active span until it returns, or until the promise that it returns settles. */
+  lend<T>(run: () => T): () => T;
+}
+
+/** One for each adapter that records spans, in any copy of this package. They are alike, so the first one serves. */
+export const spanHooks = shared[SPAN_HOOKS];
+
+/** Calls a program's listener or callback. It gets neither the locks nor the span of whoever caused the call. */
+export const outsideLocks = <T>(run: () => T): T => lockScopes.outside(spanHooks[0]?.drop(run) ?? run);
+
+/** Runs a call in its caller's span. Work that outlives the call loses the span when the call settles. */
+export const lendSpan = <T>(call: () => T): T => (spanHooks[0]?.lend(call) ?? call)();
+
+/** Starts work that the caller does not wait for. It has the caller's span only until `start` returns. */
+export const inBackground = <T>(start: () => T): T => lendSpan(() => ({ work: start() })).work;

@@ -100,7 +100,7 @@ export function traceRequest<T>(
 }
 
 /** A channel for messages of one type. The message is built only if there is a subscriber. */
-function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
+export function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
   const messages = diagnostics.channel(name);
   return (toMessage) => {
     if (messages.hasSubscribers) messages.publish(withJson(toMessage()));

@@ -93,7 +93,8 @@ export interface Hearing {
 }
 
 /**
- * Calls a user function, outside the locks of whoever caused the event. Its error or rejection is reported and does not propagate.
+ * Calls a user function, outside the locks and the span of whoever caused the event. Its error or rejection is reported
+ * and does not propagate.
  * @returns for an async function, a promise that resolves when it has finished
  */
 export function callListener<Args extends readonly unknown[]>(

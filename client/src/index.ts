@@ -93,6 +93,7 @@ export {
   UnimplementedError,
   ZooKeeperError,
 } from './errors.ts';
+export type { ZookeeperCompatibility } from './features/server-features.ts';
 export { closeOnSignals } from './framework/close-on-signals.ts';
 export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework/framework.ts';
 export {
@@ -196,7 +197,6 @@ export {
   SchemaViolationError,
   type SchemaWrite,
 } from './schema/schema-set.ts';
-export type { ZookeeperCompatibility } from './session/persistent-watch-support.ts';
 export type { SessionState } from './session/session.ts';
 export type { RequestTrace } from './session/session-request.ts';
 export { systemPorts } from './session/tcp-transport.ts';

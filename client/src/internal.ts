@@ -1,7 +1,16 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
-export { sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
-export { AsyncScopes, lockScopes, outsideLocks } from './async-scopes.ts';
+export { OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export {
+  AsyncScopes,
+  inBackground,
+  lendSpan,
+  lockScopes,
+  outsideLocks,
+  type SpanHook,
+  spanHooks,
+} from './async-scopes.ts';
+export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
 export {
   describeIssues,
@@ -9,6 +18,7 @@ export {
   type SchemaIssue,
   toDeserializationError,
 } from './deserialization-error.ts';
+export { publisher } from './diagnostics.ts';
 export {
   type EventArguments,
   type EventArgumentsOf,
@@ -17,6 +27,7 @@ export {
   isPromise,
   type ListenerOf,
 } from './event-source.ts';
+export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { getOrCreate } from './get-or-create.ts';
 export { onAbort } from './on-abort.ts';
 export {
@@ -36,7 +47,6 @@ export {
   type TransactionOutcome,
   tryTransaction,
 } from './operations/try-transaction.ts';
-export { PersistentWatchSupport } from './session/persistent-watch-support.ts';
 export { startLimit } from './session/transport.ts';
 export {
   checkFlag,
@@ -51,4 +61,3 @@ export { watchEntries } from './watch/change-stream.ts';
 export { LiveValue } from './watch/live-value.ts';
 export { isWriteMark, toContent } from './watch/write-mark.ts';
 export { isOtherData, isSameZnode } from './watch/znode-change.ts';
-export { checkMethods } from './zookeeper/arguments.ts';

@@ -116,7 +116,9 @@ describe('replies and events that wait for their turn', () => {
     let events = 0;
     const watching = zk.addWatch('/a', () => void events++);
     await machine.settle();
-    machine.link.receive(repliedWith(1, operations.addWatch.response, { err: 0 }));
+    // The server is no Keeper.
+    machine.link.receive(replied(1, { err: ErrorCode.NO_NODE }));
+    machine.link.receive(repliedWith(2, operations.addWatch.response, { err: 0 }));
     await watching;
     const count = UNDELIVERED_BYTES_MAX / ITEM_BYTES + 1;
     const event = notified('/a');

@@ -4,7 +4,7 @@
  */
 import setUpDebug from 'debug/src/common.js';
 import { isError, printable } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from './errors.ts';
+import { checkMethods } from './check-methods.ts';
 
 /** Takes lines of text: `console`, a pino logger and most others will do. It must not throw. */
 export interface Logger {
@@ -59,7 +59,7 @@ type LevelFilter = Pick<Logger, 'isLevelEnabled'>;
 
 /** Logs with fields to pino, or to another logger that takes `info(fields, line)`. */
 export function pinoLogger(pino: Record<LogLevel, (fields: object, line: string) => void> & LevelFilter): Logger {
-  checkHasMethods(pino, LEVELS);
+  checkMethods(pino, 'logger', LEVELS);
   return toLogger(
     (level, line, fields) => pino[level](fields, line),
     (level) => pino.isLevelEnabled?.(level) ?? true,
@@ -68,7 +68,7 @@ export function pinoLogger(pino: Record<LogLevel, (fields: object, line: string)
 
 /** Logs with fields to winston. */
 export function winstonLogger(winston: { log(entry: { level: string; message: string }): void } & LevelFilter): Logger {
-  checkHasMethods(winston, ['log']);
+  checkMethods(winston, 'logger', ['log']);
   return toLogger(
     // Not `info(line, fields)`: winston drops the fields if the line has a `%s` or `%d`, as a path may.
     (level, line, fields) => winston.log({ ...fields, level, message: line }),
@@ -152,14 +152,8 @@ const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 
 /** @throws InvalidArgumentError naming the level that is missing */
 export function checkLogger(logger: Logger): Logger {
-  checkHasMethods(logger, LEVELS);
+  checkMethods(logger, 'logger', LEVELS);
   return logger;
-}
-
-function checkHasMethods<Name extends string>(logger: Record<NoInfer<Name>, unknown>, names: readonly Name[]): void {
-  for (const name of names) {
-    if (typeof logger?.[name] !== 'function') throw new InvalidArgumentError('logger', `it has no method ${name}`);
-  }
 }
 
 /** An error as text for a log line. Ask for the stack if nothing else reports the error. */

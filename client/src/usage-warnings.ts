@@ -79,14 +79,12 @@ export function checkFlag(call: string, name: string, value: unknown): void {
   warnOfMistake(`the option ${name} of ${call} takes true or false, not ${nameOfKind(value)}`, checkFlag);
 }
 
-const SIGNAL = optionNames<'signal'>({ signal: true });
-
 /** Checks the options of a call that accepts only `signal`, and returns the signal. */
 export function checkSignalOption(
   call: string,
   options: { readonly signal?: AbortSignal | undefined },
 ): AbortSignal | undefined {
-  checkOptions(call, options, SIGNAL);
+  checkOptions(call, options, new Set(['signal']));
   return options.signal;
 }
 

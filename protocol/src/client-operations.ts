@@ -45,6 +45,7 @@ const local = ofKind('local');
 
 /** The operations that our client sends with a body or a reply body, by their names in the protocol. */
 export const clientOperations = {
+  create: write(OpCode.create, writeCreateRequest, pathRequest.read),
   create2: write(OpCode.create2, writeCreateRequest, readCreate2Response),
   createContainer: write(OpCode.createContainer, writeCreateRequest, readCreate2Response),
   createTTL: write(OpCode.createTTL, writeCreateTtlRequest, readCreate2Response),

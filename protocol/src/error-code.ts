@@ -1,3 +1,5 @@
+import { namesByNumber } from './names-by-number.ts';
+
 /**
  * Error codes on the wire and their names (ZooKeeper's `KeeperException.Code`). The names are the stable `code` strings
  * of the client's errors: `NO_NODE`, `BAD_VERSION`, …
@@ -43,9 +45,7 @@ export const ErrorCode = {
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 export type ErrorCodeName = keyof typeof ErrorCode;
 
-const names = new Map<number, ErrorCodeName>(
-  Object.entries(ErrorCode).map(([name, code]) => [code, name as ErrorCodeName]),
-);
+const names = namesByNumber(ErrorCode);
 
 /** The name of an error code, or undefined for one that this version doesn't know (a newer server's). */
 export const errorCodeName = (code: number): ErrorCodeName | undefined => names.get(code);

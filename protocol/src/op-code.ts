@@ -1,3 +1,5 @@
+import { namesByNumber } from './names-by-number.ts';
+
 /** Operation codes of the client protocol and of transactions (ZooKeeper's `ZooDefs.OpCode`). */
 export const OpCode = {
   /** Not a request: the xid -1 marks a notification. */
@@ -38,7 +40,7 @@ export const OpCode = {
 } as const;
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
-const names = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
+const names = namesByNumber(OpCode);
 
 /** The name of an operation code, or the number itself for one that this version doesn't know. */
 export const opCodeName = (code: number): string => names.get(code) ?? String(code);

@@ -1,5 +1,7 @@
 /** The types of watch events (ZooKeeper's `Watcher.Event`). */
 
+import { namesByNumber } from './names-by-number.ts';
+
 export const EventType = {
   /** Not about a znode: the connection or session changed its state. */
   None: -1,
@@ -31,12 +33,8 @@ export const KeeperState = {
 export type KeeperState = (typeof KeeperState)[keyof typeof KeeperState];
 export type KeeperStateName = keyof typeof KeeperState;
 
-const eventTypes = new Map<number, EventTypeName>(
-  Object.entries(EventType).map(([name, value]) => [value, name as EventTypeName]),
-);
-const keeperStates = new Map<number, KeeperStateName>(
-  Object.entries(KeeperState).map(([name, value]) => [value, name as KeeperStateName]),
-);
+const eventTypes = namesByNumber(EventType);
+const keeperStates = namesByNumber(KeeperState);
 
 /** The name of an event type, or undefined for one that this version doesn't know. */
 export const eventTypeName = (value: number): EventTypeName | undefined => eventTypes.get(value);

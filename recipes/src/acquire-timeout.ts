@@ -17,7 +17,7 @@ import {
   toHex,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
-import { checkOptions, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
+import { checkOptions, lendSpan, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
 import { keepSpare, silentSignalOf, takeSpare } from './waiting/spare-signals.ts';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
@@ -117,11 +117,13 @@ type LimitOfClient<T> = Limit<T> & ({ readonly client: Client } | { readonly clo
 const GRACE_MS = 750;
 
 /**
- * Runs `wait` with a signal that fires when the caller's does, with its reason, or when the time is up, with an
- * {@link AcquireTimeoutError}. Settles as `wait` does, which must give up when its signal fires.
+ * Runs `work` with a signal that fires when the caller's does, with its reason, or when the time is up, with an
+ * {@link AcquireTimeoutError}. Settles as `work` does, which must give up when its signal fires. What it leaves running
+ * loses the caller's span.
  * @throws InvalidArgumentError if `timeoutMs` is negative or not a number
  */
-export async function withinTime<T>(limit: LimitOfClient<T>, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function withinTime<T>(limit: LimitOfClient<T>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const wait = (signal: AbortSignal) => lendSpan(() => work(signal));
   const client = 'client' in limit ? limit.client : undefined;
   const clock = 'client' in limit ? limit.client.clock : limit.clock;
   const limitMs = checkTimeout(limit.timeoutMs);

@@ -10,7 +10,7 @@
 // The whole module: in a Node that lacks one of the names, the entry point's check must come first.
 import diagnostics from 'node:diagnostics_channel';
 import type { SessionId, Zxid } from 'zookeeper-client-ts';
-import { withJson } from 'zookeeper-client-ts/internal';
+import { publisher } from 'zookeeper-client-ts/internal';
 
 /** The recipe that a message is about. */
 interface RecipeMessage {
@@ -83,13 +83,6 @@ export interface Span<Message> {
   run<T>(work: () => T): T;
   /** Adds `result` to the message and publishes the end. Later calls do nothing. */
   end(result?: Partial<Message>): void;
-}
-
-function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
-  const messages = diagnostics.channel(name);
-  return (toMessage) => {
-    if (messages.hasSubscribers) messages.publish(withJson(toMessage()));
-  };
 }
 
 /** The function that it returns publishes the start of some work. That returns undefined if nobody subscribes. */

@@ -1,2 +1,2 @@
-/** The entry point `…/prom-client`. Only programs that import it need the package `prom-client`. */
+/** The entry point `…/prom-client`. Only programs that import it need `@prometheus-io/client` or `prom-client`. */
 export { collectMetrics, type PromClientOptions } from './telemetry/prom-client.ts';

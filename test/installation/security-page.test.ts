@@ -50,7 +50,8 @@ it('the example for tests runs, also as a bundle', async () => {
 
 it('a program without TLS does not load the readers of key stores', async () => {
   const code = `require('curator-ts');
+    const isReader = (file) => require('node:fs').readFileSync(file, 'utf8').includes('Mighty Aphrodite');
     require('curator-ts/testing').TestingServer.start().then((server) => server.close())
-      .then(() => console.log(Object.keys(require.cache).filter((file) => file.includes('node-forge'))));`;
+      .then(() => console.log(Object.keys(require.cache).filter(isReader)));`;
   expect(await run(process.execPath, ['-e', code], { cwd: folder })).toBe('[]\n');
 });

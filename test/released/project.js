@@ -24,6 +24,10 @@ function unpackReleased(kept, modules) {
     const manifest = JSON.parse(readFileSync(file, 'utf8'));
     writeFileSync(file, JSON.stringify({ ...manifest, version: `${manifest.version}-released` }));
   }
+  // b727a63 imports this package, which we no longer install. The tests only list the names of that release.
+  mkdirSync(join(modules, 'node-forge/lib'), { recursive: true });
+  writeFileSync(join(modules, 'node-forge/package.json'), '{}\n');
+  for (const name of ['asn1', 'rc2', 'util']) writeFileSync(join(modules, `node-forge/lib/${name}.js`), '');
 }
 
 /** @returns the tarball of each package of today, by its name */

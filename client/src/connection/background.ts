@@ -1,4 +1,5 @@
 /** Finishes what failed calls have left to do, such as deleting a znode. Each failed call adds at most one task. */
+import { outsideLocks } from '../async-scopes.ts';
 import type { CallAttempt } from '../operations/operation-options.ts';
 import type { CallTerms, RetriedCalls } from './retried-call.ts';
 
@@ -25,7 +26,7 @@ export class Background {
   add(attempt: CallAttempt<void>): void {
     if (!this.#isOpen()) return;
     this.#waiting.push(attempt);
-    if (this.#runningCount < RUNNING_MAX) void this.#work();
+    if (this.#runningCount < RUNNING_MAX) void outsideLocks(() => this.#work());
   }
 
   /** Resolves when no task is left. Undefined if there is none. */

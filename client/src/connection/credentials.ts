@@ -1,10 +1,17 @@
 /** The identities that a client presents in every session. */
+import type { Renewable } from '../asking-transport.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /** An identity that a client takes on: `{ scheme: 'digest', auth: 'user:password' }`. */
 export interface Authorization {
   readonly scheme: string;
   readonly auth: Uint8Array | string;
+}
+
+/** As {@link Authorization}, but the secret may come from a function. */
+export interface RenewableAuthorization {
+  readonly scheme: string;
+  readonly auth: Renewable<Uint8Array | string>;
 }
 
 export class Credentials {

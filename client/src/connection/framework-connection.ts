@@ -43,6 +43,7 @@ import { type Clock, type Ports, startLimit, type Timer } from '../session/trans
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { TlsFailures } from '../tls/tls-failures.ts';
 import { optionNames } from '../usage-warnings.ts';
+import type { IDENTITIES } from '../zookeeper/login-options.ts';
 import { ZooKeeper, type ZooKeeperOptions } from '../zookeeper/zookeeper.ts';
 import { Background } from './background.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
@@ -79,7 +80,8 @@ type SessionOption =
   | 'replyBytesMax'
   | 'connectionEvents'
   | 'persistentWatches'
-  | 'sasl';
+  | 'sasl'
+  | typeof IDENTITIES;
 
 export interface FrameworkConnectionOptions {
   readonly ensembleProvider: EnsembleProvider;
@@ -368,6 +370,9 @@ export class FrameworkConnection {
       if (ensembleProvider.updateServerListEnabled() && chroot === parseConnectString(handle.connectString).chroot) {
         handle.updateServerList(connectString, { namedServers: this.#tracker?.namedServers });
       } else {
+        // It may be another ensemble, of another kind.
+        const features = this.#options.session.persistentWatches;
+        if (features !== undefined) features.product = undefined;
         this.#step({ kind: 'expired' });
       }
     } catch (error) {

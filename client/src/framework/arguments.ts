@@ -1,18 +1,19 @@
 /** Validates the options of `CuratorFramework` when a client is built, because callers can bypass the types. */
 
 import { isInstanceOf } from 'zookeeper-protocol-ts/internal';
-import type { Authorization } from '../connection/credentials.ts';
+import { checkMethods } from '../check-methods.ts';
+import type { Authorization, RenewableAuthorization } from '../connection/credentials.ts';
 import type { ConnectionState } from '../connection-state.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkLogger } from '../logger.ts';
 import { operationOptionNames } from '../operations/operation-options.ts';
 import { parseConnectString } from '../session/connect-string.ts';
+import type { Identity } from '../session/connection-login.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import {
   checkBoolean,
   checkCompatibility,
   checkFrameBytes,
-  checkMethods,
   checkMs,
   checkSignal,
   toBytes,
@@ -103,7 +104,7 @@ const isProvider = (ensemble: Ensemble): ensemble is Exclude<Ensemble, string> =
   typeof ensemble === 'object' && ensemble !== null && ENSEMBLE_PROVIDER.some((method) => method in ensemble);
 
 /** Validates the identities and returns them with their secrets copied as bytes. */
-export function checkAuthorization(authorization: readonly Authorization[]): readonly Authorization[] {
+function checkAuthorization(authorization: readonly Authorization[]): readonly Identity[] {
   if (!Array.isArray(authorization)) throw new InvalidArgumentError('authorization', 'not a list');
   return authorization.map(({ scheme, auth }: Authorization) => {
     if (typeof scheme !== 'string' || scheme === '') {
@@ -111,6 +112,27 @@ export function checkAuthorization(authorization: readonly Authorization[]): rea
     }
     return { scheme, auth: Buffer.from(toBytes(auth, 'authorization')) };
   });
+}
+
+/** The option `authorization`: its identities, or a function that asks for them if the program gave any function. */
+export function toIdentities(
+  option: NonNullable<FrameworkOptions['authorization']>,
+): readonly Identity[] | (() => Promise<readonly Identity[]>) {
+  const isRenewed = ({ auth }: RenewableAuthorization) => typeof auth === 'function';
+  if (typeof option !== 'function') {
+    if (!Array.isArray(option) || !option.some(isRenewed)) return checkAuthorization(option as Authorization[]);
+    // A mistake in the other parts is thrown now.
+    checkAuthorization(option.map((each) => (isRenewed(each) ? { ...each, auth: '' } : each)));
+  }
+  const ask = async ({ scheme, auth }: RenewableAuthorization) => ({
+    scheme,
+    // No secret is a failure of the function, and no empty password.
+    auth: checkIdentity(scheme, typeof auth === 'function' ? await auth() : auth).auth,
+  });
+  return async () => {
+    const list = typeof option === 'function' ? await option() : option;
+    return checkAuthorization(Array.isArray(list) ? await Promise.all(list.map(ask)) : (list as never));
+  };
 }
 
 /** The arguments of `addAuth`, with a copy of the secret. */

@@ -166,7 +166,7 @@ export class CuratorFramework implements AsyncDisposable {
       compression: parts.compression,
       schemaSet: parts.schemaSet,
       random: connection.random,
-      containers: parts.shared.containers,
+      containers: { refused: !parts.useContainerParents },
       unwantedZnodes: parts.shared.unwantedZnodes,
       pendingAdds: parts.shared.pendingAdds,
       defaultWatcher: connection.defaultWatcher,
@@ -687,7 +687,8 @@ export class CuratorFramework implements AsyncDisposable {
 
   /** Creates the namespace's znode. If the server refuses, the operation is still attempted, as in Curator. */
   async #makeNamespace(zk: ZooKeeper, caller: Caller): Promise<void> {
-    const { namespacesMade, containers } = this.#parts.shared;
+    const { namespacesMade } = this.#parts.shared;
+    const { containers } = this.#scope;
     const { root } = this.#scope.namespace;
     try {
       const aclOf = (path: string) => aclFor(this.#parts.aclProvider, path);

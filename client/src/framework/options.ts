@@ -1,14 +1,15 @@
 /** The options of `CuratorFramework`, and its builder (Curator's `CuratorFrameworkFactory.Builder`). */
 import { type SaslCredentials, shareClasses } from 'zookeeper-protocol-ts';
-import type { Authorization } from '../connection/credentials.ts';
+import type { Renewable } from '../asking-transport.ts';
+import type { RenewableAuthorization } from '../connection/credentials.ts';
 import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
 import type { EnsembleProvider } from '../ensemble/ensemble-provider.ts';
+import type { ZookeeperCompatibility } from '../features/server-features.ts';
 import type { Logger } from '../logger.ts';
 import type { ACLProvider } from '../operations/acl-provider.ts';
 import type { CompressionProvider } from '../operations/compression.ts';
 import type { RetryPolicy } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
-import type { ZookeeperCompatibility } from '../session/persistent-watch-support.ts';
 import type { Clock, Ports } from '../session/transport.ts';
 import type { ClientTls } from '../tls/tls-options.ts';
 
@@ -46,10 +47,13 @@ export interface FrameworkOptions {
   /**
    * The client's credentials, sent in every session. If the servers refuse them, `connect` rejects with
    * `AuthFailedError`. A running client emits one `error` event, stays LOST, and tries another session every 5 seconds.
+   *
+   * The list, or an `auth` in it, may be a function, also an async one. It is asked for each connection. After a
+   * refusal it is asked again, and the client keeps its session if it is accepted within the session timeout.
    */
-  readonly authorization?: readonly Authorization[] | undefined;
-  /** Authenticates each connection with SASL. Rejected credentials are handled as those of {@link authorization}. */
-  readonly sasl?: SaslCredentials | undefined;
+  readonly authorization?: Renewable<readonly RenewableAuthorization[]> | undefined;
+  /** Authenticates each connection with SASL. Functions and refusals are handled as in {@link authorization}. */
+  readonly sasl?: Renewable<SaslCredentials> | undefined;
   /** The ACLs of znodes that are made without one. Open to all by default. */
   readonly aclProvider?: ACLProvider | undefined;
   /** How data are compressed, where that is asked for. gzip by default. */
@@ -155,14 +159,17 @@ export class CuratorFrameworkBuilder<Client> {
   }
 
   /** One identity, or a list of them. Each call replaces the ones before, as in Curator. */
-  authorization(scheme: string, auth: Uint8Array | string): this;
-  authorization(list: readonly Authorization[]): this;
-  authorization(schemeOrList: string | readonly Authorization[], auth: Uint8Array | string = ''): this {
+  authorization(scheme: string, auth: RenewableAuthorization['auth']): this;
+  authorization(list: Renewable<readonly RenewableAuthorization[]>): this;
+  authorization(
+    schemeOrList: string | FrameworkOptions['authorization'],
+    auth: RenewableAuthorization['auth'] = '',
+  ): this {
     const authorization = typeof schemeOrList === 'string' ? [{ scheme: schemeOrList, auth }] : schemeOrList;
     return this.#with({ authorization });
   }
 
-  sasl(sasl: SaslCredentials): this {
+  sasl(sasl: Renewable<SaslCredentials>): this {
     return this.#with({ sasl });
   }
 

@@ -5,6 +5,7 @@ import type { CallTerms } from '../connection/retried-call.ts';
 import type { BoundSession } from '../connection/with-session.ts';
 import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
 import { FixedEnsembleProvider } from '../ensemble/ensemble-provider.ts';
+import { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
 import { GzipCompressionProvider } from '../gzip-compression-provider.ts';
 import { debugLogger, type Logger } from '../logger.ts';
 import { type ACLProvider, openAclProvider } from '../operations/acl-provider.ts';
@@ -14,17 +15,17 @@ import type { PendingAdd, UnwantedZnodes } from '../operations/operation-scope.t
 import type { WatcherRecord } from '../operations/watcher-record.ts';
 import { ExponentialBackoffRetry } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
-import { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import { systemPorts } from '../session/tcp-transport.ts';
 import { withTls } from '../tls/tls-transport.ts';
-import { toSaslMechanism } from '../zookeeper/sasl-option.ts';
-import { checkAuthorization, checkFrameworkOptions } from './arguments.ts';
+import { IDENTITIES, toSaslMechanism } from '../zookeeper/login-options.ts';
+import { checkFrameworkOptions, toIdentities } from './arguments.ts';
 import type { Ensemble, FrameworkOptions } from './options.ts';
 
 /** What a client and its views are made of. */
 export interface FrameworkParts {
   readonly connection: FrameworkConnection;
   readonly persistentWatches: PersistentWatchSupport;
+  readonly useContainerParents: boolean;
   readonly namespace: Namespace;
   readonly defaultData: Uint8Array;
   readonly lockData: Uint8Array;
@@ -41,7 +42,6 @@ export interface FrameworkParts {
   /** `session` in the view for bookkeeping. */
   readonly lasting: CallTerms['lasting'];
   readonly shared: {
-    readonly containers: { refused: boolean };
     /** Roots of namespaces whose znodes are known to have been made. */
     readonly namespacesMade: Set<string>;
     readonly unwantedZnodes: UnwantedZnodes;
@@ -72,21 +72,24 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
   const { enableCompression = false, useContainerParents = true } = options;
   // The ensemble's configuration lists only the plain client ports.
   const { ensembleTracker = !options.tls, authorization = [] } = options;
-  const persistentWatches = new PersistentWatchSupport(options.zookeeperCompatibility);
   const { canBeReadOnly, frameBytesMax, replyBytesMax, connectionEvents } = options;
-  const mechanism = toSaslMechanism(options.sasl);
+  const persistentWatches = new PersistentWatchSupport(options.zookeeperCompatibility);
+  const { sasl } = options;
+  const identities = toIdentities(authorization);
+  const areRenewed = typeof identities === 'function';
   return {
     connection: new FrameworkConnection({
       ensembleProvider,
       ensembleTracker,
-      authorization: checkAuthorization(authorization),
+      authorization: areRenewed ? [] : identities,
       session: {
         canBeReadOnly,
         frameBytesMax,
         replyBytesMax,
         connectionEvents,
         persistentWatches,
-        sasl: mechanism && { mechanism },
+        sasl: sasl === undefined || typeof sasl === 'function' ? sasl : { mechanism: toSaslMechanism(sasl) },
+        [IDENTITIES]: areRenewed ? identities : undefined,
       },
       sessionTimeoutMs,
       connectionTimeoutMs,
@@ -101,6 +104,7 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
       },
     }),
     persistentWatches,
+    useContainerParents,
     namespace: new Namespace(namespace),
     defaultData: Buffer.from(defaultData),
     lockData: Buffer.from(options.defaultData ?? ports.processName ?? ''),
@@ -114,7 +118,6 @@ export function makeParts(ensemble: Ensemble, options: FrameworkOptions): Framew
     session: undefined,
     lasting: 'no',
     shared: {
-      containers: { refused: !useContainerParents },
       namespacesMade: new Set(),
       unwantedZnodes: new Map(),
       pendingAdds: new Set(),

@@ -1,6 +1,7 @@
 import { type Acl, CreateMode, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
+import { IGNORES_STAT } from '../zookeeper/created-stat.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { ContainerSupport } from './operation-scope.ts';
 
@@ -62,14 +63,14 @@ async function createEmpty(
   path: string,
   { containers, aclOf, caller }: CreatePathOptions,
 ): Promise<void> {
-  const options = { acl: aclOf(path), [CALLER]: caller };
+  // With another round trip, the call that creates a parent would fall behind later calls that find it.
+  const options = { acl: aclOf(path), [CALLER]: caller, [IGNORES_STAT]: true };
   if (containers !== undefined && !containers.refused) {
     try {
       await zk.create(path, { ...options, mode: CreateMode.CONTAINER });
       return;
     } catch (error) {
       if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
-      containers.refused = true;
     }
   }
   await zk.create(path, { ...options, mode: CreateMode.PERSISTENT });

@@ -76,6 +76,8 @@ class Refusal extends Error {
 }
 
 const CONFIG_PATH = '/zookeeper/config';
+/** Every client reads it once. */
+const KEEPER_QUESTION = '/keeper/api_version';
 
 /** How a port without a listener answers. */
 const REFUSED = 'connect ECONNREFUSED';
@@ -99,7 +101,7 @@ export class FakeServer {
   acceptsCredentials = false;
   /** The identities that were accepted, oldest first: `digest bob:pw`. */
   readonly credentials: string[] = [];
-  /** All requests but pings and those of the ensemble tracker, oldest first: `create2 /a`. */
+  /** All requests but pings and the client's own reads, oldest first: `create2 /a`. */
   readonly received: string[] = [];
   readonly #tree = new FakeTree({
     clock: this.clock,
@@ -260,6 +262,7 @@ export class FakeServer {
     const operation = opCodeName(type);
     // Every client reads it on every connection: no fate of a test's is meant for that.
     if (path === CONFIG_PATH) return this.#reply(connection, xid, ErrorCode.OK, run());
+    if (path === KEEPER_QUESTION) return this.#reply(connection, xid, ErrorCode.NO_NODE);
     this.received.push(path === '' ? operation : `${operation} ${path}`);
     const fate = this.fate({ operation, path, sessionId: connection.sessionId });
     if (fate === 'ignore') return;

@@ -67,10 +67,7 @@ export interface PendingAdd {
 /** Parent → the ids of abandoned protected znodes that may exist below it. One listing of the parent finds them all. */
 export type UnwantedZnodes = Map<string, Set<string>>;
 
-/**
- * Whether parents are created as containers (ZooKeeper 3.5.1). Unless disabled, support is assumed until a server
- * refuses.
- */
+/** Whether the program has refused containers as parents. What the servers refuse is in the table of features. */
 export interface ContainerSupport {
   refused: boolean;
 }

@@ -43,8 +43,13 @@ export class ByteQueue<Item extends object> {
     return item;
   }
 
+  /** Oldest first. */
+  get all(): Item[] {
+    return this.#front.toReversed().concat(this.#back);
+  }
+
   takeAll(): Item[] {
-    const all = this.#front.reverse().concat(this.#back);
+    const { all } = this;
     this.#front = [];
     this.#back = [];
     this.#bytes = 0;

@@ -101,6 +101,10 @@ class Dial implements Connection {
     });
   }
 
+  get waitsFor(): string | undefined {
+    return this.#connection?.waitsFor;
+  }
+
   write(bytes: Uint8Array): void {
     this.#connection?.write(bytes);
   }

@@ -212,12 +212,13 @@ export const PASSWORD = Buffer.from('0123456789abcdef');
 
 /** The server's answer to a connect request. */
 export const accepted = ({
+  protocolVersion = 0,
   sessionId = SESSION_ID,
   timeoutMs = 30_000,
   readOnly = false as boolean | undefined,
 } = {}) =>
   framed((writer) =>
-    connectResponse.write(writer, { protocolVersion: 0, timeoutMs, sessionId, password: PASSWORD, readOnly }),
+    connectResponse.write(writer, { protocolVersion, timeoutMs, sessionId, password: PASSWORD, readOnly }),
   );
 
 /** The server's answer to a request. */

@@ -7,7 +7,7 @@ import type { SessionRequest } from './session-request.ts';
 /** Sets watches without a read. The server immediately reports what has changed since their zxid. */
 export function toWatchRequest(
   watches: SetWatches2Request,
-  onPersistentAnswer: (code: number | undefined) => void,
+  onPersistentAnswer: (code: number) => void,
 ): SessionRequest {
   const isPlain = watches.persistentWatches.length === 0 && watches.persistentRecursiveWatches.length === 0;
   const operation = isPlain ? operations.setWatches : operations.setWatches2;
@@ -22,9 +22,7 @@ export function toWatchRequest(
       else if (code !== ErrorCode.OK) throw errorFromCode(code);
     },
     // The next connection starts over.
-    onFailure: () => {
-      if (!isPlain) onPersistentAnswer(undefined);
-    },
+    onFailure: () => undefined,
   };
 }
 

@@ -55,7 +55,7 @@ export class RequestWriter {
     this.#writeFrame(writeConnectRequest, request);
   }
 
-  writeCredential({ scheme, auth }: Credential): void {
+  writeCredential({ scheme, auth }: Pick<Credential, 'scheme' | 'auth'>): void {
     const frame = this.#writer.startFrame();
     writeRequestHeader(this.#writer, { xid: SpecialXid.auth, type: OpCode.auth });
     operations.auth.writeRequest(this.#writer, { type: 0, scheme, auth });

@@ -1,12 +1,7 @@
 /** The options and callbacks of a session. */
-import type {
-  KeeperState,
-  SaslClientMechanism,
-  SessionId,
-  SetWatches2Request,
-  WatcherEvent,
-  Zxid,
-} from 'zookeeper-protocol-ts';
+import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
+import type { ServerFeatures } from '../features/server-features.ts';
+import type { Login } from './connection-login.ts';
 import type { Backoff } from './reconnect-and-ping-timing.ts';
 import type { HostAddress, Ports } from './transport.ts';
 
@@ -28,8 +23,8 @@ export interface SessionHandler {
   onEvent(event: WatcherEvent): void;
   /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
-  /** Reports the server's reply to restored persistent watches. `code` is undefined if the connection ended first. */
-  onPersistentWatchesAnswered(server: string | undefined, code: number | undefined, watches: SetWatches2Request): void;
+  /** Reports the server's reply to restored persistent watches. */
+  onPersistentWatchesAnswered(code: number, watches: SetWatches2Request): void;
 }
 
 /** What a client needs to use a session. */
@@ -63,6 +58,8 @@ export interface SessionOptions {
   readonly canBeReadOnly?: boolean | undefined;
   readonly ports: Ports;
   /** Authenticates each connection before it is used. */
-  readonly sasl?: SaslClientMechanism | undefined;
+  readonly login?: Readonly<Login> | undefined;
+  /** Without it, every request is sent. */
+  readonly features?: ServerFeatures | undefined;
   readonly handler: SessionHandler;
 }

@@ -27,6 +27,8 @@ export interface InFlight {
 export interface Connected {
   readonly kind: 'connected';
   readonly link: Link;
+  /** `host:port`. */
+  readonly server: string;
   readonly readOnly: boolean;
   /** When the last bytes arrived. */
   lastHeard: number;
@@ -61,6 +63,7 @@ export type Phase =
 /** A server does not say why it closes a connection. The likely reason depends on the phase. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {
   closingFormer: 'closed by the server before it answered (it serves no clients now, or refuses more)',
-  authenticating: 'closed by the server during the SASL exchange (servers before 3.5.9 reject credentials this way)',
+  authenticating:
+    'closed by the server during the SASL exchange (servers before 3.5.9 reject credentials this way, and ClickHouse Keeper has no SASL)',
   handshake: 'closed by the server before it answered (it serves no clients now, refuses more, or is behind)',
 };

@@ -14,6 +14,10 @@ import { AuthFailedError, ClientClosedError, SessionExpiredError, type ZooKeeper
 /** One request, from the call to its answer. */
 export interface SessionRequest {
   readonly opCode: OpCode;
+  /** For a multi: an operation in it that some server lacks. */
+  readonly needs?: OpCode | undefined;
+  /** It is sent to find out whether the server has the operation, so a doubt does not stop it. */
+  readonly isProbe?: boolean;
   /** The caller's path, for messages. */
   readonly path: string | undefined;
   /** The size of the data that it holds. Undefined for the session's own requests, which no limit refuses. */
@@ -24,6 +28,8 @@ export interface SessionRequest {
   readonly replyBytesMax?: number | undefined;
   /** The caller has given up on it: it is not sent any more, and its reply is dropped. */
   readonly settled: boolean;
+  /** Turns it into an older operation, because the server lacks this one. Returns false if there is none. */
+  fallBack?(): boolean;
   /** Writes the body. Called at most once. */
   write(writer: JuteWriter): void;
   /**

@@ -188,14 +188,22 @@ describe('handshake', () => {
     expect(machine.timers).toBe(0);
   });
 
-  test('an answer for another session ends the connection', () => {
+  test('an answer with another session is an expiry, and the client closes that session', () => {
     const { machine, session } = startConnected();
     machine.link.fail();
     machine.advance(5000);
     machine.link.open();
     machine.link.receive(accepted({ sessionId: (SESSION_ID + 1n) as typeof SESSION_ID }));
-    expect(session.state).toBe('NOT_CONNECTED');
-    expect(session.id).toBe(SESSION_ID);
+    expect([session.state, session.id, session.leftover]).toEqual(['CLOSED', SESSION_ID, undefined]);
+    expect([machine.link.requests.map(({ type }) => type), machine.link.closed]).toEqual([[OpCode.closeSession], true]);
+  });
+
+  test('a Keeper without a leader costs an attempt, and not the session', () => {
+    const { machine, session } = startConnected();
+    machine.link.fail();
+    machine.advance(5000);
+    machine.link.accept({ protocolVersion: 42, sessionId: (SESSION_ID + 1n) as typeof SESSION_ID });
+    expect([session.state, session.id]).toEqual(['NOT_CONNECTED', SESSION_ID]);
   });
 
   test('an answer that comes when the session may be over again ends the connection', () => {

@@ -8,6 +8,8 @@
  * - While connected, the server cannot have expired the session. The connection is dropped once that is uncertain.
  *   Deadlines are checked when bytes arrive and when a timer fires, so a frozen process notices before it reads a
  *   reply.
+ * - A request that the server is known to lack is not sent. One that ClickHouse Keeper may lack waits until the kind of
+ *   the ensemble is known, and so do those behind it.
  * - Callbacks of the handler and the requests run in the middle of state changes. They must not call user code.
  *
  * A request made without a connection waits for the current or next attempt. If that attempt fails, the request fails
@@ -24,7 +26,6 @@ import {
   NO_SESSION,
   OpCode,
   PASSWORD_BYTES,
-  type SaslClientMechanism,
   type SessionId,
   type SetWatches2Request,
   SpecialXid,
@@ -41,11 +42,13 @@ import {
   ThrottledOpError,
   type ZooKeeperError,
 } from '../errors.ts';
+import type { Support } from '../features/server-features.ts';
 import { ITEM_BYTES, mayWait, SENT_BYTES_MAX, TOO_MANY_WAIT, WRITE_BYTES_MAX } from '../limits.ts';
 import { ByteQueue } from './byte-queue.ts';
 import { hostName } from './connect-string.ts';
 import { ConnectionLogin } from './connection-login.ts';
 import { Dialer } from './dialer.ts';
+import { FeatureGate } from './feature-gate.ts';
 import { FormerSessionClosing } from './former-session.ts';
 import { HostList } from './host-list.ts';
 import { LeaseClock } from './lease-clock.ts';
@@ -97,6 +100,9 @@ const FLUSH_TURNS_MAX = 32;
  */
 const REPLY_ENVELOPE_BYTES = 16 + 4 + 68;
 
+/** In the reply to a handshake: ClickHouse Keeper has no leader. The reply's session id and timeout mean nothing. */
+const KEEPER_REFUSES = 42;
+
 const bytesOfWaiting = ({ path, dataBytes = 0 }: SessionRequest): number =>
   ITEM_BYTES + (path?.length ?? 0) + dataBytes;
 const bytesOfSent = ({ bytes }: InFlight): number => bytes;
@@ -112,7 +118,6 @@ export class Session {
   readonly #replyBytesMax: number;
   readonly #canBeReadOnly: boolean;
   readonly #writer: RequestWriter;
-  readonly #sasl: SaslClientMechanism | undefined;
   #authFailure: AuthFailedError | undefined;
 
   #phase: Phase;
@@ -140,6 +145,7 @@ export class Session {
   /** Requests that have not been sent, one per waiting call. Every failed connection attempt empties the queue. */
   readonly #queue = new ByteQueue(bytesOfWaiting);
   #flushAsked = false;
+  readonly #gate: FeatureGate | undefined;
   readonly #credentials = new SessionCredentials();
 
   /** Present while connected to a read-only server. */
@@ -162,7 +168,7 @@ export class Session {
     this.#leaseClock = new LeaseClock(this.#ports.clock);
     this.#dialer = new Dialer(options.ports);
     this.#handler = options.handler;
-    this.#sasl = options.sasl;
+    this.#gate = options.features && new FeatureGate(options.features, (request) => this.#queue.prepend([request]));
     this.#hosts = new HostList(options.hosts, options.ports.random, options.namedHosts);
     this.#timeoutMs = options.timeoutMs;
     this.#requestedTimeoutMs = options.timeoutMs;
@@ -217,7 +223,7 @@ export class Session {
 
   /** The `host:port` that the session is connected to. */
   get server(): string | undefined {
-    return this.#phase.kind === 'connected' ? hostName(this.#phase.link.address) : undefined;
+    return this.#phase.kind === 'connected' ? this.#phase.server : undefined;
   }
 
   /** The highest zxid in an answer. */
@@ -247,6 +253,17 @@ export class Session {
     this.#askFlush();
   }
 
+  /** What the table of features says of the current server. */
+  supportOf(opCode: OpCode): Support {
+    return this.#options.features?.supportOf(opCode, this.server) ?? 'unknown';
+  }
+
+  /** Asks what kind of ensemble this is, before a request needs to know. */
+  recognize(): void {
+    this.#gate?.recognize();
+    this.#askFlush();
+  }
+
   /** Sets watches for reads that were already answered. */
   leaveWatches(watches: readonly SetWatches2Request[]): void {
     for (const each of watches) this.submit(this.#toWatchRequest(each));
@@ -266,8 +283,7 @@ export class Session {
   }
 
   #toWatchRequest(watches: SetWatches2Request): SessionRequest {
-    const { server } = this;
-    return toWatchRequest(watches, (code) => this.#handler.onPersistentWatchesAnswered(server, code, watches));
+    return toWatchRequest(watches, (code) => this.#handler.onPersistentWatchesAnswered(code, watches));
   }
 
   /** Adds an identity to this connection and to all later ones. A refused identity ends the session. */
@@ -453,6 +469,7 @@ export class Session {
   #onConnectResponse(link: Link, sentAt: number, frame: JuteReader): void {
     link.replies.requireWhole();
     const response = readConnectResponse(frame);
+    if (response.protocolVersion === KEEPER_REFUSES) throw new Error('the server serves no clients now');
     if (response.timeoutMs <= 0 || response.sessionId === NO_SESSION) {
       // Nothing has expired here. As an expiry, it would make the owner ask for one session after another without a pause.
       if (this.#sessionId === NO_SESSION) throw new Error('the server refused a new session');
@@ -460,25 +477,40 @@ export class Session {
       return this.#end('expired');
     }
     if (this.#isEnsembleSession && response.sessionId !== this.#sessionId) {
-      throw new Error('the server answered for another session');
+      return this.#onOtherSession(link);
     }
     this.#authenticate(link, () => this.#onEstablished(link, sentAt, response));
   }
 
-  /** Without SASL it calls back before it returns. */
+  /** ClickHouse Keeper resumes no session: it grants a new one. So ours is over, and nobody can close it. */
+  #onOtherSession(link: Link): void {
+    const { features } = this.#options;
+    // Keeper has replaced ZooKeeper at this address.
+    if (features?.product?.name === 'ZooKeeper') features.product = undefined;
+    this.#writer.writeRequest(toCloseRequest(() => undefined));
+    link.connection.write(this.#writer.take());
+    this.#isKnownExpired = true;
+    this.#end('expired');
+  }
+
+  /** Without a login it calls back before it returns. */
   #authenticate(link: Link, onAuthenticated: () => void): void {
-    if (this.#sasl === undefined) return onAuthenticated();
-    const login = new ConnectionLogin(this.#sasl, link, this.#writer, (cause) => {
-      if (cause === undefined) return onAuthenticated();
-      this.#failAuthentication(`SASL authentication at ${hostName(link.address)} failed: ${cause.message}`, cause);
+    const secrets = this.#options.login;
+    if (secrets === undefined || (secrets.sasl === undefined && secrets.identities.length === 0))
+      return onAuthenticated();
+    const login = new ConnectionLogin(secrets, link, this.#writer, (failure) => {
+      if (failure === undefined) return onAuthenticated();
+      // While a password changes, the servers and the program's function disagree for a while.
+      if (secrets.isRenewed && this.#ports.clock.now() < this.leaseEnd) return this.#drop(link, failure);
+      this.#failAuthentication(failure);
     });
     this.#phase = { kind: 'authenticating', link, login, until: this.#ports.clock.now() + this.#connectTimeoutMs() };
     this.#arm();
     login.start();
   }
 
-  #failAuthentication(message: string, cause?: Error): void {
-    this.#authFailure = new AuthFailedError(message, { cause });
+  #failAuthentication(failure: AuthFailedError): void {
+    this.#authFailure = failure;
     this.#end('authFailed');
   }
 
@@ -503,6 +535,7 @@ export class Session {
     const connected: Connected = {
       kind: 'connected',
       link,
+      server: hostName(link.address),
       readOnly,
       lastHeard: now,
       lastSent: now,
@@ -535,7 +568,7 @@ export class Session {
     if (xid < 0) replies.requireWhole();
     if (err === ErrorCode.SESSION_CLOSED_REQUIRE_SASL_AUTH) {
       return this.#failAuthentication(
-        `the server requires SASL, or another scheme of enforce.auth.schemes (${this.server})`,
+        new AuthFailedError(`the server requires SASL, or another scheme of enforce.auth.schemes (${this.server})`),
       );
     }
     switch (xid) {
@@ -558,6 +591,7 @@ export class Session {
       const errorCode = errorCodeName(err) ?? String(err);
       Object.assign(next.request.trace, { zxid, responseBytes, errorCode });
     }
+    this.#options.features?.onReply(next.request.opCode, phase.server, err);
     if (!next.request.settled) {
       if (replies.oversizedBytes === 0) this.#answer(next.request, err, reader);
       else next.request.onFailure(this.#tooLarge(next.request, responseBytes));
@@ -622,9 +656,17 @@ export class Session {
     if (phase.kind !== 'connected') return;
     const sentAt = this.#leaseClock.now();
     while (phase.inFlight.bytes < SENT_BYTES_MAX) {
-      const request = this.#queue.shift();
+      const request = this.#queue.first;
       if (request === undefined) break;
-      if (!request.settled) this.#writeRequest(phase, request, sentAt);
+      const verdict = request.settled ? 'send' : (this.#gate?.check(request, phase.server) ?? 'send');
+      if (verdict === 'later') {
+        // The gate may have put its question in front just now.
+        if (this.#queue.first === request) break;
+        continue;
+      }
+      this.#queue.shift();
+      if (verdict !== 'send') request.onFailure(verdict);
+      else if (!request.settled) this.#writeRequest(phase, request, sentAt);
       if (this.#writer.length >= WRITE_BYTES_MAX) this.#send(phase);
     }
     this.#send(phase);
@@ -760,7 +802,9 @@ export class Session {
         if (now < phase.until) return false;
         const repeats = phase.kind === 'handshake' && this.#mayRepeatHandshake(now);
         this.#hasRepeatedHandshake ||= repeats;
-        const error = new Error(`no ${phase.kind === 'opening' ? 'connection' : 'answer'} in time`);
+        const { waitsFor } = phase.link.connection;
+        const missing = waitsFor ? `answer from ${waitsFor}` : phase.kind === 'opening' ? 'connection' : 'answer';
+        const error = new Error(`no ${missing} in time`);
         this.#drop(phase.link, error, repeats ? phase.link.address : undefined);
         return true;
       }
@@ -798,6 +842,10 @@ export class Session {
     if (this.#phase.kind === 'authenticating') this.#phase.login.close();
     this.#failures.set(hostName(link.address), error);
     this.#handler.onConnectionFailure(link.address, error);
+    if (this.#phase.kind === 'connected') {
+      const opCodes = this.#phase.inFlight.all.map(({ request }) => request.opCode);
+      this.#options.features?.onUnanswered(opCodes, this.#phase.server);
+    }
     const unanswered = this.#takeUnanswered();
     const { address, delayMs } = to === undefined ? this.#nextHost() : { address: to, delayMs: 0 };
     this.#phase = { kind: 'waiting', address, until: this.#ports.clock.now() + delayMs };

@@ -51,6 +51,8 @@ export interface ConnectionHandler {
 
 /** An ordered stream of bytes. */
 export interface Connection {
+  /** What it waits for before it begins to open, if anything. For messages. */
+  readonly waitsFor?: string | undefined;
   /** Takes over the bytes: they must not be changed afterwards. */
   write(bytes: Uint8Array): void;
   /** Stops `onBytes` until `resume`. Without these two, nothing limits the replies and events that wait. */

@@ -2,14 +2,15 @@
 import { createRequire } from 'node:module';
 import type { ConnectionOptions } from 'node:tls';
 import { toError } from 'zookeeper-protocol-ts';
+import type { Renewable } from '../asking-transport.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions } from '../usage-warnings.ts';
 
 /** The options of Node's `tls.connect`, such as `ca`, `cert` and `key`. The connect string gives the address. */
 export type TlsOptions = Omit<ConnectionOptions, 'host' | 'port' | 'path' | 'socket' | 'lookup' | 'timeout'>;
 
-/** `true` trusts Node's public CAs. A function is called for each connection, so it can read renewed certificates. */
-export type ClientTls = boolean | TlsOptions | (() => TlsOptions);
+/** `true` trusts Node's public CAs. A function, also an async one, is asked for each connection. */
+export type ClientTls = boolean | Renewable<TlsOptions>;
 
 /** Loaded on demand: an import would slow down the start of every program without TLS. */
 export const loadTls = (): typeof import('node:tls') => createRequire('/')('node:tls');

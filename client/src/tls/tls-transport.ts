@@ -2,8 +2,10 @@
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
+import { askingTransport } from '../asking-transport.ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
-import { SocketConnection, simulatedPorts, systemClock, tcpTransport } from '../session/tcp-transport.ts';
+import { isPromise } from '../event-source.ts';
+import { SocketConnection, simulatedPorts, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';
 import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions } from './tls-options.ts';
@@ -18,23 +20,31 @@ export function withTls(transport: Transport, tls: ClientTls | undefined): Trans
   if (transport.connect !== tcpTransport.connect) {
     throw new InvalidArgumentError('tls', 'it cannot be combined with a custom ports.transport');
   }
-  const first = toConnectionOptions(typeof tls === 'function' ? tls() : tls === true ? {} : tls);
-  return {
-    ...transport,
-    connect: ({ host, port }, handler, name = host) => {
-      try {
-        const options = typeof tls === 'function' ? toConnectionOptions(tls()) : first;
-        // SNI allows neither an IP address nor a final dot. Without a server name, Node checks `host`.
-        const named: TlsOptions = isIP(name) ? options : { servername: name.replace(/\.$/, ''), ...options };
-        const socket = loadTls()
-          .connect({ ...named, host, port })
-          .setNoDelay();
-        return toConnection(socket, handler, { name: named.servername || host, options, stage: 'connecting' });
-      } catch (cause) {
-        return toFailed(handler, new TlsError(`the TLS options can't be used: ${toError(cause).message}`, { cause }));
-      }
+  return askingTransport(transport, {
+    option: 'tls',
+    ask: toAsk(tls),
+    connect: (options, { host, port }, handler, name = host) => {
+      // SNI allows neither an IP address nor a final dot. Without a server name, Node checks `host`.
+      const named: TlsOptions = isIP(name) ? options : { servername: name.replace(/\.$/, ''), ...options };
+      const socket = loadTls()
+        .connect({ ...named, host, port })
+        .setNoDelay();
+      return toConnection(socket, handler, { name: named.servername || host, options, stage: 'connecting' });
     },
-  };
+    toFailure: (cause) => new TlsError(`the TLS options can't be used: ${toError(cause).message}`, { cause }),
+  });
+}
+
+function toAsk(tls: Exclude<ClientTls, false>): () => Promise<TlsOptions> {
+  if (typeof tls !== 'function') {
+    const options = toConnectionOptions(tls === true ? {} : tls);
+    return async () => options;
+  }
+  const first = tls();
+  // A mistake that shows at once is thrown. One that shows later costs an attempt.
+  if (isPromise(first)) first.then(undefined, () => undefined);
+  else toConnectionOptions(first);
+  return async () => toConnectionOptions(await tls());
 }
 
 /** Records the certificates while the socket lives: a closed socket has none. */
@@ -63,9 +73,4 @@ function toConnection(socket: TLSSocket, handler: ConnectionHandler, handshake: 
       handler.onClose(explainFailure(handshake, error));
     },
   });
-}
-
-function toFailed(handler: ConnectionHandler, error: Error): Connection {
-  const timer = systemClock.after(0, () => handler.onClose(error));
-  return { write: () => undefined, close: () => timer.cancel() };
 }

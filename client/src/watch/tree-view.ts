@@ -14,10 +14,10 @@
  *   its version, which starts over).
  */
 import { EventType, parentOf, type Stat } from 'zookeeper-protocol-ts';
+import { checkMethods } from '../check-methods.ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
-import { checkMethods } from '../zookeeper/arguments.ts';
 import type { WatchScope } from './watch-stream.ts';
 import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
 import { isWriteMark, toContent } from './write-mark.ts';

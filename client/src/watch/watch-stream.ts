@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The watch is in place before the read that relies on it. On servers without persistent watches
- *   (`PersistentWatchSupport`) each read leaves a one-shot one.
+ *   (`ServerFeatures`) each read leaves a one-shot one.
  * - Servers restore persistent watches after an outage, but do not report missed changes. Everything is therefore
  *   reread after each outage. A new session also sets the watch again.
  * - A subscription ends only when it is closed or fails permanently, for example on a closed client or a denied read.
@@ -15,13 +15,14 @@
  * 296 (report when it is synced again).
  */
 import { EventType } from 'zookeeper-protocol-ts';
+import { lendSpan } from '../async-scopes.ts';
 import type { FrameworkConnection } from '../connection/framework-connection.ts';
 import type { BoundSession } from '../connection/with-session.ts';
 import { hasCode } from '../errors.ts';
+import type { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
 import type { Namespace } from '../operations/namespace.ts';
 import { isRetryable } from '../retry.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
-import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import type { Timer } from '../session/transport.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -34,6 +35,7 @@ export interface WatchScope {
   readonly namespace: Namespace;
   /** What must not be watched, if anything. */
   readonly schemaSet: SchemaSet | undefined;
+  /** @deprecated Not meant for programs. */
   readonly persistentWatches: PersistentWatchSupport;
   /** The session that the streams are bound to by `withSession`, if any. They end with it. */
   readonly session?: Pick<BoundSession, 'retry' | 'signal'> | undefined;
@@ -70,7 +72,9 @@ export class WatchSubscription<Change> {
   readonly #view: WatchView<Change>;
   readonly #observer: WatchObserver;
   readonly #closing = new AbortController();
-  readonly #ended: Promise<void>;
+  #ended!: Promise<void>;
+  /** The first read belongs to the subscriber's span, and later ones to none. */
+  #onRead!: () => void;
   /** The session in which the watch is set. */
   #watchedIn: ZooKeeper | undefined;
   /** The watch that is set there is a persistent one. */
@@ -86,7 +90,13 @@ export class WatchSubscription<Change> {
     this.#scope = scope;
     this.#view = view;
     this.#observer = observer;
-    this.#ended = this.#run();
+    void lendSpan(
+      () =>
+        new Promise<void>((resolve) => {
+          this.#onRead = resolve;
+          this.#ended = this.#run();
+        }),
+    );
   }
 
   /** The difference between the last taken state and the current one, if there is any. */
@@ -156,6 +166,7 @@ export class WatchSubscription<Change> {
     if (this.#view.isStale) {
       const watcher = this.#isPersistent ? undefined : this.#onEvent;
       await this.#view.read({ zk, watcher, decode: this.#scope.decode });
+      this.#onRead();
       if (!this.#isClosed) this.#observer.onUpdate();
     } else {
       await this.#untilUpdate();

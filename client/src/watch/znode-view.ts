@@ -169,8 +169,9 @@ export const childrenAspect: Aspect<Children, ChildrenChange> = {
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
     return found && { names: toContent(found.children), stat: found.stat };
   },
+  // On ClickHouse Keeper a delete leaves pzxid as it is, and a write to a child raises cversion.
   differs: ({ stat: old }, { stat: now }) =>
-    !isSameZnode(old, now) || old.pzxid !== now.pzxid || old.cversion !== now.cversion,
+    !isSameZnode(old, now) || old.pzxid !== now.pzxid || old.numChildren !== now.numChildren,
   // A znode's cversion counts each child that comes or goes, and wraps.
   follows(old, now) {
     const { added, removed } = compare(old, now);

@@ -17,8 +17,8 @@ import {
   WatcherType,
 } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from '../errors.ts';
+import type { ZookeeperCompatibility } from '../features/server-features.ts';
 import type { Chroot } from '../session/chroot.ts';
-import type { ZookeeperCompatibility } from '../session/persistent-watch-support.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 
 /** How a znode is created. */
@@ -126,17 +126,6 @@ export function checkSignal(signal: AbortSignal | undefined): AbortSignal | unde
 export function checkBoolean(value: boolean | undefined, argument: string): void {
   if (value !== undefined && typeof value !== 'boolean') {
     throw new InvalidArgumentError(argument, `${String(value)} is neither true nor false`);
-  }
-}
-
-/** Checks that the object has these methods. */
-export function checkMethods<Name extends string>(
-  object: { readonly [name in Name]: unknown },
-  argument: string,
-  methods: readonly Name[],
-): void {
-  for (const method of methods) {
-    if (typeof object?.[method] !== 'function') throw new InvalidArgumentError(argument, `it has no method ${method}`);
   }
 }
 

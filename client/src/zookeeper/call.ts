@@ -7,6 +7,7 @@ import { ErrorCode, type JuteReader, type JuteWriter, type OpCode } from 'zookee
 import type { ClientOperation } from 'zookeeper-protocol-ts/internal';
 import { fromNetwork } from '../call-site.ts';
 import { errorFromCode, OperationTimeoutError, QuotaExceededError, type ZooKeeperError } from '../errors.ts';
+import { lackOf } from '../features/optional-operations.ts';
 import { onAbort } from '../on-abort.ts';
 import type { Deliveries } from '../session/deliveries.ts';
 import type { RequestTrace, SessionRequest } from '../session/session-request.ts';
@@ -40,6 +41,10 @@ export interface CallOptions {
 
 export interface CallPlan<Request, Response, Result> {
   readonly operation: ClientOperation<Request, Response>;
+  /** Sent instead to a server that lacks `operation`. */
+  readonly fallback?: ClientOperation<Request, Response> | undefined;
+  /** See `SessionRequest`. */
+  readonly needs?: OpCode | undefined;
   readonly request: Request;
   /** The path as the user gave it, for errors. */
   readonly path: string | undefined;
@@ -48,7 +53,7 @@ export interface CallPlan<Request, Response, Result> {
   readonly dataBytes?: number;
   readonly replyBytesMax?: number | undefined;
   /** Builds the result and registers any watch, in order with the events. If it throws, the call rejects. */
-  readonly onOk: (response: Response) => Result;
+  readonly onOk: (response: Response) => Result | Promise<Result>;
   /** The same for a code other than OK. Without it, the call rejects with the error for that code. */
   readonly onRefused?: (code: number) => Result;
   /**
@@ -63,20 +68,22 @@ export class Call<Request, Response, Result> implements SessionRequest {
   readonly dataBytes: number;
   readonly #plan: CallPlan<Request, Response, Result>;
   readonly #deliveries: Deliveries;
-  readonly #resolve: (result: Result) => void;
+  readonly #resolve: (result: Result | Promise<Result>) => void;
   readonly #reject: (reason: unknown) => void;
   readonly #timer: Timer | undefined;
   readonly #stopWaiting: (() => void) | undefined;
+  #operation: ClientOperation<Request, Response>;
   #isSent = false;
   #settled = false;
 
   constructor(
     plan: CallPlan<Request, Response, Result>,
     { clock, deliveries, trace }: { clock: Clock; deliveries: Deliveries; trace?: RequestTrace | undefined },
-    settle: { resolve: (result: Result) => void; reject: (reason: unknown) => void },
+    settle: { resolve: (result: Result | Promise<Result>) => void; reject: (reason: unknown) => void },
   ) {
     this.trace = trace;
     this.#plan = plan;
+    this.#operation = plan.operation;
     this.dataBytes = plan.dataBytes ?? 0;
     this.#deliveries = deliveries;
     this.#resolve = settle.resolve;
@@ -91,7 +98,11 @@ export class Call<Request, Response, Result> implements SessionRequest {
   }
 
   get opCode(): OpCode {
-    return this.#plan.operation.opCode;
+    return this.#operation.opCode;
+  }
+
+  get needs(): OpCode | undefined {
+    return this.#plan.needs;
   }
 
   get path(): string | undefined {
@@ -106,13 +117,19 @@ export class Call<Request, Response, Result> implements SessionRequest {
     return this.#settled;
   }
 
+  fallBack(): boolean {
+    this.#operation = this.#plan.fallback ?? this.#operation;
+    return this.#plan.fallback !== undefined;
+  }
+
   write(writer: JuteWriter): void {
     this.#isSent = true;
-    this.#plan.operation.writeRequest(writer, this.#plan.request);
+    this.#operation.writeRequest(writer, this.#plan.request);
   }
 
   onReply(err: number, body: JuteReader): void {
-    const { operation, onOk, onRefused, path } = this.#plan;
+    const operation = this.#operation;
+    const { onOk, onRefused, path } = this.#plan;
     if (err === ErrorCode.OK) {
       // Decode outside `#answer`, so that the session handles a malformed reply.
       const response = operation.readResponse(body);
@@ -120,6 +137,8 @@ export class Call<Request, Response, Result> implements SessionRequest {
     } else if (err === ErrorCode.QUOTA_EXCEEDED && operation.kind !== 'write') {
       const limits = 'connectionWatchBytesMax or watchBytesMax';
       this.onFailure(new QuotaExceededError(`the watch would exceed the server's ${limits}: ${path}`, { path }));
+    } else if (err === ErrorCode.UNIMPLEMENTED) {
+      this.onFailure(lackOf(this.needs ?? operation.opCode, { path }));
     } else if (onRefused !== undefined) {
       this.#answer(() => onRefused(err));
     } else {
@@ -131,7 +150,7 @@ export class Call<Request, Response, Result> implements SessionRequest {
     this.#settle(() => this.#reject(fromNetwork(error)));
   }
 
-  #answer(toResult: () => Result): void {
+  #answer(toResult: () => Result | Promise<Result>): void {
     try {
       const result = toResult();
       this.#settle(() => this.#resolve(result));

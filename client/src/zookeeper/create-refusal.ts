@@ -2,8 +2,9 @@
  * The error for a refused create. NO_NODE means that the parent is missing. At the top level that parent is the chroot,
  * which the user's paths do not show.
  */
-import { ErrorCode, parentOf } from 'zookeeper-protocol-ts';
-import { errorFromCode, NoNodeError, UnimplementedError, type ZooKeeperError } from '../errors.ts';
+import { ErrorCode, OpCode, parentOf } from 'zookeeper-protocol-ts';
+import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors.ts';
+import { lackOf } from '../features/optional-operations.ts';
 import type { Chroot } from '../session/chroot.ts';
 
 interface RefusedCreate {
@@ -14,13 +15,7 @@ interface RefusedCreate {
 }
 
 export function createRefusal(code: number, { path, hasTtl, chroot, operationCodes }: RefusedCreate): ZooKeeperError {
-  if (code === ErrorCode.UNIMPLEMENTED && hasTtl) {
-    const advice = 'znodes with a TTL need extendedTypesEnabled=true on every server';
-    return new UnimplementedError(`the server does not offer this operation: ${path}: ${advice}`, {
-      path,
-      operationCodes,
-    });
-  }
+  if (code === ErrorCode.UNIMPLEMENTED && hasTtl) return lackOf(OpCode.createTTL, { path, operationCodes });
   if (code !== ErrorCode.NO_NODE) return errorFromCode(code, path, operationCodes);
   const parent = parentOf(path);
   if (parent !== '/' || chroot.path === '/') {

@@ -1,77 +1,72 @@
 /**
- * Finds out whether a server supports persistent watches. ZooKeeper 3.5 closes the connection of a client that asks
- * for one, so the probe asks in a separate session. That session owns nothing: it expires if it can't be closed.
+ * Finds out whether a server has the operations of ZooKeeper 3.6. ZooKeeper 3.5 closes the connection of a client that
+ * asks for one, so the probe asks for a persistent watch in a separate session. That session owns nothing: it expires
+ * if it can't be closed. The result goes into the table of features, like that of any request.
  */
-import { AddWatchMode, ErrorCode, KeeperState } from 'zookeeper-protocol-ts';
+import { AddWatchMode, KeeperState, OpCode } from 'zookeeper-protocol-ts';
 import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
-import type { PersistentWatchSupport } from '../session/persistent-watch-support.ts';
 import type { Session } from '../session/session.ts';
 
 const REQUEST = { path: '/zookeeper', mode: AddWatchMode.PERSISTENT };
 
 export class PersistentWatchProbe {
   readonly #session: Session;
-  readonly #support: PersistentWatchSupport;
   #sibling: Session | undefined;
-  /** Pending or true. `PersistentWatchSupport` remembers the refusals. */
-  #result: Promise<boolean> | undefined;
+  #running: Promise<void> | undefined;
+  /** Whether it has asked since the session's connection changed. */
+  #hasAsked = false;
 
-  constructor(session: Session, support: PersistentWatchSupport) {
+  constructor(session: Session) {
     this.#session = session;
-    this.#support = support;
   }
 
-  /** Resolves to whether the session's current server has accepted a persistent watch. Never rejects. */
+  /** Resolves to whether the session's current server accepts persistent watches. Never rejects. */
   async run(): Promise<boolean> {
-    const { server } = this.#session;
-    if (server === undefined || this.#support.isRefusedBy(server)) return false;
-    this.#result ??= this.#ask(server);
-    const result = this.#result;
-    const isAccepted = await result;
-    if (result !== this.#result) return false;
-    if (!isAccepted) this.#result = undefined;
-    return isAccepted;
+    const support = () => this.#session.supportOf(OpCode.addWatch);
+    if (support() === 'unknown' || (support() === 'doubted' && !this.#hasAsked)) this.#running ??= this.#ask();
+    await this.#running;
+    return this.#session.server !== undefined && support() === 'offered';
   }
 
-  /** Call it when the session's connection changes. Even the same address may have another version then. */
+  /** Runs in the background, once for each connection. */
+  runOnce(): void {
+    if (!this.#hasAsked) void this.run();
+  }
+
+  /** Call it when the session's connection changes. */
   reset(): void {
-    this.#result = undefined;
+    this.#hasAsked = false;
     this.#sibling?.abandon();
     this.#sibling = undefined;
   }
 
-  #ask(server: string): Promise<boolean> {
+  async #ask(): Promise<void> {
     this.reset();
-    return new Promise((resolve) => {
-      let isAsking = false;
+    await new Promise<void>((resolve) => {
       const sibling = this.#session.openSibling({
-        onState: (state) => {
-          if (state === KeeperState.Disconnected) {
-            if (isAsking) this.#support.onLoss(server);
-            sibling?.abandon();
-          }
-          isAsking = state === KeeperState.SyncConnected;
-        },
+        onState: (state) => state === KeeperState.Disconnected && sibling?.abandon(),
         onConnectionFailure: () => undefined,
         onEvent: () => undefined,
         watchesToRestore: () => [],
         onPersistentWatchesAnswered: () => undefined,
       });
-      if (sibling === undefined) return resolve(false);
+      if (sibling === undefined) return resolve();
       this.#sibling = sibling;
+      this.#hasAsked = true;
+      const end = (): void => {
+        sibling.close(() => undefined);
+        resolve();
+      };
       sibling.submit({
-        opCode: operations.addWatch.opCode,
+        opCode: OpCode.addWatch,
         path: REQUEST.path,
         settled: false,
+        isProbe: true,
         write: (writer) => operations.addWatch.writeRequest(writer, REQUEST),
-        onReply: (code) => {
-          isAsking = false;
-          this.#support.onAnswer(server, code);
-          sibling.close(() => undefined);
-          resolve(code === ErrorCode.OK);
-        },
-        onFailure: () => resolve(false),
+        onReply: end,
+        onFailure: end,
       });
     });
+    this.#running = undefined;
   }
 }

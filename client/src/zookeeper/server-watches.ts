@@ -54,6 +54,8 @@ export class ServerWatches {
     } catch (error) {
       // The server no longer has the watch: it has just fired, or it ended with the connection.
       if (hasCode(error, 'NO_WATCHER', 'CONNECTION_LOSS')) return;
+      // A server that can't remove a watch keeps it until it fires. The event is ignored.
+      if (hasCode(error, 'UNIMPLEMENTED')) return;
       // The caller may have given up before the request was sent.
       if (options.signal?.aborted || hasCode(error, 'OPERATION_TIMEOUT')) this.#dropSurplus(path);
       throw error;

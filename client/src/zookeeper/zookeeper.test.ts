@@ -26,6 +26,7 @@ import {
   OperationTimeoutError,
   SessionExpiredError,
 } from '../errors.ts';
+import { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
 import {
   accepted,
   FakeMachine,
@@ -54,7 +55,11 @@ const STAT: Stat = {
 
 function connect(options: Partial<ZooKeeperOptions> = {}) {
   const machine = new FakeMachine();
-  const zk = new ZooKeeper({ connectString: 'zk1', ports: machine.ports, ...options });
+  // The kind of the ensemble is known, so the test's requests are the only ones.
+  const features = Object.assign(new PersistentWatchSupport(options.zookeeperCompatibility), {
+    product: { name: 'ZooKeeper' },
+  });
+  const zk = new ZooKeeper({ connectString: 'zk1', ports: machine.ports, persistentWatches: features, ...options });
   machine.link.accept();
   return { machine, zk };
 }

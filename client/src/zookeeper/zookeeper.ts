@@ -13,7 +13,10 @@
 import {
   type Acl,
   type ClientInfo,
+  type CreateMode,
+  type CreateRequest,
   ErrorCode,
+  isEphemeral,
   KeeperState,
   keeperStateName,
   OpCode,
@@ -27,11 +30,11 @@ import {
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
+import type { Renewable } from '../asking-transport.ts';
 import { fromNetwork, rejectAtCallSite } from '../call-site.ts';
 import { isTracingRequests, publishSession, traceRequest } from '../diagnostics.ts';
 import {
   type AuthFailedError,
-  type ConnectionLossError,
   errorFromCode,
   hasCode,
   InvalidArgumentError,
@@ -39,15 +42,13 @@ import {
   type TlsError,
 } from '../errors.ts';
 import { EventSource } from '../event-source.ts';
+import { lackOf } from '../features/optional-operations.ts';
+import type { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
+import { ServerFeatures, type ZookeeperCompatibility } from '../features/server-features.ts';
 import { checkLogger, debugLogger, type Logger } from '../logger.ts';
 import { Chroot } from '../session/chroot.ts';
 import { hostName, parseConnectString } from '../session/connect-string.ts';
 import { Deliveries } from '../session/deliveries.ts';
-import {
-  PersistentWatchSupport,
-  persistentWatchRefusal,
-  type ZookeeperCompatibility,
-} from '../session/persistent-watch-support.ts';
 import { Session, type SessionState } from '../session/session.ts';
 import { logConnectionFailure, logSessionState } from '../session/session-log.ts';
 import type { RequestTrace } from '../session/session-request.ts';
@@ -79,6 +80,8 @@ import {
 } from './arguments.ts';
 import { CALLER, Call, type CallOptions, type CallPlan } from './call.ts';
 import { createRefusal } from './create-refusal.ts';
+import { IGNORES_STAT, toCreatedStat } from './created-stat.ts';
+import { IDENTITIES, type LoginOptions, toLogin } from './login-options.ts';
 import {
   bytesOfOperations,
   type MultiOperation,
@@ -98,7 +101,6 @@ import {
   type WatchOptions,
 } from './options.ts';
 import { PersistentWatchProbe } from './persistent-watch-probe.ts';
-import { toSaslMechanism } from './sasl-option.ts';
 import { ServerWatches } from './server-watches.ts';
 
 export interface ZooKeeperOptions {
@@ -130,8 +132,13 @@ export interface ZooKeeperOptions {
    * `NotReadOnlyError`. The client keeps looking for a server with a quorum, and moves to it. False by default.
    */
   readonly canBeReadOnly?: boolean | undefined;
-  /** Authenticates each connection before it is used. A failure ends the session, in the state `AUTH_FAILED`. */
-  readonly sasl?: SaslCredentials | undefined;
+  /**
+   * Authenticates each connection before it is used. A refusal ends the session, in the state `AUTH_FAILED`. A function,
+   * also an async one, is asked for each connection, and again after a refusal while the session may still be alive.
+   */
+  readonly sasl?: Renewable<SaslCredentials> | undefined;
+  /** @internal */
+  readonly [IDENTITIES]?: LoginOptions[typeof IDENTITIES];
   /**
    * `'ZOOKEEPER_3_5'`: never ask for persistent watches, which such servers refuse by ending the connection. `'LATEST'`
    * by default: a server that refuses them is asked once.
@@ -149,7 +156,7 @@ export interface ZooKeeperOptions {
   readonly after?: ZooKeeper | undefined;
   /** Receives the errors and rejections of watchers and listeners. By default they are logged. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;
-  /** Shares between sessions which servers support persistent watches. Replaces `zookeeperCompatibility`. */
+  /** Shares between sessions what the servers can do. Replaces `zookeeperCompatibility`. */
   readonly persistentWatches?: PersistentWatchSupport | undefined;
   /**
    * Receives the log lines, for example `console` or a pino logger. The client logs one line for each connection and
@@ -163,7 +170,7 @@ export interface ZooKeeperOptions {
   readonly tls?: ClientTls | undefined;
 }
 
-const OPTIONS = optionNames<keyof ZooKeeperOptions>({
+const OPTIONS = optionNames<keyof ZooKeeperOptions & string>({
   connectString: true,
   namedServers: true,
   sessionTimeoutMs: true,
@@ -196,7 +203,7 @@ export class ZooKeeper implements AsyncDisposable {
   readonly #session: Session;
   readonly #chroot: Chroot;
   readonly #watches = new WatchRegistry();
-  readonly #persistentWatches: PersistentWatchSupport;
+  readonly #features: ServerFeatures;
   readonly #watchProbe: PersistentWatchProbe;
   readonly #deliveries: Deliveries;
   readonly #events: EventSource<Events>;
@@ -225,7 +232,7 @@ export class ZooKeeper implements AsyncDisposable {
     checkCompatibility(options.zookeeperCompatibility);
     const { clock, transport, random } = ports ?? systemPorts();
     this.#connectString = connectString;
-    this.#persistentWatches = options.persistentWatches ?? new PersistentWatchSupport(options.zookeeperCompatibility);
+    this.#features = options.persistentWatches ?? new ServerFeatures(options.zookeeperCompatibility);
     this.clock = clock;
     this.#logger = logger ? checkLogger(logger) : debugLogger('zookeeper:session');
     this.#events = new EventSource(logger, options.onListenerError, EVENTS);
@@ -241,19 +248,21 @@ export class ZooKeeper implements AsyncDisposable {
     if (after !== undefined && !connectionEvents) {
       this.#watches.inherit(after.#watches, (path) => this.#chroot.toServer(after.#chroot.toClient(path)));
     }
+    const [login, renewing] = toLogin(options, withTls(transport, options.tls));
     this.#session = new Session({
       hosts,
       namedHosts: toHosts(options.namedServers),
       timeoutMs: checkMs(sessionTimeoutMs, 'sessionTimeoutMs'),
       connectionTimeoutMs: checkMs(options.connectionTimeoutMs ?? sessionTimeoutMs, 'connectionTimeoutMs'),
       session: session && checkSession(session),
-      sasl: toSaslMechanism(options.sasl),
+      login,
       former: after === undefined || session !== undefined ? undefined : after.#session.leftover,
       backoff: after === undefined ? undefined : after.#session.backoff,
       frameBytesMax: checkFrameBytes(options.frameBytesMax, 'frameBytesMax'),
       replyBytesMax: checkFrameBytes(options.replyBytesMax, 'replyBytesMax'),
       canBeReadOnly,
-      ports: { clock, transport: withTls(transport, options.tls), random },
+      features: this.#features,
+      ports: { clock, transport: renewing, random },
       handler: {
         onState: (state) => this.#onState(state),
         onConnectionFailure: (address, error) => this.#onConnectionFailure(hostName(address), error),
@@ -265,17 +274,16 @@ export class ZooKeeper implements AsyncDisposable {
           this.#serverWatches.onEvent(event.path);
         },
         watchesToRestore: (relativeZxid) => {
-          if (this.#persistentWatches.isRefusedBy(this.server)) this.#watcherCalls.dropPersistent();
+          if (!this.#features.allows(OpCode.addWatch, this.server)) this.#watcherCalls.dropPersistent();
           return this.#watches.toRequests(relativeZxid);
         },
-        onPersistentWatchesAnswered: (server, code, watches) => {
-          if (code === undefined) this.#persistentWatches.onLoss(server);
-          else if (this.#persistentWatches.onAnswer(server, code)) this.#watcherCalls.dropPersistent();
+        onPersistentWatchesAnswered: (code, watches) => {
+          if (!this.#features.allows(OpCode.addWatch, this.server)) this.#watcherCalls.dropPersistent();
           else if (code === ErrorCode.QUOTA_EXCEEDED) this.#onWatchLimit(watches);
         },
       },
     });
-    this.#watchProbe = new PersistentWatchProbe(this.#session, this.#persistentWatches);
+    this.#watchProbe = new PersistentWatchProbe(this.#session);
   }
 
   // The session.
@@ -418,20 +426,45 @@ export class ZooKeeper implements AsyncDisposable {
   create(path: string, options: CallOptions & CreateOptions = {}): Promise<{ path: string; stat: Stat }> {
     return rejecting(() => {
       const create = toWireCreate(path, options, this.#chroot);
-      const onOk = (created: { path: string; stat: Stat }) => ({
-        path: this.#chroot.toClient(created.path),
-        stat: created.stat,
-      });
+      const dataBytes = create.request.data?.length ?? 0;
+      const onOk = (created: CreateReply): Created | Promise<Created> => {
+        const clientPath = this.#chroot.toClient(created.path);
+        if (created.stat !== undefined) return { path: clientPath, stat: created.stat };
+        const owner = isEphemeral(create.request.flags as CreateMode) ? this.sessionId : undefined;
+        const creation = { zxid: this.lastZxid, time: this.clock.wallTime(), owner, dataLength: dataBytes };
+        const toCreated = (found?: Stat) => ({ path: clientPath, stat: toCreatedStat(creation, found) });
+        // The znode has been created, whatever becomes of this read.
+        return IGNORES_STAT in options
+          ? toCreated()
+          : this.#statAt(created.path, options).then(toCreated, () => toCreated());
+      };
       const onRefused = (code: number) => {
         throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
       };
-      const dataBytes = create.request.data?.length ?? 0;
       if (create.type === OpCode.createTTL) {
         const operation = operations.createTTL;
-        return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
+        const { request } = create;
+        return this.#call<typeof request, CreateReply, Created>({
+          operation,
+          request,
+          dataBytes,
+          path,
+          options,
+          onOk,
+          onRefused,
+        });
       }
-      const operation = create.type === OpCode.createContainer ? operations.createContainer : operations.create2;
-      return this.#call({ operation, request: create.request, dataBytes, path, options, onOk, onRefused });
+      const isContainer = create.type === OpCode.createContainer;
+      return this.#call<CreateRequest, CreateReply, Created>({
+        operation: isContainer ? operations.createContainer : operations.create2,
+        fallback: isContainer ? undefined : operations.create,
+        request: create.request,
+        dataBytes,
+        path,
+        options,
+        onOk,
+        onRefused,
+      });
     });
   }
 
@@ -543,7 +576,8 @@ export class ZooKeeper implements AsyncDisposable {
       const request = multi.map((operation: MultiOperation, index) => toWireOperation(operation, index, this.#chroot));
       const onOk = (results: Parameters<typeof toMultiResults>[1]) => toMultiResults(multi, results, this.#chroot);
       const dataBytes = bytesOfOperations(multi);
-      return this.#call({ operation: operations.multi, request, dataBytes, path: undefined, options, onOk });
+      const needs = request.find(({ type }) => type === OpCode.createContainer || type === OpCode.createTTL)?.type;
+      return this.#call({ operation: operations.multi, needs, request, dataBytes, path: undefined, options, onOk });
     });
   }
 
@@ -563,8 +597,7 @@ export class ZooKeeper implements AsyncDisposable {
     const { recursive = false } = options;
     checkBoolean(recursive, 'recursive');
     checkWatcher(watcher, { isRequired: true });
-    if (this.#persistentWatches.isRefusedBy(this.server)) throw persistentWatchRefusal(path);
-    const { server } = this;
+    if (this.#features.refused) throw lackOf(OpCode.addWatch, { path });
     const kind = recursive ? 'persistentRecursive' : 'persistent';
     const mode = this.#watches.modeFor(serverPath, recursive);
     const endAsking = this.#watches.beginAsking(kind, serverPath);
@@ -575,21 +608,14 @@ export class ZooKeeper implements AsyncDisposable {
         path,
         options,
         onOk: () => {
-          this.#persistentWatches.onAnswer(this.server, ErrorCode.OK);
           this.#watches.noteMode(serverPath, mode);
           this.#watches.add(kind, serverPath, watcher);
         },
         onSettled: this.#serverWatches.beginSetting(serverPath),
         onRefused: (code) => {
-          throw this.#persistentWatches.onAnswer(this.server, code)
-            ? persistentWatchRefusal(path)
-            : errorFromCode(code, path);
+          throw code === ErrorCode.MARSHALLING_ERROR ? lackOf(OpCode.addWatch, { path }) : errorFromCode(code, path);
         },
       });
-    } catch (error) {
-      if (hasCode<ConnectionLossError>(error, 'CONNECTION_LOSS'))
-        this.#persistentWatches.onLoss(server, error.failures);
-      throw error;
     } finally {
       endAsking();
     }
@@ -601,6 +627,18 @@ export class ZooKeeper implements AsyncDisposable {
    */
   supportsPersistentWatches(): Promise<boolean> {
     return this.#watchProbe.run();
+  }
+
+  /** @internal Whether the current server is known to have addWatch or multiRead. It finds out in the background. */
+  offers(opCode: typeof OpCode.addWatch | typeof OpCode.multiRead): boolean {
+    const isOffered = this.#session.supportOf(opCode) === 'offered';
+    if (!isOffered) this.#watchProbe.runOnce();
+    return isOffered;
+  }
+
+  /** @internal As {@link offers}, but true until the server has refused. For callers that lose more by waiting. */
+  mayOffer(opCode: typeof OpCode.addWatch | typeof OpCode.multiRead): boolean {
+    return this.#session.supportOf(opCode) === 'unknown' || this.offers(opCode);
   }
 
   /**
@@ -675,6 +713,8 @@ export class ZooKeeper implements AsyncDisposable {
   /** The configuration of the ensemble: the data of `/zookeeper/config`, which lies in no chroot. */
   getConfig(options: WatchOptions = {}): Promise<{ data: Buffer; stat: Stat }> {
     return rejecting(() => {
+      // A client that follows its ensemble begins with this read. Its first write then need not wait for the question.
+      this.#session.recognize();
       return this.#readData(CONFIG_PATH, CONFIG_PATH, options);
     });
   }
@@ -702,6 +742,13 @@ export class ZooKeeper implements AsyncDisposable {
   }
 
   // Internals.
+
+  /** Not traced, because it starts while the session reads a reply. */
+  #statAt(path: string, { signal, timeoutMs, [CALLER]: caller }: CallOptions): Promise<Stat> {
+    const options = { signal, timeoutMs, [CALLER]: caller };
+    const request = { path, watch: false };
+    return this.#submit({ operation: operations.exists, request, path, options, onOk: ({ stat }) => stat });
+  }
 
   /** Asks the server for a watch only where no persistent one does its work. */
   #toRead(kind: 'data' | 'child', path: string, watcher: Watcher | undefined): ReadRequest {
@@ -812,6 +859,10 @@ function rejecting<T>(call: () => Promise<T>): Promise<T> {
     return Promise.reject(error);
   }
 }
+
+type Created = { path: string; stat: Stat };
+/** That of the plain create has no stat. */
+type CreateReply = { readonly path: string; readonly stat?: Stat };
 
 /** A read that may leave a watch. */
 interface ReadRequest {

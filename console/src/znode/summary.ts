@@ -49,7 +49,9 @@ export async function readSummary(
       needsList && mayList(stat.numChildren) ? zk.getChildren(path, { watcher }) : undefined,
     ]);
     const { pzxid, cversion } = list?.stat ?? stat;
-    const names = before?.pzxid === pzxid ? old?.children : list?.children.sort().filter((name) => !isWriteMark(name));
+    // On ClickHouse Keeper a delete leaves pzxid as it is.
+    const isSameList = before?.pzxid === pzxid && before.cversion === cversion;
+    const names = isSameList ? old?.children : list?.children.sort().filter((name) => !isWriteMark(name));
     const numChildren = (list && names?.length) ?? stat.numChildren;
     return {
       stat: { ...(read?.stat ?? stat), pzxid, cversion, numChildren },

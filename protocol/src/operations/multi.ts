@@ -117,14 +117,12 @@ function writeOperation(writer: JuteWriter, operation: MultiOperation): void {
   switch (operation.type) {
     case OpCode.createTTL:
       return writeCreateTtlRequest(writer, operation.request);
-    case OpCode.delete:
-      return writeVersionedPathRequest(writer, operation.request);
     case OpCode.setData:
       return writeSetDataRequest(writer, operation.request);
+    case OpCode.delete:
     case OpCode.check:
       return writeVersionedPathRequest(writer, operation.request);
     case OpCode.getData:
-      return writeWatchablePathRequest(writer, operation.request);
     case OpCode.getChildren:
       return writeWatchablePathRequest(writer, operation.request);
     default:

@@ -76,6 +76,8 @@ export class SaslLogin {
   readonly #conversation: SaslConversation;
   readonly #handler: SaslLoginHandler;
   #sent = 0;
+  /** Of the mechanisms that ZooKeeper has, only DIGEST-MD5 begins with an empty token. */
+  #isDigest = false;
   #hasSentLast = false;
 
   constructor(mechanism: SaslClientMechanism, host: string, handler: SaslLoginHandler) {
@@ -93,15 +95,21 @@ export class SaslLogin {
     if (token === null) {
       this.close();
       const reason = this.#sent === 1 ? 'has no SASL configured' : 'rejected the credentials (allowSaslFailedClients)';
-      return this.#handler.onEnd(new Error(`the server ${reason}`));
+      return this.#handler.onEnd(new Error(this.explain(`the server ${reason}`)));
     }
     this.#conversation.step(token, (step) => {
       if ('error' in step) return this.#handler.onEnd(step.error);
       if (step.complete && step.token === undefined && this.#sent > 0) return this.#handler.onEnd();
       this.#hasSentLast = step.complete;
-      this.#sent++;
+      if (this.#sent++ === 0) this.#isDigest = !step.token?.length;
       this.#handler.send(step.token ?? EMPTY);
     });
+  }
+
+  /** @internal Adds a cause that looks like any other refusal on the wire. */
+  explain(refusal: string): string {
+    const cause = 'Apache ZooKeeper after 3.9.5 refuses DIGEST-MD5 unless it has fips-mode=false';
+    return this.#isDigest ? `${refusal}; ${cause}` : refusal;
   }
 
   close(): void {

@@ -2,7 +2,7 @@
 import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import { shareClasses } from '../copies.ts';
-import { encode, oid, sequence, Tag } from './asn1.ts';
+import { encode, oid, sequence, Tag } from '../der.ts';
 import { TlsSettingError } from './tls-setting-error.ts';
 
 /** What a certificate says. */

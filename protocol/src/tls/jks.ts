@@ -9,7 +9,7 @@
  *     bytes       = length:int32 octets
  */
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { Asn1Value } from './asn1.ts';
+import { Asn1Value } from '../asn1.ts';
 import { type Store, toUtf16BE, WrongPasswordError } from './store.ts';
 
 const HASH_BYTES = 20;
@@ -51,7 +51,7 @@ export function readJks(file: Buffer, password: string): Store {
 
 /** The octets are salt, data and SHA1(P key). Each block of the key stream is SHA1(P previous-block), starting with the salt. */
 function decryptKey(encrypted: Buffer, secret: Buffer): KeyObject {
-  const octets = Asn1Value.decode(encrypted).at(1).bytes;
+  const octets = Asn1Value.fromBer(encrypted).at(1).bytes;
   let block = octets.subarray(0, HASH_BYTES);
   const key = Buffer.from(octets.subarray(HASH_BYTES, -HASH_BYTES));
   for (const [index, byte] of key.entries()) {

@@ -6,9 +6,9 @@
  *     bag     = type value [ attributes ]
  */
 import { createDecipheriv, createHash, createHmac, createPrivateKey, pbkdf2Sync, X509Certificate } from 'node:crypto';
-import rc2 from 'node-forge/lib/rc2.js';
-import util from 'node-forge/lib/util.js';
-import { Asn1Value } from './asn1.ts';
+import { Asn1Value } from '../asn1.ts';
+import { encode, Tag } from '../der.ts';
+import { decryptRc2Cbc } from './rc2.ts';
 import { type Store, StoreError, toUtf16BE, WrongPasswordError } from './store.ts';
 
 const DATA = '1.2.840.113549.1.7.1';
@@ -44,12 +44,12 @@ const CIPHERS: Readonly<Record<string, { name: string; keyBytes: number }>> = {
 };
 
 export function readPkcs12(file: Buffer, password: string): Store {
-  const root = Asn1Value.decode(file);
+  const root = Asn1Value.fromBer(file);
   const content = root.at(1).at(1).bytes;
   const mac = root.children[2];
   if (mac !== undefined) checkMac(mac, content, password);
   const store: Store = { keys: [], certificates: [], trusted: [] };
-  for (const bag of Asn1Value.decode(content).children.flatMap((safe) => readBags(safe, password))) {
+  for (const bag of Asn1Value.fromBer(content).children.flatMap((safe) => readBags(safe, password))) {
     const type = bag.at(0).oid;
     const value = bag.at(1).at(0);
     if (type === CERTIFICATE_BAG) {
@@ -58,7 +58,7 @@ export function readPkcs12(file: Buffer, password: string): Store {
       store.certificates.push(certificate);
       if (attributes.some((each) => TRUST_ATTRIBUTES.includes(each.at(0).oid))) store.trusted.push(certificate);
     } else if (type === KEY_BAG || type === ENCRYPTED_KEY_BAG) {
-      const read = () => (type === KEY_BAG ? value.der : decrypt(value.at(0), value.at(1).bytes, password));
+      const read = () => (type === KEY_BAG ? toDer(value) : decrypt(value.at(0), value.at(1).bytes, password));
       store.keys.push(() => createPrivateKey({ key: read(), format: 'der', type: 'pkcs8' }));
     }
   }
@@ -66,10 +66,17 @@ export function readPkcs12(file: Buffer, password: string): Store {
   return store.keys.length === 0 && store.trusted.length === 0 ? { ...store, trusted: store.certificates } : store;
 }
 
-function readBags(safe: Asn1Value, password: string): Asn1Value[] {
-  if (safe.at(0).oid === DATA) return Asn1Value.decode(safe.at(1).bytes).children;
+function readBags(safe: Asn1Value, password: string): readonly Asn1Value[] {
+  if (safe.at(0).oid === DATA) return Asn1Value.fromBer(safe.at(1).bytes).children;
   const encrypted = safe.at(1).at(0).at(1);
-  return Asn1Value.decode(decrypt(encrypted.at(1), encrypted.at(2).bytes, password)).children;
+  return Asn1Value.fromBer(decrypt(encrypted.at(1), encrypted.at(2).bytes, password)).children;
+}
+
+/** Node takes keys in DER: with definite lengths, and without a needless zero before a number. */
+function toDer({ tag, isConstructed, children, contents }: Asn1Value): Buffer {
+  if (isConstructed) return encode(tag, Buffer.concat(children.map(toDer)));
+  const isPadded = tag === Tag.integer && contents[0] === 0 && (contents[1] ?? 0x80) < 0x80;
+  return encode(tag, contents.subarray(isPadded ? 1 : 0));
 }
 
 function checkMac(mac: Asn1Value, content: Buffer, password: string): void {
@@ -97,11 +104,9 @@ function decrypt(algorithm: Asn1Value, data: Buffer, password: string): Buffer {
 
 function decipher({ name, key, iv }: { name: string; key: Buffer; iv: Buffer }, data: Buffer): Buffer {
   if (name === 'rc2') {
-    const cipher = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8);
-    cipher.start(iv.toString('latin1'));
-    cipher.update(util.createBuffer(data.toString('latin1')));
-    if (!cipher.finish()) throw new WrongPasswordError();
-    return Buffer.from(cipher.output.getBytes(), 'latin1');
+    const plain = decryptRc2Cbc({ key, iv }, data);
+    if (plain === undefined) throw new WrongPasswordError();
+    return plain;
   }
   const cipher = createDecipheriv(name, key, iv);
   try {

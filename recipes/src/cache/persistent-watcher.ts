@@ -13,6 +13,7 @@ import {
   checkOptions,
   type EventName,
   type EventSource,
+  inBackground,
   isWriteMark,
   type ListenerOf,
   optionNames,
@@ -92,7 +93,7 @@ export class PersistentWatcher implements AsyncDisposable {
   /**
    * `event`: the znode changed, or with `recursive` a descendant. `reset`: the watch is set, and earlier changes may
    * have been missed. `error`: the server refused the watch; the watcher retries when the connection changes. A server
-   * without persistent watches (before ZooKeeper 3.6) closes the watcher. Returns a function that removes the listener.
+   * without persistent watches (ZooKeeper 3.5, ClickHouse Keeper) closes the watcher. Returns a function that removes the listener.
    */
   on<Name extends PropertyKey>(
     name: EventName<PersistentWatcherEvents, Name>,
@@ -110,7 +111,7 @@ export class PersistentWatcher implements AsyncDisposable {
     if (this.#state !== 'LATENT') throw new RecipeStateError(`the watcher of ${this.path} can't be started again`);
     this.#state = 'STARTED';
     this.#start.cancel();
-    this.#running = this.#run();
+    this.#running = inBackground(() => this.#run());
     return this;
   }
 

@@ -5,7 +5,9 @@
  * What must always hold: only an ephemeral child lingers, only briefly, and only after an outage that this client has seen
  * too. At all other times a deletion shows at once.
  */
+
 import { type CuratorFramework, NO_SESSION } from 'zookeeper-client-ts';
+import { inBackground } from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../error-events.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
@@ -57,7 +59,7 @@ export class SteadyChildren<T> {
 
   /** Follows the client's outages until the signal fires or the client is closed. Call it when the cache has started. */
   follow(signal: AbortSignal): void {
-    mayBeIgnored(this.#loop.run(() => this.#step(), { signal, needs: 'nothing' }));
+    mayBeIgnored(inBackground(() => this.#loop.run(() => this.#step(), { signal, needs: 'nothing' })));
   }
 
   /** Drops the lingering children whose time ends by `time`. */

@@ -8,7 +8,7 @@
  * ({@link Registration}). Unreadable znodes of other clients stop nothing.
  */
 import { type CuratorFramework, hasCode, joinPath, type SessionId } from 'zookeeper-client-ts';
-import { checkOptions, type EventSource, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { checkOptions, type EventSource, inBackground, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { setFlag } from '../flag-znode.ts';
 import { ExpectedStart } from '../forgotten-start.ts';
@@ -122,7 +122,7 @@ export class ServiceDiscovery<T = unknown> implements AsyncDisposable {
     this.#stopNoting = this.#client.on('state', this.#noteSession);
     this.#noteSession();
     const { thisInstance } = this.#options;
-    if (thisInstance !== undefined) this.#registrationOf(thisInstance).begin(thisInstance);
+    if (thisInstance !== undefined) inBackground(() => this.#registrationOf(thisInstance).begin(thisInstance));
     return this;
   }
 

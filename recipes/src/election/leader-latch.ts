@@ -16,6 +16,7 @@ import {
   checkOptions,
   type EventName,
   type EventSource,
+  inBackground,
   type ListenerOf,
   optionNames,
   shareClasses,
@@ -181,7 +182,7 @@ export class LeaderLatch implements AsyncDisposable {
     if (this.#state !== 'LATENT') throw new RecipeStateError(`the latch at ${this.path} can't be started again`);
     this.#expectedStart.cancel();
     this.#state = 'STARTED';
-    this.#running = this.#run();
+    this.#running = inBackground(() => this.#run());
     return this;
   }
 

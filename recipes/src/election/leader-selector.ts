@@ -13,6 +13,7 @@ import {
   checkOptions,
   type EventName,
   type EventSource,
+  inBackground,
   type ListenerOf,
   optionNames,
   shareClasses,
@@ -163,7 +164,7 @@ export class LeaderSelector implements AsyncDisposable {
     if (this.#state === 'LATENT') throw new RecipeStateError(`the selector at ${this.path} is not started`);
     if (this.#state === 'CLOSED' || this.#isQueued) return false;
     this.#isQueued = true;
-    this.#rounds = this.#rounds.then(() => this.#round());
+    this.#rounds = inBackground(() => this.#rounds.then(() => this.#round()));
     return true;
   }
 

@@ -70,7 +70,7 @@ const GET_JOBS_OPTIONS = optionNames<keyof GetJobsOptions>({
 const FOREVER = Number.POSITIVE_INFINITY;
 
 /**
- * A job queue for Node programs. It needs ZooKeeper 3.6 or later. Java's Curator can't read it.
+ * A job queue for Node programs. Java's Curator can't read it.
  *
  *     const mails = new JobQueue<Mail>(client, '/jobs/mail');
  *     mails.work((job) => send(job.data, job.signal), { concurrency: 8, attempts: 5 });

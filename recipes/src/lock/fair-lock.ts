@@ -18,14 +18,13 @@ import {
   type ListenerOf,
   optionNames,
 } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
+import { type AcquireOptions, checkAcquireOptions } from '../acquire-timeout.ts';
 import type { GrantingRecipe } from '../diagnostics.ts';
 import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
 import { type CallLimit, LimitedCalls } from '../limited-call.ts';
 import { Contender } from '../ownership/contender.ts';
 import { childrenOf, lineNameOf, lineUp } from '../ownership/contender-names.ts';
-import { Line } from '../ownership/line.ts';
-import { type NamingOptions, namingOf } from '../ownership/naming.ts';
+import type { NamingOptions } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
 import { Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
@@ -33,7 +32,7 @@ import { heldInScope, runHolding, type ScopeGrant, warnOfReentry } from '../owne
 import { checkRecipe } from '../recipe-arguments.ts';
 import { RecipeStateError } from '../recipe-state.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
-import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
+import { tryForLock, waitInLine } from './lock-wait.ts';
 import { isRevocation } from './revocation.ts';
 
 export interface LockOptions {
@@ -67,7 +66,7 @@ export interface LockEvents extends ErrorEvents {
   readonly revoke: readonly [held: Ownership];
 }
 
-interface FairLockOptions extends LockOptions, Pick<NamingOptions, 'lineName' | 'plainName' | 'neverDowngrades'> {
+interface FairLockOptions extends LockOptions, Pick<NamingOptions, 'lineName' | 'plainName'> {
   /** Its name in logs and diagnostics. A lock without one is part of another recipe, and reports nothing. */
   readonly recipe?: string | undefined;
   /**
@@ -108,6 +107,12 @@ function grantsOf(held: Ownership | undefined): (ScopeGrant & { readonly lock: F
 /** Those of {@link grantsOf} that the async context may re-enter. */
 export const scopesOf = (held: Ownership | undefined): ScopeGrant[] =>
   grantsOf(held).filter(({ lock }) => lock.reentrant !== false);
+
+/** The handle that re-enters `wanted`, or else one of the other side of it. */
+export function ownerAmong(handles: readonly Ownership[], wanted: FairLock): Ownership | undefined {
+  const grants = handles.flatMap(grantsOf).filter(({ lock }) => lock.sharesLineWith(wanted));
+  return (grants.find(({ held }) => wanted.holdOf(held) !== undefined) ?? grants[0])?.held;
+}
 
 export class FairLock implements InterProcessLock<Ownership> {
   readonly path: string;
@@ -204,12 +209,9 @@ export class FairLock implements InterProcessLock<Ownership> {
     return grant.lock.#admitsTo(this) ? owner : undefined;
   }
 
-  /** @internal The handle that re-enters this lock, or else one of the other side of it. */
-  ownerAmong(handles: readonly Ownership[]): Ownership | undefined {
-    const grants = handles
-      .flatMap(grantsOf)
-      .filter(({ lock }) => lock.#client === this.#client && lock.path === this.path);
-    return (grants.find(({ lock }) => lock.#admitsTo(this)) ?? grants[0])?.held;
+  /** @internal Whether the contenders of both stand in one line. */
+  sharesLineWith(other: FairLock): boolean {
+    return this.#client === other.#client && this.path === other.path;
   }
 
   /**
@@ -217,7 +219,7 @@ export class FairLock implements InterProcessLock<Ownership> {
    * call. A mutex and a read-write lock on one path are one lock, but a writer needs a separate znode to read.
    */
   #admitsTo(other: FairLock): boolean {
-    if (this.#client !== other.#client || this.path !== other.path) return false;
+    if (!this.sharesLineWith(other)) return false;
     const [mine, wanted] = [this.#options.lineName, other.#options.lineName];
     return mine === wanted || mine === 'lock-' || (mine === '__WRIT__' && wanted === 'lock-');
   }
@@ -229,25 +231,10 @@ export class FairLock implements InterProcessLock<Ownership> {
   ): Promise<Ownership | undefined> {
     const client = this.#client;
     const askedAt = client.clock.now();
-    const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
-    return waitForLock(
-      {
-        client,
-        path: this.path,
-        recipe: this.#recipe,
-        signal,
-        timeoutMs,
-        undo,
-        dropsSignal: true,
-        findFirst: () => this.#findFirst(),
-      },
+    return waitInLine(
+      { client, path: this.path, recipe: this.#recipe, signal, timeoutMs, naming: this.#options, report: this.#report },
       (signal) => this.#enter({ owner, signal }, askedAt) ?? this.#stand(method, signal, askedAt),
     );
-  }
-
-  async #findFirst(): Promise<FirstInLine | undefined> {
-    const { key } = namingOf(this.#client, this.path, { ...this.#options, report: this.#report });
-    return Line.of(this.#client, key)?.readFirst((name) => readContender(this.#client, this.path, name));
   }
 
   /** Grants the lock to a caller that owns it already. Undefined for other callers. */
@@ -294,7 +281,6 @@ export class FairLock implements InterProcessLock<Ownership> {
     const contender = new Contender(this.#client, this.path, {
       lineName: this.#options.lineName,
       plainName: this.#options.plainName,
-      neverDowngrades: this.#options.neverDowngrades,
       id: '',
       data: this.#options.data ?? (this.#events?.has('revoke') ? '' : this.#client.lockData),
       report: this.#report,

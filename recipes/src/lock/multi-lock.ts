@@ -15,7 +15,7 @@ import { type AcquireOptions, checkAcquireOptions } from '../acquire-timeout.ts'
 import { LimitedCalls } from '../limited-call.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
-import { FairLock, type LockOptions, scopesOf } from './fair-lock.ts';
+import { FairLock, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
 import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from './lock.ts';
 import { tryForLock, waitForLock } from './lock-wait.ts';
 import { InterProcessMutex } from './mutex.ts';
@@ -135,7 +135,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     if (#locks in lock) return lock.#acquireAll(method, signal, earlier);
     // Other locks take no `owner`, but may be built on one of ours.
     if (!(lock instanceof FairLock)) return this.#runHolding(earlier, () => lock[method]({ signal }));
-    return lock[method]({ signal, owner: lock.ownerAmong(earlier.flatMap(handlesOf)) });
+    return lock[method]({ signal, owner: ownerAmong(earlier.flatMap(handlesOf), lock) });
   }
 
   readonly #report = (error: unknown): void => this.#client.reportError(error);

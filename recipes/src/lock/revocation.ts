@@ -7,7 +7,7 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { type CallLimit, checkLimit } from '../limited-call.ts';
 
-const REQUEST = Buffer.from('__REVOKE__', 'ascii');
+const REQUEST = Buffer.from('__REVOKE__');
 
 /** Whether the data of a contender's znode are the request to give up. */
 export const isRevocation = (data: Uint8Array): boolean => REQUEST.equals(data);

@@ -34,7 +34,8 @@ export function lineUp(children: readonly string[], lineName: LineName, plainNam
   const contenders: { name: string; sequence: number }[] = [];
   const strangers: string[] = [];
   for (const name of children) {
-    const digits = (patterns[lineName].exec(name) ?? (plainName === undefined ? null : anySequential.exec(name)))?.[1];
+    const digits = ((lineName === 'lease-' ? lease : exclusive).exec(name) ??
+      (plainName === undefined ? null : anySequential.exec(name)))?.[1];
     if (digits === undefined) strangers.push(name);
     else contenders.push({ name, sequence: Number(digits) });
   }
@@ -96,13 +97,7 @@ const exclusive = pattern('(?:lock-|latch-|__READ__|__WRIT__)');
 
 const anySequential = /([0-9]{10})$/;
 
-const patterns: Readonly<Record<LineName, RegExp>> = {
-  'lock-': exclusive,
-  'latch-': exclusive,
-  __READ__: exclusive,
-  __WRIT__: exclusive,
-  'lease-': pattern('lease-'),
-};
+const lease = pattern('lease-');
 
 /**
  * The recipe's path has children that are not contenders. The recipe ignores them. If they belong to another lock

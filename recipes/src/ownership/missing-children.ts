@@ -1,20 +1,13 @@
 /** Finds out which of some known children are gone, without listing their parent. */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { OpCode } from 'zookeeper-client-ts/internal';
 
 /** So few requests are not worth asking for the server's version. */
 const SINGLE_READS_MAX = 2;
 
-interface Server {
-  hasMultiRead: boolean;
-  /** The client's count when it was connected to this server. */
-  readonly stateChanges: number;
-}
-
 export class MissingChildren {
   readonly #client: CuratorFramework;
   readonly #path: string;
-  /** What is known of the current server. ZooKeeper 3.5 closes the connection when it receives a multiRead. */
-  #server: Server | undefined;
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
@@ -24,21 +17,9 @@ export class MissingChildren {
   /** Returns the names that the server has shown to be gone. One request, once the server is known to allow that. */
   async among(names: readonly string[], signal: AbortSignal): Promise<string[]> {
     const paths = names.map((name) => joinPath(this.#path, name));
-    // The next server may have another version.
-    if (this.#server?.stateChanges !== this.#client.stateChanges) this.#server = undefined;
-    if (paths.length > SINGLE_READS_MAX) this.#server ??= this.#probe();
-    const isJoined = paths.length > 1 && this.#server?.hasMultiRead;
+    const isJoined = paths.length > SINGLE_READS_MAX && this.#client.zookeeper.offers(OpCode.multiRead);
     const areGone = await (isJoined ? this.#readTogether(paths, signal) : this.#readEach(paths, signal));
     return names.filter((_name, index) => areGone[index]);
-  }
-
-  /** Runs in the background. ZooKeeper 3.6 has added both multiRead and persistent watches. */
-  #probe(): Server {
-    const server = { hasMultiRead: false, stateChanges: this.#client.stateChanges };
-    void this.#client.zookeeper.supportsPersistentWatches().then((isSupported) => {
-      server.hasMultiRead = isSupported;
-    });
-    return server;
   }
 
   async #readTogether(paths: readonly string[], signal: AbortSignal): Promise<boolean[]> {

@@ -2,7 +2,9 @@
  * The depth and age of a queue, for health checks and metrics. They are read from the server, because a consumer that
  * is stuck or behind does not see its queue grow.
  */
+
 import { type CuratorFramework, joinPath, type Timer } from 'zookeeper-client-ts';
+import { inBackground } from 'zookeeper-client-ts/internal';
 import { isQueueDepthWanted, publishQueueDepth } from '../diagnostics.ts';
 import { bySequence, readListing } from './item/item-names.ts';
 import { namesIn } from './item/listing.ts';
@@ -73,7 +75,7 @@ export class BacklogGauge {
     this.#stopListening = client.on('lifecycle', () => {
       if (client.lifecycle === 'STOPPED') this.close();
     });
-    this.#timer = client.clock.after(0, () => void this.#tick());
+    this.#timer = inBackground(() => client.clock.after(0, () => void this.#tick()));
   }
 
   /** Reads the backlog, and publishes it if the gauge runs. */

@@ -2,22 +2,18 @@
  * The metrics of the client and the recipes, computed from their diagnostics channels. Each adapter supplies the
  * instruments.
  */
-import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { InvalidArgumentError, isZooKeeperError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import type { GrantingRecipe, QueueDepthMessage } from '../diagnostics.ts';
+import { type LabelFamily, type LabelLimit, labelLimitOf } from './label-limit.ts';
+import { METRICS, type Metric } from './metric-table.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Metric {
-  /** In OpenTelemetry's style. Prometheus gets underscores, and the suffixes `_seconds` and `_total`. */
-  readonly name: string;
-  readonly help: string;
-  readonly labels: readonly string[];
-  readonly unit?: 's';
-}
-
 export interface Instruments {
+  /** The registry or provider that gets the metrics. The limits on labels belong to it. */
+  readonly destination: object;
   counter(metric: Metric): (labels: Labels, amount: number) => void;
   histogram(metric: Metric): (labels: Labels, seconds: number) => void;
   /** `read` returns all series that exist at the moment. */
@@ -31,48 +27,34 @@ export interface MetricsOptions {
   readonly pathLabel?: ((path: string) => string) | undefined;
 }
 
-type PathLabel = (path: string) => string;
-
-export const BUCKETS_SECONDS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60, 300];
-export const REQUEST_DURATION = 'zookeeper.client.request.duration';
+type PathLabel = (family: LabelFamily, path: string) => string;
 
 /** Returns the function that stops measuring. */
 export function measure(instruments: Instruments, { pathLabel = (path) => path }: MetricsOptions): () => void {
   if (typeof pathLabel !== 'function')
     throw new InvalidArgumentError('pathLabel', `a function is needed, not ${nameOfKind(pathLabel)}`);
+  const limit = labelLimitOf(instruments.destination);
+  const labelOf: PathLabel = (family, path) => limit(family, pathLabel(path));
   return subscribeAll({
-    ...measureClients(instruments),
-    ...measureOwnership(instruments, pathLabel),
-    ...measureQueues(instruments, pathLabel),
+    ...measureClients(instruments, limit),
+    ...measureOwnership(instruments, labelOf),
+    ...measureQueues(instruments, labelOf),
   });
 }
 
-function measureClients({ counter, histogram, gauge }: Instruments): Subscribers {
-  const requests = histogram({
-    name: REQUEST_DURATION,
-    unit: 's',
-    labels: ['operation', 'code'],
-    help: 'Time from a request to its result.',
-  });
-  const states = counter({
-    name: 'zookeeper.client.state_changes',
-    labels: ['state'],
-    help: 'Connection states entered.',
-  });
-  const failures = counter({
-    name: 'zookeeper.client.failed_attempts',
-    labels: [],
-    help: 'Attempts that got no answer.',
-  });
+function measureClients({ counter, histogram, gauge }: Instruments, limit: LabelLimit): Subscribers {
+  const requests = histogram(METRICS.requests);
+  const states = counter(METRICS.stateChanges);
+  const failures = counter(METRICS.failedAttempts);
   // Prometheus sees no increase in a series that starts at 1.
   for (const state of ['SUSPENDED', 'LOST']) states({ state }, 0);
   const disconnected = new Set<symbol>();
-  gauge({ name: 'zookeeper.client.disconnected', labels: [], help: 'Started clients without a connection.' }, () => [
-    [{}, disconnected.size],
-  ]);
+  gauge(METRICS.disconnected, () => [[{}, disconnected.size]]);
+  // The reason of a program's signal may have any code.
+  const codeOf = (error: unknown) => (isZooKeeperError(error) ? error.code : limit('error', errorTypeOf(error)));
   return {
     'tracing:zookeeper:request:asyncEnd': ({ operation, errorCode = 'OK', error, latencyMs = 0 }) =>
-      requests({ operation, code: error === undefined ? errorCode : errorTypeOf(error) }, latencyMs / 1000),
+      requests({ operation, code: error === undefined ? errorCode : codeOf(error) }, latencyMs / 1000),
     'zookeeper:connection-state': ({ state }) => states({ state }, 1),
     'zookeeper:retry': () => failures({}, 1),
     'zookeeper:client': ({ client, status }) => {
@@ -93,55 +75,30 @@ interface Ongoing extends Pick<GrantingRecipe, 'kind' | 'path'> {
  */
 const ELECTION_KEPT_SECONDS = 60;
 
-function measureOwnership({ counter, histogram, gauge }: Instruments, pathLabel: PathLabel): Subscribers {
+function measureOwnership({ counter, histogram, gauge }: Instruments, labelOf: PathLabel): Subscribers {
   const waits = new Map<object, Ongoing>();
   const grants = new Map<string, Ongoing>();
-  /** When this process last led at each path. */
+  /** When this process last led. By label, so that it stays small if nobody scrapes. */
   const lastLed = new Map<string, number>();
-  // Separate, so that many locks can't crowd out an election.
-  const labelOf = { lock: bounded(pathLabel), leadership: bounded(pathLabel) };
-  const waited = histogram({
-    name: 'zookeeper.acquire.duration',
-    unit: 's',
-    labels: ['kind', 'path', 'outcome'],
-    help: 'Time waited for a lock or a leadership.',
-  });
-  const held = histogram({
-    name: 'zookeeper.ownership.duration',
-    unit: 's',
-    labels: ['kind', 'path'],
-    help: 'Time that a lock or a leadership was held.',
-  });
-  const changes = counter({
-    name: 'zookeeper.ownership.changes',
-    labels: ['kind', 'path', 'event'],
-    help: 'Locks and leaderships won, lost and released.',
-  });
+  const waited = histogram(METRICS.waits);
+  const held = histogram(METRICS.grants);
+  const changes = counter(METRICS.ownershipChanges);
 
-  const ofKind = (all: Map<unknown, Ongoing>, kind: Ongoing['kind']) =>
-    [...all.values()].filter((each) => each.kind === kind);
-  const lockAges = (all: Map<unknown, Ongoing>) => () =>
-    maxByPath(
-      pathLabel,
-      ofKind(all, 'lock').map(({ path, since }) => [path, now() - since]),
-    );
-  gauge(
-    { name: 'zookeeper.lock.held', unit: 's', labels: ['path'], help: 'Age of the oldest grant that is still held.' },
-    lockAges(grants),
-  );
-  gauge(
-    { name: 'zookeeper.lock.waiting', unit: 's', labels: ['path'], help: 'Age of the oldest wait that goes on.' },
-    lockAges(waits),
-  );
-  gauge(
-    { name: 'zookeeper.election.leading', labels: ['path'], help: '1 if this process leads, 0 if it only takes part.' },
-    () => {
-      for (const [path, at] of lastLed) if (now() - at > ELECTION_KEPT_SECONDS) lastLed.delete(path);
-      const following = [...ofKind(waits, 'leadership').map(({ path }) => path), ...lastLed.keys()];
-      const leading = ofKind(grants, 'leadership').map(({ path }): PathValue => [path, 1]);
-      return maxByPath(pathLabel, [...leading, ...following.map((path): PathValue => [path, 0])]);
-    },
-  );
+  const valuesOf = (all: Map<unknown, Ongoing>, kind: Ongoing['kind'], toValue: (since: number) => number) =>
+    [...all.values()]
+      .filter((each) => each.kind === kind)
+      .map(({ path, since }): LabelledValue => [labelOf(kind, path), toValue(since)]);
+  const ageOf = (since: number) => now() - since;
+  gauge(METRICS.lockHeld, () => maxByLabel(valuesOf(grants, 'lock', ageOf)));
+  gauge(METRICS.lockWaiting, () => maxByLabel(valuesOf(waits, 'lock', ageOf)));
+  gauge(METRICS.leading, () => {
+    for (const [label, at] of lastLed) if (ageOf(at) > ELECTION_KEPT_SECONDS) lastLed.delete(label);
+    return maxByLabel([
+      ...valuesOf(grants, 'leadership', () => 1),
+      ...valuesOf(waits, 'leadership', () => 0),
+      ...[...lastLed.keys()].map((label): LabelledValue => [label, 0]),
+    ]);
+  });
 
   return {
     'zookeeper:acquire:start': (message) =>
@@ -150,53 +107,59 @@ function measureOwnership({ counter, histogram, gauge }: Instruments, pathLabel:
       const { kind, path, outcome = 'failed' } = message;
       const wait = waits.get(message);
       waits.delete(message);
-      if (wait !== undefined) waited({ kind, path: labelOf[kind](path), outcome }, now() - wait.since);
+      if (wait !== undefined) waited({ kind, path: labelOf(kind, path), outcome }, now() - wait.since);
     },
     'zookeeper:ownership': ({ event, kind, path, znode, token, durationMs }) => {
-      const labels = { kind, path: labelOf[kind](path) };
+      const labels = { kind, path: labelOf(kind, path) };
       const key = `${token}${znode}`;
       changes({ ...labels, event }, 1);
       if (event === 'won') return void grants.set(key, { kind, path, since: now() });
       grants.delete(key);
       held(labels, durationMs / 1000);
-      if (kind === 'leadership') lastLed.set(path, now());
+      if (kind === 'leadership') lastLed.set(labels.path, now());
     },
   };
 }
 
-function measureQueues({ histogram, gauge }: Instruments, pathLabel: PathLabel): Subscribers {
-  const queues = new Map<string, QueueDepthMessage>();
+/**
+ * For how long a queue's last measurement counts. A process that can't measure any more would otherwise report an item
+ * that grows older for ever, and win every maximum. A long queue is measured less often: 1 ms later for each item.
+ */
+const measurementKeptSeconds = (depth: number): number => 60 + (2 * depth) / 1000;
+
+interface Measurement extends Pick<QueueDepthMessage, 'oldestAt'> {
+  readonly depth: number;
+  readonly at: number;
+}
+
+function measureQueues({ histogram, gauge }: Instruments, labelOf: PathLabel): Subscribers {
+  const queues = new Map<string, Measurement>();
   const starts = new WeakMap<object, number>();
-  const labelOf = bounded(pathLabel);
-  const items = histogram({
-    name: 'zookeeper.queue.item.duration',
-    unit: 's',
-    labels: ['path', 'outcome'],
-    help: 'Time that a consumer worked on an item.',
-  });
-  const ofQueues = (toValue: (queue: QueueDepthMessage) => number) => () =>
-    maxByPath(
-      pathLabel,
-      [...queues.values()].map((queue) => [queue.path, toValue(queue)]),
+  const items = histogram(METRICS.queueItems);
+  const ofQueues = (toValue: (queue: Measurement) => number) => () =>
+    maxByLabel(
+      [...queues]
+        .filter(([, { depth, at }]) => now() - at <= measurementKeptSeconds(depth))
+        .map(([path, queue]) => [labelOf('queue', path), toValue(queue)]),
     );
   gauge(
-    { name: 'zookeeper.queue.depth', labels: ['path'], help: 'Items that wait in a queue.' },
-    ofQueues(({ depth = 0 }) => depth),
+    METRICS.queueDepth,
+    ofQueues(({ depth }) => depth),
   );
   gauge(
-    { name: 'zookeeper.queue.oldest_item', unit: 's', labels: ['path'], help: 'Age of the oldest item that waits.' },
+    METRICS.oldestItem,
     ofQueues(({ oldestAt }) => (oldestAt === undefined ? 0 : (Date.now() - oldestAt.getTime()) / 1000)),
   );
   return {
-    'zookeeper:queue-depth': (message) => {
-      if (message.depth === undefined) queues.delete(message.path);
-      else queues.set(message.path, message);
+    'zookeeper:queue-depth': ({ path, depth, oldestAt }) => {
+      if (depth === undefined) queues.delete(path);
+      else queues.set(path, { depth, oldestAt, at: now() });
     },
     'zookeeper:queue-item:start': (message) => starts.set(message, now()),
     'zookeeper:queue-item:end': (message) => {
       const since = starts.get(message);
       const outcome = message.error === undefined ? 'done' : 'failed';
-      if (since !== undefined) items({ path: labelOf(message.path), outcome }, now() - since);
+      if (since !== undefined) items({ path: labelOf('queue', message.path), outcome }, now() - since);
     },
   };
 }
@@ -204,27 +167,11 @@ function measureQueues({ histogram, gauge }: Instruments, pathLabel: PathLabel):
 /** Monotonic, in seconds. */
 const now = (): number => performance.now() / 1000;
 
-/** A program with a lock for each user must not fill its own memory, or Prometheus, with series. */
-const PATH_LABELS_MAX = 100;
-
-function bounded(pathLabel: PathLabel): PathLabel {
-  const labels = new Set<string>();
-  return (path) => {
-    const label = pathLabel(path);
-    if (labels.size < PATH_LABELS_MAX) labels.add(label);
-    return labels.has(label) ? label : 'other';
-  };
-}
-
-type PathValue = readonly [path: string, value: number];
+type LabelledValue = readonly [label: string, value: number];
 
 /** The series of a gauge: the highest value of each label. */
-function maxByPath(pathLabel: PathLabel, values: readonly PathValue[]): [Labels, number][] {
-  const labelOf = bounded(pathLabel);
+function maxByLabel(values: readonly LabelledValue[]): [Labels, number][] {
   const highest = new Map<string, number>();
-  for (const [path, value] of values) {
-    const label = labelOf(path);
-    highest.set(label, Math.max(value, highest.get(label) ?? 0));
-  }
+  for (const [label, value] of values) highest.set(label, Math.max(value, highest.get(label) ?? 0));
   return [...highest].map(([path, value]) => [{ path }, value]);
 }

@@ -6,12 +6,13 @@
  */
 import {
   type Attributes,
+  type Context,
   context,
+  type Link,
   type MeterProvider,
   metrics,
   type ObservableResult,
   propagation,
-  ROOT_CONTEXT,
   type Span,
   SpanKind,
   SpanStatusCode,
@@ -23,15 +24,9 @@ import { hasCode } from 'zookeeper-client-ts';
 import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { withTrace } from '../queue/item/trace.ts';
 import type { Serializer } from '../serializer.ts';
-import {
-  BUCKETS_SECONDS,
-  type Instruments,
-  type Labels,
-  type Metric,
-  type MetricsOptions,
-  measure,
-  REQUEST_DURATION,
-} from './metrics.ts';
+import { BUCKETS_SECONDS, METRICS, type Metric } from './metric-table.ts';
+import { type Instruments, type Labels, type MetricsOptions, measure } from './metrics.ts';
+import { hookSpans, lendActiveSpan } from './span-loans.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
 
 const SCOPE = 'curator-ts';
@@ -55,7 +50,12 @@ export function collectSpans(options: SpanOptions = {}): () => void {
   const { tracerProvider = trace.getTracerProvider() } = options;
   checkMethods(tracerProvider, 'tracerProvider', ['getTracer']);
   const tracer = tracerProvider.getTracer(SCOPE);
-  return subscribeAll({ ...traceRequests(tracer, options), ...traceWaits(tracer), ...traceItems(tracer) });
+  const unhook = hookSpans();
+  const unsubscribe = subscribeAll({ ...traceRequests(tracer, options), ...traceWaits(tracer), ...traceItems(tracer) });
+  return () => {
+    unsubscribe();
+    unhook();
+  };
 }
 
 /**
@@ -107,9 +107,11 @@ function traceWaits(tracer: Tracer): Subscribers {
         'zookeeper.path': path,
         'zookeeper.participant.id': id || undefined,
       };
-      const span = tracer.startSpan(`acquire ${kind}`, { attributes });
+      // Nobody awaits a participant's wait, and it may last for days: it begins a trace of its own.
+      const place = kind === 'leadership' && { root: true, links: linksTo(context.active()) };
+      const span = tracer.startSpan(`acquire ${kind}`, { attributes, ...place });
       spans.set(message, span);
-      message.runInContext = (work) => context.with(trace.setSpan(context.active(), span), work);
+      message.runInContext = (work) => context.with(trace.setSpan(context.active(), span), () => lendActiveSpan(work));
     },
     'zookeeper:acquire:end': (message) => {
       const { outcome, error } = message;
@@ -125,9 +127,8 @@ function traceItems(tracer: Tracer): Subscribers {
   const spans = new WeakMap<object, Span>();
   return {
     'zookeeper:queue-item:start': (message) => {
-      // Not the active context: that belongs to whatever started the consumer.
-      const parent = propagation.extract(ROOT_CONTEXT, message.trace ?? {});
-      const producer = trace.getSpanContext(parent);
+      // The active span belongs to whatever asked for the item.
+      const parent = propagation.extract(trace.deleteSpan(context.active()), message.trace ?? {});
       const attributes = {
         'messaging.system.name': SYSTEM,
         // Its former name, for back ends that know only that.
@@ -137,13 +138,18 @@ function traceItems(tracer: Tracer): Subscribers {
         'messaging.destination.name': message.path,
         'messaging.message.id': message.item,
       };
-      const links = producer === undefined ? [] : [{ context: producer }];
+      const links = linksTo(parent);
       const span = tracer.startSpan(`process ${message.path}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);
       spans.set(message, span);
       message.runInContext = (work) => context.with(trace.setSpan(parent, span), work);
     },
     'zookeeper:queue-item:end': (message) => end(spans.get(message), message.error),
   };
+}
+
+function linksTo(other: Context): Link[] {
+  const linked = trace.getSpanContext(other);
+  return linked === undefined ? [] : [{ context: linked }];
 }
 
 function end(span: Span | undefined, error: unknown): void {
@@ -174,13 +180,14 @@ export function collectMetrics(options: MeterOptions = {}): () => void {
   const stops: (() => void)[] = [];
   const describe = ({ help, unit }: Metric) => ({ description: help, unit: unit ?? '' });
   const instruments: Instruments = {
+    destination: meterProvider,
     counter: (metric) => {
       const counter = meter.createCounter(metric.name, describe(metric));
       return (labels, amount) => counter.add(amount, toAttributes(labels));
     },
     histogram: (metric) => {
       const [name, convert] =
-        metric.name === REQUEST_DURATION
+        metric === METRICS.requests
           ? ['db.client.operation.duration', toDatabaseAttributes]
           : [metric.name, toAttributes];
       const histogram = meter.createHistogram(name, {
@@ -192,15 +199,22 @@ export function collectMetrics(options: MeterOptions = {}): () => void {
     gauge: (metric, read) => {
       const gauge = meter.createObservableGauge(metric.name, describe(metric));
       let previous: Labels[] = [];
+      let isStopped = false;
       const observe = (result: ObservableResult): void => {
-        const series = [...read()];
+        // Not at once: the SDK is walking its list of callbacks.
+        if (isStopped && previous.length === 0) queueMicrotask(() => gauge.removeCallback(observe));
+        const series = isStopped ? [] : [...read()];
         // The SDK may go on exporting the last value of a series that has ended: a released lock would look held.
         for (const labels of previous) result.observe(0, toAttributes(labels));
         for (const [labels, value] of series) result.observe(value, toAttributes(labels));
         previous = series.map(([labels]) => labels);
       };
       gauge.addCallback(observe);
-      stops.push(() => gauge.removeCallback(observe));
+      stops.push(() => {
+        isStopped = true;
+        // Otherwise one more collection sets the last series to zero.
+        if (previous.length === 0) gauge.removeCallback(observe);
+      });
     },
   };
   stops.push(measure(instruments, options));

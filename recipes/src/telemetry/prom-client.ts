@@ -1,11 +1,20 @@
-/** Reports the metrics to prom-client. */
-import { Counter, Gauge, Histogram, type OpenMetricsContentType, type Registry, register } from 'prom-client';
+/** Reports the metrics to `prom-client` or `@prometheus-io/client`. */
+import type { Registry } from 'prom-client';
 import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts/internal';
-import { BUCKETS_SECONDS, type Instruments, type Metric, type MetricsOptions, measure } from './metrics.ts';
+import { BUCKETS_SECONDS, type Metric } from './metric-table.ts';
+import { type Instruments, type MetricsOptions, measure } from './metrics.ts';
+import { chooseLibrary } from './prometheus-library.ts';
+
+/** A `Registry` of either package. The published types import neither, because a program may lack it. */
+interface PrometheusRegistry {
+  registerMetric(metric: never): void;
+  removeSingleMetric(name: string): void;
+  metrics(): Promise<string>;
+}
 
 export interface PromClientOptions extends MetricsOptions {
-  /** Default: prom-client's global `register`. */
-  readonly registry?: Registry | Registry<OpenMetricsContentType> | undefined;
+  /** Default: the global `register` of the installed package. If both are installed, prom-client's, with a warning. */
+  readonly registry?: PrometheusRegistry | undefined;
 }
 
 const OPTIONS = optionNames<keyof PromClientOptions>({ registry: true, pathLabel: true });
@@ -13,18 +22,29 @@ const OPTIONS = optionNames<keyof PromClientOptions>({ registry: true, pathLabel
 /**
  * Registers the metrics of all clients and recipes of this process. Call it once, before `connect`.
  * Returns the function that removes them.
+ * @throws IllegalStateError if neither `@prometheus-io/client` nor `prom-client` is installed
  */
 export function collectMetrics(options: PromClientOptions = {}): () => void {
   checkOptions('collectMetrics(options)', options, OPTIONS);
-  const { registry = register } = options;
-  checkMethods(registry, 'registry', ['registerMetric', 'removeSingleMetric']);
+  if (options.registry !== undefined)
+    checkMethods(options.registry, 'registry', ['registerMetric', 'removeSingleMetric']);
+  const { Counter, Gauge, Histogram, register } = chooseLibrary(options.registry, collectMetrics);
+  // A registry of either package takes the metrics of both.
+  const registry = (options.registry ?? register) as Registry;
   const names: string[] = [];
   const configure = (metric: Metric, suffix = metric.unit === 's' ? '_seconds' : '') => {
     const name = metric.name.replaceAll('.', '_') + suffix;
     names.push(name);
-    return { name, help: metric.help, labelNames: metric.labels, registers: [registry] };
+    return {
+      name,
+      help: metric.help,
+      labelNames: metric.labels,
+      aggregator: metric.aggregation,
+      registers: [registry],
+    };
   };
   const instruments: Instruments = {
+    destination: registry,
     counter: (metric) => {
       const counter = new Counter(configure(metric, '_total'));
       return (labels, amount) => counter.inc(labels, amount);

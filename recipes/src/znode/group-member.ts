@@ -59,6 +59,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   readonly #events: EventSource<GroupMemberEvents<T>>;
   /** The cache is synced: before that, members that were always there would seem to join. */
   #isStarted = false;
+  /** The cache was faster than the create. The member has counted itself all along, so its znode will be no news. */
+  #awaitsItself = false;
 
   /**
    * @param id its name among the children of the path @throws InvalidArgumentError if it is not a valid znode name;
@@ -82,7 +84,8 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     this.#node = new PersistentNode(client, joinPath(path, id), { data, serializer });
     this.#cache = new PathChildrenCache(client, path, { serializer });
     const tell = () => {
-      if (this.#isStarted) this.#events.emit('membersChanged', this.getCurrentMembers());
+      if (this.#awaitsItself && this.#isCached) this.#awaitsItself = false;
+      else if (this.#isStarted) this.#events.emit('membersChanged', this.getCurrentMembers());
     };
     this.#members = new SteadyChildren(client, this.#cache, tell);
     for (const part of [this.#node, this.#cache]) part.on('error', (error) => emitError(this.#events, client, error));
@@ -138,12 +141,17 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     return this.close();
   }
 
+  get #isCached(): boolean {
+    return this.#cache.getCurrentData(joinPath(this.path, this.id)) !== undefined;
+  }
+
   async #start(options: CallLimit): Promise<this> {
     try {
       await new LimitedCalls(this.#client, this.path).run('start(options)', options, (signal) =>
         Promise.all([this.#node.waitForInitialCreate({ signal }), this.#cache.start({ signal })]),
       );
       this.#isStarted = true;
+      this.#awaitsItself = !this.#isCached;
       this.#members.follow(this.#closing.signal);
       return this;
     } catch (error) {

@@ -35,6 +35,7 @@ import {
   type EventName,
   type EventSource,
   FATE,
+  inBackground,
   type ListenerOf,
   newFate,
   optionNames,
@@ -181,7 +182,7 @@ export class PersistentNode<T = Uint8Array> implements AsyncDisposable {
     if (this.#state !== 'LATENT') throw new RecipeStateError(`the node at ${this.path} can't be started again`);
     this.#state = 'STARTED';
     this.#start.cancel();
-    this.#running = this.#run();
+    this.#running = inBackground(() => this.#run());
     return this;
   }
 

@@ -10,7 +10,14 @@
  * stays behind if the process ends between the two (CURATOR-545, 1258).
  */
 import { CreateMode, type CuratorFramework, hasCode, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
-import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  inBackground,
+  type ListenerOf,
+  optionNames,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../error-events.ts';
 import type { CallLimit } from '../limited-call.ts';
 import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
@@ -103,7 +110,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     };
     const options = { signal: this.#closing.signal, onRefusal, afterRefusal: this.#interval };
     // It rejects when this object or the client is closed.
-    mayBeIgnored(this.#loop.run(() => this.#touch(), options));
+    mayBeIgnored(inBackground(() => this.#loop.run(() => this.#touch(), options)));
     return this;
   }
 

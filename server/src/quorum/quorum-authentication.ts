@@ -92,12 +92,17 @@ export class QuorumAuthentication {
         const packet = status === AuthStatus.success ? undefined : readAuthPacket(frames);
         if (packet === undefined) return false;
         ({ status } = packet);
-        if (status === AuthStatus.error) fail('it rejected the credentials (wrong password or unknown user)');
+        if (status === AuthStatus.error)
+          fail(login.explain('it rejected the credentials (wrong password or unknown user)'));
         else login.onToken(packet.token);
         return true;
       },
       onBroken: (reason) =>
-        fail(status === undefined ? `the peer does not authenticate (quorum.auth.enableSasl): ${reason}` : reason),
+        fail(
+          status === undefined
+            ? login.explain(`the peer does not authenticate (quorum.auth.enableSasl): ${reason}`)
+            : reason,
+        ),
       close: () => login.close(),
     });
     login.start();

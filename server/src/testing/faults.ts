@@ -37,6 +37,9 @@ export interface TestingRequests {
   readonly path?: string | undefined;
 }
 
+/** Our client reads this once by itself. That read must not use up a fault that is meant for the program's own. */
+const KEEPER_QUESTION = '/keeper/api_version';
+
 const REQUEST_OPTIONS = new Set<keyof TestingRequests>(['path']);
 
 /** The effect of a fault on a request. */
@@ -147,7 +150,10 @@ export class Faults {
     const types = typesOf(operation);
     const below = path === undefined || path === '/' ? '/' : `${path}/`;
     const isFor = (parts: RequestParts): boolean =>
-      parts.some(({ type, path: at }) => types.has(type) && (path === undefined || `${at}/`.startsWith(below)));
+      parts.some(
+        ({ type, path: at }) =>
+          types.has(type) && (path === undefined ? at !== KEEPER_QUESTION : `${at}/`.startsWith(below)),
+      );
     return new FaultyRequests((effect) => {
       const fault = new TestingFault(isFor, { isOnce, effect });
       this.#faults.push(fault);

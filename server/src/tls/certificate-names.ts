@@ -1,16 +1,17 @@
 /** Reads the names and limits in an X.509 certificate (RFC 5280, 4.1). Node's own texts lose the string types, which Java's ids depend on. */
 import { MarshallingError } from 'zookeeper-protocol-ts';
+import { Asn1Value } from 'zookeeper-protocol-ts/internal';
 import type { PeerCertificate } from '../ports.ts';
 
 /** @throws MarshallingError */
 export function certificateNames(der: Buffer): Pick<PeerCertificate, 'subject' | 'issuer' | 'hosts'> {
-  const fields = childrenOf(childrenOf(valuesIn(der)[0])[0]);
+  const fields = childrenOf(childrenOf(Asn1Value.listFromDer(der)[0])[0]);
   const [, , issuer, , subject] = fields.filter(({ tag }) => tag !== Tag.version);
   if (issuer === undefined || subject === undefined) throw new MarshallingError('a certificate without a subject');
   const hosts = alternativeNames(fields.find(({ tag }) => tag === Tag.extensions));
   return {
-    subject: x500Name(subject.bytes),
-    issuer: x500Name(issuer.bytes),
+    subject: x500Name(subject.encoded),
+    issuer: x500Name(issuer.encoded),
     hosts: hosts.length > 0 ? hosts : commonNames(subject).slice(-1),
   };
 }
@@ -31,17 +32,17 @@ export interface CertificateLimits {
 
 /** @throws MarshallingError */
 export function certificateLimits(der: Buffer): CertificateLimits {
-  const [contents, algorithm] = childrenOf(valuesIn(der)[0]);
+  const [contents, algorithm] = childrenOf(Asn1Value.listFromDer(der)[0]);
   const field = childrenOf(contents).find(({ tag }) => tag === Tag.extensions);
   const extensions = childrenOf(childrenOf(field)[0]).map(childrenOf);
   const contentOf = (oid: string) => childrenOf(extensions.find(([type]) => oidOf(type) === oid)?.at(-1))[0];
-  const pathLength = childrenOf(contentOf(BASIC_CONSTRAINTS)).find(({ tag }) => tag === Tag.integer)?.content;
+  const pathLength = childrenOf(contentOf(BASIC_CONSTRAINTS)).find(({ tag }) => tag === Tag.integer)?.integer;
   // The first byte of a bit string counts its unused bits.
-  const usages = contentOf(KEY_USAGE)?.content;
+  const usages = contentOf(KEY_USAGE)?.contents;
   return {
     isVersion1: childrenOf(contents)[0]?.tag !== Tag.version,
     signature: oidOf(childrenOf(algorithm)[0]),
-    pathLengthMax: pathLength?.reduce((sum, byte) => sum * 256 + byte, 0) ?? Number.POSITIVE_INFINITY,
+    pathLengthMax: pathLength ?? Number.POSITIVE_INFINITY,
     maySign: usages === undefined || (usages[1] ?? 0) >= 0x80,
     hasOtherLimits: extensions.some(
       ([type, ...rest]) => oidOf(type) === NAME_CONSTRAINTS || (rest.length > 1 && !UNDERSTOOD.has(oidOf(type))),
@@ -51,7 +52,7 @@ export function certificateLimits(der: Buffer): CertificateLimits {
 
 /** A DER name as `X500Principal.getName()` writes it. @throws MarshallingError */
 export const x500Name = (der: Buffer): string =>
-  childrenOf(valuesIn(der)[0])
+  childrenOf(Asn1Value.listFromDer(der)[0])
     .map((rdn) => childrenOf(rdn).map(attributeText).join('+'))
     .reverse()
     .join(',');
@@ -80,13 +81,14 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
 /** UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString. Java reads them all as UTF-8. */
 const STRING_TAGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]);
 
-function attributeText(attribute: DerValue): string {
+function attributeText(attribute: Asn1Value): string {
   const [type, value] = childrenOf(attribute);
   if (value === undefined) throw new MarshallingError('a name attribute without a value');
   const oid = oidOf(type);
   const keyword = KEYWORDS.get(oid);
-  if (keyword === undefined || !STRING_TAGS.has(value.tag)) return `${keyword ?? oid}=#${value.bytes.toString('hex')}`;
-  const escaped = value.content
+  if (keyword === undefined || !STRING_TAGS.has(value.tag))
+    return `${keyword ?? oid}=#${value.encoded.toString('hex')}`;
+  const escaped = value.contents
     .toString()
     .replace(/[,=+<>#;"\\]/g, '\\$&')
     .replaceAll('\0', '\\00')
@@ -94,61 +96,30 @@ function attributeText(attribute: DerValue): string {
   return `${keyword}=${escaped}`;
 }
 
-const commonNames = (name: DerValue): string[] =>
+const commonNames = (name: Asn1Value): string[] =>
   childrenOf(name)
     .flatMap(childrenOf)
     .map(childrenOf)
-    .flatMap(([type, value]) => (value !== undefined && oidOf(type) === COMMON_NAME ? [value.content.toString()] : []));
+    .flatMap(([type, value]) =>
+      value !== undefined && oidOf(type) === COMMON_NAME ? [value.contents.toString()] : [],
+    );
 
-function alternativeNames(extensions: DerValue | undefined): string[] {
+function alternativeNames(extensions: Asn1Value | undefined): string[] {
   const extension = childrenOf(childrenOf(extensions)[0])
     .map(childrenOf)
     .find(([type]) => oidOf(type) === SUBJECT_ALT_NAME);
-  return childrenOf(childrenOf(extension?.at(-1))[0]).flatMap(({ tag, content }) => {
-    if (tag === Tag.dnsName) return [content.toString('latin1')];
+  return childrenOf(childrenOf(extension?.at(-1))[0]).flatMap(({ tag, contents }) => {
+    if (tag === Tag.dnsName) return [contents.toString('latin1')];
     if (tag !== Tag.ipAddress) return [];
-    return [content.length === 4 ? content.join('.') : content.toString('hex').replace(/.{4}(?!$)/g, '$&:')];
+    return [contents.length === 4 ? contents.join('.') : contents.toString('hex').replace(/.{4}(?!$)/g, '$&:')];
   });
 }
 
-interface DerValue {
-  readonly tag: number;
-  readonly content: Buffer;
-  /** With tag and length. */
-  readonly bytes: Buffer;
-}
+/** Also of an octet string, in which an extension wraps its value. */
+const childrenOf = (value: Asn1Value | undefined): Asn1Value[] =>
+  value === undefined ? [] : Asn1Value.listFromDer(value.contents);
 
-const childrenOf = (value: DerValue | undefined): DerValue[] => (value === undefined ? [] : valuesIn(value.content));
-
-function valuesIn(bytes: Buffer): DerValue[] {
-  const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const [tag = 0, first = 0] = bytes.subarray(at, at + 2);
-    const start = at + 2 + (first < 0x80 ? 0 : first - 0x80);
-    const end =
-      start + (first < 0x80 ? first : bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0));
-    if (first === 0x80 || end > bytes.length) throw new MarshallingError('a certificate that is not valid DER');
-    values.push({ tag, content: bytes.subarray(start, end), bytes: bytes.subarray(at, end) });
-    at = end;
-  }
-  return values;
-}
-
-/** Far above any OID in use. The time to decode an arc grows with the square of its length. */
-const OID_BYTES_MAX = 256;
-
-function oidOf(value: DerValue | undefined): string {
-  if (value === undefined || value.content.length > OID_BYTES_MAX)
-    throw new MarshallingError('a certificate with a bad OID');
-  const arcs: bigint[] = [];
-  let arc = 0n;
-  for (const byte of value.content) {
-    arc = (arc << 7n) | BigInt(byte & 0x7f);
-    if (byte >= 0x80) continue;
-    arcs.push(arc);
-    arc = 0n;
-  }
-  const [firstTwo = 0n, ...rest] = arcs;
-  const first = firstTwo < 80n ? firstTwo / 40n : 2n;
-  return [first, firstTwo - first * 40n, ...rest].join('.');
+function oidOf(value: Asn1Value | undefined): string {
+  if (value === undefined) throw new MarshallingError('a certificate with a missing OID');
+  return value.oid;
 }

@@ -29,8 +29,7 @@ beforeAll(async () => {
     await mkdir(target, { recursive: true });
     await run('tar', ['-xzf', join(folder, tarball), '-C', target, '--strip-components=1']);
   }
-  for (const dependency of ['croner', 'debug', 'ms', 'node-forge', 'retry', 'undici-types', '@types/node'])
-    await install(dependency);
+  for (const dependency of ['croner', 'debug', 'ms', 'retry', 'undici-types', '@types/node']) await install(dependency);
 });
 
 afterAll(async () => {

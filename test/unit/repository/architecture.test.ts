@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Packages, what else they may import, and where their commands start. */
 const packages = {
   protocol: {
-    imports: ['node-forge/lib/asn1.js', 'node-forge/lib/rc2.js', 'node-forge/lib/util.js'],
+    imports: [],
     commands: [],
   },
   client: {
@@ -78,7 +78,9 @@ const machine = [
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^client\/src\/async-scopes\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
-  /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/sasl-option)\.ts$/,
+  /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
+  // createRequire: a bundle looks for a Prometheus package beside the program.
+  /^recipes\/src\/telemetry\/prometheus-library\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
 ];
@@ -89,9 +91,10 @@ const machine = [
  */
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
-    'copies create-mode error-code ids json misread-flag op-code printable process-hold similar-names thrown watch-event',
+    'names-by-number',
+    'copies der create-mode error-code ids json misread-flag op-code printable process-hold similar-names thrown watch-event',
     'marshalling-error path properties sasl',
-    'jute',
+    'asn1 jute',
     'codec framing',
     'records',
     'operations',
@@ -100,9 +103,11 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   client: [
     'async-scopes churn-map connection-state errors get-or-create limits listener-list name-suggestions',
+    'check-methods',
     'call-site deserialization-error logger on-abort retry usage-warnings',
-    'event-source schema',
+    'event-source features schema',
     'session',
+    'asking-transport',
     'diagnostics tls',
     'zookeeper',
     'ensemble operations',
@@ -216,7 +221,7 @@ const filesBelow = (folder: string): string[] =>
   readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
     if (entry.isDirectory()) return filesBelow(path);
-    return /\.ts$/.test(entry.name) ? [path] : [];
+    return /\.(ts|cjs)$/.test(entry.name) ? [path] : [];
   });
 
 const bare = (text: string): string =>

@@ -7,7 +7,12 @@
  * - No change fails because of another, except that all of a transaction share an unknown outcome.
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
-import { type RefusedTransaction, type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
+import {
+  lendSpan,
+  type RefusedTransaction,
+  type TransactionOutcome,
+  tryTransaction,
+} from 'zookeeper-client-ts/internal';
 import { ServerTime } from '../../queue/item/server-time.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { canWrite, isOutage } from '../../waiting/outage.ts';
@@ -77,10 +82,13 @@ export class Commits {
 
   /** Resolves to what `apply` returned for the draft that the server has accepted. */
   commit<Result>(change: Change<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      this.#members.push({ change, conflicts: 0, result: undefined, opsEnd: 0, isSettled: false, resolve, reject });
-      this.#running ??= this.#run();
-    });
+    return lendSpan(
+      () =>
+        new Promise((resolve, reject) => {
+          this.#members.push({ change, conflicts: 0, result: undefined, opsEnd: 0, isSettled: false, resolve, reject });
+          this.#running ??= this.#run();
+        }),
+    );
   }
 
   /** Resolves when all changes have settled. */

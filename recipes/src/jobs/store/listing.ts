@@ -20,7 +20,7 @@ const LISTED_NAMES_MAX = 4_096;
 
 export const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
 
-/** One request reads the stats of the folders, so the counts are of one moment. */
+/** With multiRead, one request reads the stats of the folders, so the counts are of one moment. */
 export async function countJobs(reader: Reader, layout: JobLayout): Promise<JobCounts> {
   const count = async (folders: readonly string[]) => sum(await reader.sizes(folders));
   const [all, running, delayed, failed, done] = await Promise.all([

@@ -1,14 +1,17 @@
-/** Joins the reads of one turn of the event loop into few requests, each below the limits of requests and replies. */
+/**
+ * Joins the reads of one turn of the event loop into few requests, each below the limits of requests and replies. A
+ * server without multiRead gets them one by one, in the same order.
+ */
 import {
   type CuratorFramework,
   hasCode,
   type MultiReadOperation,
   type MultiReadResult,
-  UnimplementedError,
   type ZnodeData,
   type ZooKeeper,
 } from 'zookeeper-client-ts';
-import { namesIn } from '../../queue/item/listing.ts';
+import { OpCode } from 'zookeeper-client-ts/internal';
+import { ANY_LENGTH, namesIn } from '../../queue/item/listing.ts';
 
 interface Read extends MultiReadOperation {
   /** About how long the reply will be. */
@@ -20,18 +23,6 @@ interface Read extends MultiReadOperation {
 const REQUEST_BYTES_MAX = 512 * 1024;
 /** A stat, and the header of a record. */
 const ZNODE_BYTES = 300;
-
-/**
- * The servers that lack multiRead, by connection. ZooKeeper 3.5 hangs up when it refuses one, which disturbs all recipes.
- * So each is asked once.
- */
-const oldServers = new WeakMap<object, Set<string | undefined>>();
-
-const tooOld = (path: string | undefined, cause?: unknown): UnimplementedError =>
-  new UnimplementedError('a JobQueue needs ZooKeeper 3.6 or later: upgrade the servers, or use DistributedQueue', {
-    path,
-    cause,
-  });
 
 export class Reader {
   readonly #client: CuratorFramework;
@@ -98,29 +89,42 @@ export class Reader {
 
   async #request(reads: readonly Read[]): Promise<MultiReadResult[]> {
     const client = this.#client;
-    const { connection, namespace } = client.watchScope;
+    const { namespace } = client.watchScope;
     const [first] = reads;
     // Only a plain list may be longer than the limit of replies.
     const list = reads.length === 1 && first?.kind === 'getChildren' ? first : undefined;
     if (list !== undefined && list.bytes > REQUEST_BYTES_MAX) return this.#list(list);
     const operations = reads.map(({ kind, path }) => ({ kind, path: namespace.toServer(path) }));
-    let server: string | undefined;
-    const attempt = (zk: ZooKeeper) => {
-      server = zk.server;
-      return oldServers.get(connection)?.has(server) ? Promise.reject(tooOld(first?.path)) : zk.multiRead(operations);
-    };
     try {
-      return await client.retry(attempt, { signal: this.#signal });
-    } catch (cause) {
-      if (list !== undefined && hasCode(cause, 'FRAME_TOO_LARGE')) return this.#list(list);
-      if (!hasCode(cause, 'UNIMPLEMENTED')) throw cause;
-      oldServers.set(connection, new Set(oldServers.get(connection)).add(server));
-      throw tooOld(first?.path, cause);
+      return await client.retry((zk) => readAll(zk, operations), { signal: this.#signal });
+    } catch (error) {
+      if (list !== undefined && hasCode(error, 'FRAME_TOO_LARGE')) return this.#list(list);
+      throw error;
     }
   }
 
   async #list({ path }: Read): Promise<MultiReadResult[]> {
     return [{ kind: 'getChildren', children: await namesIn(this.#client, path) }];
+  }
+}
+
+async function readAll(zk: ZooKeeper, reads: readonly MultiReadOperation[]): Promise<MultiReadResult[]> {
+  try {
+    if (zk.mayOffer(OpCode.multiRead)) return await zk.multiRead(reads);
+  } catch (error) {
+    if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
+  }
+  return Promise.all(reads.map((read) => readOne(zk, read)));
+}
+
+async function readOne(zk: ZooKeeper, { kind, path }: MultiReadOperation): Promise<MultiReadResult> {
+  try {
+    return kind === 'getData'
+      ? { kind, ...(await zk.getData(path)) }
+      : { kind, ...(await zk.getChildren(path, ANY_LENGTH)) };
+  } catch (error) {
+    if (hasCode(error, 'NO_NODE', 'NO_AUTH')) return { kind: 'error', error };
+    throw error;
   }
 }
 

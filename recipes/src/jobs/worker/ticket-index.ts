@@ -1,15 +1,18 @@
 /**
  * Follows some folders of one state with persistent watches. A ticket then costs a follower two events, and no list.
+ * A server without such watches gets `ListedFolders` instead.
  *
  * What must always hold: a folder is watched before it is read, and it is read again after each change of the
  * connection, because persistent watches don't report what happened meanwhile.
  */
-import { type CuratorFramework, ErrorCode, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
+import { type CuratorFramework, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
+import { OpCode } from 'zookeeper-client-ts/internal';
 import { removeWatch } from '../../waiting/one-shot-watches.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { firstToList, NAME_BYTES } from '../store/listing.ts';
 import { Reader } from '../store/reader.ts';
 import { readPrefixed, readTicket } from '../store/ticket.ts';
+import { ListedFolders } from './listed-folders.ts';
 import { TicketFolder } from './ticket-folder.ts';
 
 /** For all folders together. They take 4 MB, and V8 lets its heap grow to four times what lives in it. */
@@ -27,6 +30,7 @@ export class TicketIndex {
   readonly #onChange: (folder?: TicketFolder) => void;
   /** The paths of our watches: the parent, or some folders. */
   readonly #watched = new Set<string>();
+  readonly #listed: ListedFolders;
   #stateChanges: number;
 
   constructor(
@@ -44,6 +48,7 @@ export class TicketIndex {
     this.#reader = new Reader(client);
     this.#parent = layout.parentOf(shelf);
     this.#onChange = onChange;
+    this.#listed = new ListedFolders(client, onChange);
     this.#stateChanges = client.stateChanges;
   }
 
@@ -53,7 +58,7 @@ export class TicketIndex {
     const adding = [...paths].filter((path) => !this.#watched.has(path)).map((path) => this.#watch(path));
     for (const added of await Promise.allSettled(adding)) if (added.status === 'rejected') throw added.reason;
     const kept = new Set(wanted);
-    for (const folder of this.followed) if (!kept.has(folder)) folder.unfollow();
+    for (const folder of this.followed) if (!kept.has(folder)) this.#unfollow(folder);
     for (const folder of wanted) if (folder.state === 'unfollowed') folder.state = 'outdated';
     this.followed = wanted;
     this.#unwatch(paths);
@@ -67,7 +72,7 @@ export class TicketIndex {
     if (due.length === 0) return false;
     try {
       // Most folders are empty, and the sizes of the others keep the replies small.
-      const unsized = due.filter(({ size }) => size === 0);
+      const unsized = due.filter((folder) => folder.size === 0 && this.#isWatched(folder));
       await Promise.all(unsized.map((folder) => this.#measure(folder)));
       const filled = due.filter(({ needsList }) => needsList).sort((a, b) => a.length - b.length);
       await Promise.all(firstToList(filled).map((folder) => this.#list(folder)));
@@ -79,9 +84,18 @@ export class TicketIndex {
   }
 
   close(): void {
-    for (const folder of this.followed) folder.unfollow();
+    for (const folder of this.followed) this.#unfollow(folder);
     this.followed = [];
     this.#unwatch(new Set());
+  }
+
+  #unfollow(folder: TicketFolder): void {
+    folder.unfollow();
+    this.#listed.remove(folder);
+  }
+
+  #isWatched({ path }: TicketFolder): boolean {
+    return this.#watched.has(this.#parent) || this.#watched.has(path);
   }
 
   async #measure(folder: TicketFolder): Promise<void> {
@@ -93,21 +107,21 @@ export class TicketIndex {
 
   async #list(folder: TicketFolder): Promise<void> {
     folder.beginRead();
-    folder.endRead(await this.#reader.children(folder.path, folder.size * NAME_BYTES));
+    const { path, size } = folder;
+    folder.endRead(
+      await (this.#isWatched(folder) ? this.#reader.children(path, size * NAME_BYTES) : this.#listed.list(folder)),
+    );
   }
 
   async #watch(path: string): Promise<void> {
     const client = this.#client;
-    const support = client.watchScope.persistentWatches;
-    const add = () => client.addWatch(path, this.#onEvent, { recursive: true });
-    await add().catch(async (error: unknown) => {
-      if (!hasCode(error, 'UNIMPLEMENTED') || support.refused) throw error;
-      // After several lost connections the client takes a server for ZooKeeper 3.5. One that answers a multiRead is none.
-      await this.#reader.data(path);
-      support.onAnswer(client.zookeeper.server, ErrorCode.OK);
-      await add();
-    });
-    this.#watched.add(path);
+    if (!client.zookeeper.mayOffer(OpCode.addWatch)) return;
+    try {
+      await client.addWatch(path, this.#onEvent, { recursive: true });
+      this.#watched.add(path);
+    } catch (error) {
+      if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
+    }
   }
 
   #unwatch(kept: ReadonlySet<string>): void {
@@ -115,6 +129,8 @@ export class TicketIndex {
       if (kept.has(path)) continue;
       this.#watched.delete(path);
       removeWatch(this.#client, path, this.#onEvent);
+      // The server may have refused the watch that was to replace it.
+      for (const folder of this.followed) if (!this.#isWatched(folder)) folder.outdate();
     }
   }
 

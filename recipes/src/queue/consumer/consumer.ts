@@ -7,7 +7,7 @@
  * - A supply stays open until all its items have ended, unless its session is over or it is broken.
  */
 import { ClientClosedError, type CuratorFramework, hasCode, type SessionScope } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { inBackground, onAbort } from 'zookeeper-client-ts/internal';
 import { doneUnlessOffline } from '../../waiting/closing.ts';
 import { canWrite, isOutage } from '../../waiting/outage.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
@@ -63,7 +63,7 @@ export class QueueConsumer<Message> implements AsyncIterator<Message, undefined>
    * done.
    */
   next(): Promise<IteratorResult<Message, undefined>> {
-    this.#running ??= this.#run();
+    this.#running ??= inBackground(() => this.#run());
     return new Promise((resolve, reject) => {
       this.#callers.push({ resolve, reject });
       this.#onChange();

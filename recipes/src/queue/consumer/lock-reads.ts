@@ -6,6 +6,7 @@
  * read again by itself, with a watch, retries, and its own error.
  */
 import type { CuratorFramework, MultiReadOperation, MultiReadResult, ZnodeData } from 'zookeeper-client-ts';
+import { OpCode } from 'zookeeper-client-ts/internal';
 import { pause } from '../../waiting/pause.ts';
 import type { ItemLock } from './item-lock.ts';
 
@@ -33,8 +34,6 @@ export class LockReads {
   readonly #closing = new AbortController();
   #wanted: Wanted[] = [];
   #unwatched: ItemLock[] = [];
-  /** What is known of the current server. ZooKeeper 3.5 closes the connection when it receives a multiRead. */
-  #server: { hasMultiRead: boolean; readonly stateChanges: number } | undefined;
   /** The largest of the recent items, as stored. Undefined before the first. */
   #itemBytes: number | undefined;
 
@@ -93,18 +92,8 @@ export class LockReads {
     void this.#readJoined(part);
   }
 
-  /** Asks in the background. ZooKeeper 3.6 has added both multiRead and persistent watches. */
   #hasMultiRead(): boolean {
-    const { stateChanges, connected, zookeeper } = this.#client;
-    if (!connected) return false;
-    // The next server may have another version.
-    if (this.#server?.stateChanges === stateChanges) return this.#server.hasMultiRead;
-    const server = { hasMultiRead: false, stateChanges };
-    this.#server = server;
-    void zookeeper.supportsPersistentWatches().then((isSupported) => {
-      server.hasMultiRead = isSupported;
-    });
-    return false;
+    return this.#client.connected && this.#client.zookeeper.offers(OpCode.multiRead);
   }
 
   /** Never rejects. */

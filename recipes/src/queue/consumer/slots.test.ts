@@ -53,6 +53,15 @@ it('there is no room while an item returns to the queue', () => {
   expect(fill()).toBe(2);
 });
 
+it('there is no room while an item that is no longer wanted is being taken', () => {
+  const { slots, fill, at, move } = filled({ prefetch: 2 });
+  move(0, 'settling');
+  slots.set(at(1), UNWANTED);
+  expect(fill()).toBe(0);
+  slots.set(at(1), ENDED);
+  expect(fill()).toBe(2);
+});
+
 it.each([
   [0, 0],
   [2, 2],

@@ -7,7 +7,7 @@
  * - Items are handed out in the order in which their takes began.
  * - At most `prefetch` items are unsettled. Then no others are taken until half of them are handed out, because those
  *   that are taken in one turn share a transaction.
- * - There is no room while an item returns to the queue: a later item would overtake it.
+ * - There is no room while an item returns to the queue, or will when it arrives: a later item would overtake it.
  */
 import { ChurnMap } from 'zookeeper-client-ts/internal';
 
@@ -93,9 +93,9 @@ export class Slots<Item> {
     return this.#all.size - this.#settling >= this.#limits.prefetch;
   }
 
-  #count({ kind }: SlotState<Item>, change: number): void {
-    if (kind === 'settling') this.#settling += change;
-    else if (kind === 'returning') this.#returning += change;
+  #count(state: SlotState<Item>, change: number): void {
+    if (state.kind === 'settling') this.#settling += change;
+    else if (state.kind === 'returning' || (state.kind === 'taking' && !state.isWanted)) this.#returning += change;
   }
 
   #leaveLine(slot: Slot<Item>): void {

@@ -1,0 +1,60 @@
+/** The options with which each connection logs in. Nonces come from the system, because `Ports.random` may be predictable. */
+import { createHash, randomBytes } from 'node:crypto';
+import {
+  problemOfCredentials,
+  type SaslClientMechanism,
+  type SaslCredentials,
+  toClientMechanism,
+} from 'zookeeper-protocol-ts';
+import { askingTransport, type Renewable } from '../asking-transport.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import type { Identity, Login } from '../session/connection-login.ts';
+import type { Transport } from '../session/transport.ts';
+import { checkOptions } from '../usage-warnings.ts';
+
+const OPTIONS = new Set(['mechanism', 'username', 'password', 'provider', 'login', 'serverPrincipal']);
+
+/** The option of `ZooKeeper` for the framework's `authorization`, if that comes from functions. */
+export const IDENTITIES: unique symbol = Symbol('identities');
+
+export interface LoginOptions {
+  readonly sasl?: Renewable<SaslCredentials> | undefined;
+  readonly [IDENTITIES]?: (() => Promise<readonly Identity[]>) | undefined;
+}
+
+/**
+ * The login of a session, and a transport that renews it before each connection.
+ * @throws InvalidArgumentError
+ */
+export function toLogin({ sasl, [IDENTITIES]: identities }: LoginOptions, plain: Transport): [Login, Transport] {
+  const login: Login = { sasl: undefined, identities: [], isRenewed: false };
+  let transport = plain;
+  const renew = (option: string, ask: () => Promise<Partial<Login>>): void => {
+    const inner = transport;
+    login.isRenewed = true;
+    transport = askingTransport(inner, {
+      option,
+      ask,
+      connect: (answer, ...args) => {
+        Object.assign(login, answer);
+        return inner.connect(...args);
+      },
+    });
+  };
+  if (typeof sasl === 'function') renew('sasl', async () => ({ sasl: toSaslMechanism(await sasl()) }));
+  else if (sasl !== undefined) login.sasl = toSaslMechanism(sasl);
+  if (identities !== undefined) renew('authorization', async () => ({ identities: await identities() }));
+  return [login, transport];
+}
+
+/** @throws InvalidArgumentError */
+export function toSaslMechanism(sasl: SaslCredentials): SaslClientMechanism {
+  const problem = problemOfCredentials(sasl);
+  if (problem !== undefined) throw new InvalidArgumentError('sasl', problem);
+  checkOptions('the option sasl', sasl, OPTIONS);
+  return toClientMechanism(sasl, {
+    port: 'client',
+    md5: (bytes) => createHash('md5').update(bytes).digest(),
+    randomBytes,
+  });
+}
