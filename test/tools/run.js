@@ -23,12 +23,14 @@ const VITEST = [
 /** Beyond those of the long run, so that they try other lives. */
 const FEW_SEEDS = { SIM_SEED: '1001', SIM_SEEDS: '1', CRASH_SEED: '1001', CRASH_ROUNDS: '5', FUZZ_RUNS: '100' };
 
-/** The files with a test for the long run. Vitest would load all the others to find that out. */
-const taggedIn = (...folders) =>
+const filesWith = (pattern, ...folders) =>
   folders
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((file) => join(folder, file)))
     .filter((file) => file.endsWith('.test.ts'))
-    .filter((file) => /@module-tag |tags: \[|\bseeded\(/.test(readFileSync(join(root, file), 'utf8')));
+    .filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')));
+
+/** The files with a test for the long run. Vitest would load all the others to find that out. */
+const taggedIn = (...folders) => filesWith(/@module-tag |tags: \[|\bseeded\(/, ...folders);
 
 const tagged = (...folders) => ({
   words: [...VITEST, '--tagsFilter=long || seeds', ...taggedIn(...folders)],
@@ -38,6 +40,13 @@ const tagged = (...folders) => ({
 const recorded = readdirSync(join(root, 'test/interop/conformance/fixtures')).map((file) => ({
   words: [...VITEST, 'test/interop/conformance/conformance.test.ts'],
   env: { CONFORMANCE_VERSION: file.replace('.json.gz', '') },
+}));
+
+/** The tests of the recipes once more, through the relay that imitates ClickHouse Keeper. They mostly wait. */
+const keeper = ['oldest', 'newest'].map((profile) => ({
+  words: [...VITEST, ...filesWith(/\borKeeper\(/, 'test/integration')],
+  env: { TEST_KEEPER: profile },
+  workers: 3,
 }));
 
 /**
@@ -59,6 +68,7 @@ const LANES = [
     stages: {
       integration: [{ ...tagged('test/integration'), workers: 2 }],
       recorded,
+      keeper,
       // It tries the npm and the Node that users have here, beside the versions that it installs.
       installation: [{ words: [...VITEST, '--config=test/installation/vitest.config.ts'], node: process.execPath }],
     },

@@ -194,7 +194,6 @@ it('a client with TLS does not ask for the plain ports of the ensemble', async (
 it.each([
   ['tls: not an object', 'true'],
   ['tls: not an object', null],
-  ['tls: not an object', async () => tls],
   ['tls.ca: not PEM', { ca: 'ca.pem' }],
   ['tls.ca: not PEM', { ca: '' }],
   ['tls.key: not PEM', { ...tls, key: 'hunter2' }],

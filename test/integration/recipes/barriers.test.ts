@@ -18,6 +18,7 @@ import {
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { holdUp } from '../../support/client/held-up-client.fixture.ts';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 import { CuttingPorts } from './cutting-ports.fixture.ts';
 
 const PATH = '/barriers/b';
@@ -27,7 +28,7 @@ let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
@@ -117,6 +118,7 @@ describe('DistributedBarrier', () => {
 
 describe('a wait that was given up', () => {
   it('leaves no watch behind', async () => {
+    needs('the removal of watches');
     const [a] = (await newClients(1)) as [CuratorFramework];
     const barrier = new DistributedBarrier(a, '/gate');
     await barrier.setBarrier();
@@ -369,6 +371,7 @@ async function goRound(members: readonly DistributedDoubleBarrier[], rounds: num
 
 describe('R-BARRIER: nobody is in before all have come, and nobody out before all are leaving', () => {
   it('however connections break', async () => {
+    needs('a resumed session');
     const random = randomFrom(4_711);
     const all = [new CuttingPorts(), new CuttingPorts(), new CuttingPorts()];
     const members = await Promise.all(

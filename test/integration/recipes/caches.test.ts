@@ -27,6 +27,7 @@ import {
   TreeCache,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper, SYSTEM_ZNODE } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 /** Writes what the caches are to show. */
@@ -51,7 +52,7 @@ const newClient = async (options: ConnectOptions = {}): Promise<CuratorFramework
   );
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
   writer = await newClient();
 });
 
@@ -157,6 +158,7 @@ describe('CuratorCache', () => {
   it.each([true, false])(
     'goes on without what it may not read, and shows it when it may; persistent watches: %s',
     async (persistentWatches) => {
+      if (persistentWatches) needs('recursive watches');
       const owner = await newClient({ authorization: [{ scheme: 'digest', auth: 'owner:secret' }] });
       await owner.create('/a/b', { parents: true, data: 'open' });
       await owner.create('/a/secret/key', { parents: true, data: 'hidden' });
@@ -220,7 +222,7 @@ describe('PathChildrenCache and TreeCache', () => {
     open(await new PathChildrenCache(client, '/waits').start());
     open(await new PathChildrenCache(client, '/makes/children', { createPath: true }).start());
     open(await new TreeCache(client, '/makes/tree', { createPath: true }).start());
-    expect((await writer.getChildren('/')).sort()).toEqual(['makes', 'zookeeper']);
+    expect((await writer.getChildren('/')).sort()).toEqual(['makes', SYSTEM_ZNODE].sort());
     expect((await writer.getChildren('/makes')).sort()).toEqual(['children', 'tree']);
   });
 
@@ -243,6 +245,7 @@ describe('PathChildrenCache and TreeCache', () => {
 
 describe('PersistentWatcher', () => {
   it('hears of everything below its path, in its namespace, also in the next session (CURATOR-1259)', async () => {
+    needs('recursive watches');
     const client = await newClient({ namespace: 'ns' });
     const watcher = open(new PersistentWatcher(client, '/a', { recursive: true }));
     const events: string[] = [];

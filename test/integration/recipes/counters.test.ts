@@ -28,13 +28,14 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 import { CuttingPorts } from './cutting-ports.fixture.ts';
 
 let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
@@ -176,6 +177,7 @@ describe('DistributedAtomicLong', () => {
   });
 
   it('when the retry policy ends first, the outcome is told as unknown', async () => {
+    needs('a resumed session');
     const ports = new CuttingPorts();
     const client = await newClient({ ports, retry: new RetryNTimes(0, 0) });
     const counter = new DistributedAtomicLong(client, '/n');
@@ -285,6 +287,7 @@ describe('DistributedAtomicLong', () => {
 
 describe('R-COUNT', () => {
   it('the final counter is what was acknowledged, and at most what is unknown on top of it', async () => {
+    needs('a resumed session');
     const CLIENTS = 3;
     const ADDS = 40;
     let seed = 20_231;
@@ -369,6 +372,7 @@ describe('CachedAtomicLong and CachedAtomicInteger', () => {
   });
 
   it('a block whose outcome is unknown is not used', async () => {
+    needs('a resumed session');
     const ports = new CuttingPorts();
     const client = await newClient({ ports, retry: new RetryNTimes(0, 0) });
     const ids = new CachedAtomicInteger(new DistributedAtomicInteger(client, '/ids'), 10);

@@ -10,6 +10,7 @@ import {
   type ServiceInstance,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 /** Looks at what the recipes do, and gets in their way. */
@@ -36,7 +37,7 @@ const discover = (client: CuratorFramework, options: ServiceDiscoveryOptions = {
   open(new ServiceDiscovery(client, '/services', options).start());
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
   other = await newClient();
 });
 
@@ -125,6 +126,7 @@ it('an instance stays in maintenance over outages, sessions and processes, until
 });
 
 it('makes containers above the instances, which do not outlive them', async () => {
+  needs('containers');
   await discover(await newClient()).registerService(instanceOf('a'));
   await other.create('/same', { mode: 'CONTAINER' });
   const container = await ownerOf('/same');
@@ -204,6 +206,7 @@ it('what others write to a watched instance is what the next session announces',
 });
 
 it('instances and group members that outlive their sessions in an outage stay listed', async () => {
+  needs('a resumed session');
   const [worker, gateway] = [await newClient({ sessionTimeoutMs: 4_000 }), await newClient()];
   await discover(worker).registerService(instanceOf('a'));
   open(await new GroupMember(worker, '/group', 'worker').start());

@@ -4,12 +4,13 @@ import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { LeaderLatch, LeaderSelector } from 'zookeeper-recipes-ts';
 import { watchLeader } from 'zookeeper-recipes-ts/rx';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));

@@ -8,15 +8,17 @@ import {
   InterProcessMutex,
   InterProcessReadWriteLock,
   InterProcessSemaphoreV2,
+  lockManager,
   type Ownership,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
@@ -80,6 +82,7 @@ describe('InterProcessMutex', () => {
   });
 
   it('a waiter keeps its place when all connections break', async () => {
+    needs('a resumed session');
     const [a, b, c] = (await newClients(3)) as [CuratorFramework, CuratorFramework, CuratorFramework];
     const first = await new InterProcessMutex(a, '/lock').acquire();
     const order: string[] = [];
@@ -274,5 +277,14 @@ describe('InterProcessMultiLock', () => {
     await blocked.release();
     await using held = await both.acquire();
     expect(held.isHeld()).toBe(true);
+  });
+});
+
+describe('lockManager', () => {
+  it('grants in the order of the calls, also while the parents are still missing', async () => {
+    const locks = lockManager(await newClient(), '/locks');
+    const order: number[] = [];
+    await Promise.all([0, 1, 2, 3, 4].map((index) => locks.request('a', () => order.push(index))));
+    expect(order).toEqual([0, 1, 2, 3, 4]);
   });
 });

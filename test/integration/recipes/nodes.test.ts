@@ -12,6 +12,7 @@ import {
 } from 'zookeeper-client-ts';
 import { GroupMember, PersistentNode, PersistentTtlNode, string } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 /** Looks at what the recipes do, and gets in their way. */
@@ -36,7 +37,7 @@ const newClient = async (options: ConnectOptions = {}): Promise<CuratorFramework
   );
 
 beforeEach(async () => {
-  server = await TestingServer.start({ extendedTypesEnabled: true });
+  server = await orKeeper(TestingServer.start({ extendedTypesEnabled: true }));
   other = await newClient();
 });
 
@@ -143,6 +144,7 @@ describe('PersistentNode', () => {
 
 describe('PersistentTtlNode', () => {
   it('is made with a time to live, has a child that is written to again and again, and stays when it is closed', async () => {
+    needs('TTL znodes');
     const client = await newClient();
     const node = open(
       new PersistentTtlNode(client, '/t', { ttlMs: 200, touchFactor: 4, data: 'x', serializer: string }).start(),
@@ -164,7 +166,7 @@ describe('PersistentTtlNode', () => {
   });
 
   it('tells when the servers do not know such znodes, and ends with its client', async () => {
-    await using old = await TestingServer.start();
+    await using old = await orKeeper(TestingServer.start());
     const client = await connect(old.connectString, { retry: new RetryNTimes(1, 50) });
     const node = new PersistentTtlNode(client, '/t', { ttlMs: 1_000 });
     const errors: unknown[] = [];

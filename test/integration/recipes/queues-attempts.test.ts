@@ -4,13 +4,14 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type CuratorFramework, connect, InvalidArgumentError, type Ports, systemPorts } from 'zookeeper-client-ts';
 import { DistributedQueue, type OnMessageOptions, string } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 import { LossyTransport } from './lossy-transport.fixture.ts';
 
 let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
@@ -129,6 +130,7 @@ it('of several messages in one znode only those are tried again that have failed
 });
 
 it('an attempt is counted once when the answer to that was lost', async () => {
+  needs('a resumed session');
   const transport = new LossyTransport();
   const client = await newClient({ transport });
   const queue = newQueue(client);

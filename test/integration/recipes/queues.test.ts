@@ -16,6 +16,7 @@ import {
   SchemaViolationError,
   systemPorts,
 } from 'zookeeper-client-ts';
+import { watch } from 'zookeeper-client-ts/rx';
 import {
   type ConsumeOptions,
   DeserializationError,
@@ -33,13 +34,14 @@ import {
   UnknownItemError,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 import { LossyTransport } from './lossy-transport.fixture.ts';
 
 let server: TestingServer;
 const clients: CuratorFramework[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
+  server = await orKeeper(TestingServer.start());
 });
 afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
@@ -260,6 +262,7 @@ describe('the backlog', () => {
 
 describe('put', () => {
   it('stores an item once, and in order, when the answer was lost', async () => {
+    needs('a resumed session');
     const transport = new LossyTransport();
     const queue = newQueue(await newClient({ transport }));
     await queue.put('first');
@@ -315,10 +318,11 @@ describe('put', () => {
     const impatient = queue.put('never', { signal: AbortSignal.timeout(10) });
     await expect(impatient).rejects.toThrow(/timeout/);
     const most = vi.fn();
-    await client.addWatch('/queue', async () => most((await client.getChildren('/queue')).length), { recursive: true });
+    const watching = watch(client, '/queue').children$.subscribe(({ children }) => most(children.length));
     expect(await drain(consumerOf(newQueue(await newClient())), 8)).toEqual([...'01234567']);
     await Promise.all(puts);
-    expect(Math.max(...most.mock.calls.flat())).toBeLessThanOrEqual(3);
+    watching.unsubscribe();
+    expect(Math.max(...most.mock.calls.flat())).toBe(3);
   });
 
   it('settles when the queue is closed, and when the client is', async () => {
@@ -419,6 +423,7 @@ describe('delivery at-least-once', () => {
   });
 
   it('rides out a lost connection: what is in hand stays there, and is acknowledged afterwards', async () => {
+    needs('a resumed session');
     const client = await newClient();
     const queue = newQueue(client);
     await queue.put('job');
@@ -443,6 +448,7 @@ describe('delivery at-least-once', () => {
   });
 
   it('acknowledges an item when the answer to that was lost', async () => {
+    needs('a resumed session');
     const transport = new LossyTransport();
     const client = await newClient({ transport });
     const queue = newQueue(client);
@@ -568,6 +574,7 @@ describe('delivery at-least-once', () => {
   });
 
   it('leaves no watch behind when the queue is closed', async () => {
+    needs('the removal of watches');
     const client = await newClient();
     const queue = newQueue(client);
     const consumer = consumerOf(queue);
@@ -946,6 +953,7 @@ describe('delayed jobs', () => {
   });
 
   it('have their own paths when the answer was lost, and are rescheduled once', async () => {
+    needs('a resumed session');
     const transport = new LossyTransport();
     const client = await newClient({ transport });
     const queue = newDelayQueue(client);
@@ -1055,6 +1063,7 @@ describe('unique ids', () => {
   });
 
   it('let one of several processes put an id, also when answers are lost', async () => {
+    needs('a resumed session');
     const transport = new LossyTransport();
     const queues = [newIdQueue(await newClient({ transport }))];
     for (let count = 0; count < 3; count++) queues.push(newIdQueue(await newClient()));
@@ -1113,6 +1122,7 @@ describe('SimpleDistributedQueue', () => {
   });
 
   it('hands out an item once when the answer to its deletion was lost', async () => {
+    needs('a resumed session');
     const transport = new LossyTransport();
     const queue = await newSimple(await newClient({ transport }));
     await queue.offer(Buffer.from('1'));

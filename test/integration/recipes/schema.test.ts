@@ -3,10 +3,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type CuratorFramework, connect, recipeParentSchema, recipeSchema, SchemaSet } from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 let server: TestingServer;
 beforeAll(async () => {
-  server = await TestingServer.start({ extendedTypesEnabled: true });
+  server = await orKeeper(TestingServer.start({ extendedTypesEnabled: true }));
 });
 afterAll(() => server.close());
 
@@ -68,6 +69,7 @@ const uses: Record<string, (client: CuratorFramework, path: string) => Promise<u
   group: (client, path) => new recipes.GroupMember(client, path, 'a').start(),
   cache: (client, path) => new recipes.TreeCache(client, path, { createPath: true }).start(),
   async ttlNode(client, path) {
+    needs('TTL znodes');
     await using node = new recipes.PersistentTtlNode(client, path, { ttlMs: 60_000 }).start();
     await node.waitForInitialCreate();
     await expect.poll(() => client.getChildren(path)).toEqual(['touch']);

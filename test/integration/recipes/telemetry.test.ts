@@ -5,7 +5,7 @@ import { SpanStatusCode } from '@opentelemetry/api';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import * as conventions from '@opentelemetry/semantic-conventions';
-import { Registry } from 'prom-client';
+import { AggregatorRegistry, Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect, ErrorCode } from 'zookeeper-client-ts';
 import {
@@ -21,6 +21,7 @@ import { collectMetrics as collectIntoMeter, collectSpans, tracedSerializer } fr
 import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
+import { METRICS, type Metric } from '../../../recipes/src/telemetry/metric-table.ts';
 
 async function started(options = {}) {
   const server = new FakeServer();
@@ -38,6 +39,45 @@ function withMetrics(options = {}) {
       .split('\n')
       .flatMap((line) => (line.startsWith(name) ? line.slice(name.length).trim() : []));
   return { registry, series, stop };
+}
+
+function withMeter() {
+  const reader = new (class extends MetricReader {
+    protected async onForceFlush() {}
+    protected async onShutdown() {}
+  })();
+  const meterProvider = new MeterProvider({ readers: [reader] });
+  const collect = async () => (await reader.collect()).resourceMetrics.scopeMetrics[0]?.metrics ?? [];
+  const points = async (name: string) =>
+    (await collect()).find(({ descriptor }) => descriptor.name === name)?.dataPoints;
+  return { meterProvider, collect, points };
+}
+
+/** Gives every metric a series, as the recipes would. Returns the function that ends the waits, grants and the queue. */
+function useEverything(name: string): () => void {
+  const publish = (to: string, message: object) => channel(to).publish(message);
+  const path = `/${name}`;
+  const client = Symbol(name);
+  const error = Object.assign(new Error('cancelled'), { code: name });
+  publish('tracing:zookeeper:request:asyncEnd', { operation: 'getData', error, latencyMs: 1 });
+  publish('zookeeper:connection-state', { state: 'LOST' });
+  publish('zookeeper:retry', {});
+  publish('zookeeper:client', { client, status: 'disconnected' });
+  publish('zookeeper:queue-depth', { path, depth: 10, oldestAt: new Date(0) });
+  const item = { path };
+  for (const end of ['start', 'end']) publish(`zookeeper:queue-item:${end}`, item);
+  const owners = ['lock', 'leadership'].map((kind) => ({ kind, path, znode: kind + path, token: 1n, durationMs: 1 }));
+  for (const owner of owners) {
+    publish('zookeeper:acquire:start', owner);
+    publish('zookeeper:ownership', { ...owner, event: 'won' });
+  }
+  return () => {
+    publish('zookeeper:queue-depth', { path });
+    for (const owner of owners) {
+      publish('zookeeper:acquire:end', owner);
+      publish('zookeeper:ownership', { ...owner, event: 'released' });
+    }
+  };
 }
 
 function withSpans(options = {}) {
@@ -144,6 +184,76 @@ it('locks, elections and queues have 100 labels each', async () => {
   }
 });
 
+it.each([
+  function prometheus() {
+    const registry = new Registry();
+    const scrape = async () =>
+      (await registry.getMetricsAsJSON()).flatMap(({ name, values }) =>
+        values.map(({ labels }) => ({ name, label: labels.path ?? labels.code })),
+      );
+    return { start: () => collectMetrics({ registry }), scrape };
+  },
+  function openTelemetry() {
+    const { meterProvider, collect } = withMeter();
+    const scrape = async () =>
+      (await collect()).flatMap(({ descriptor: { name }, dataPoints }) =>
+        dataPoints.map(({ attributes }) => ({
+          name,
+          label: attributes['zookeeper.path'] ?? attributes['db.response.status_code'],
+        })),
+      );
+    return { start: () => collectIntoMeter({ meterProvider }), scrape };
+  },
+])('no metric ever shows more than 100 paths or codes and `other`, also after a new start (%#)', async (toAdapter) => {
+  const { start, scrape } = toAdapter();
+  const seen = new Map<string, Set<unknown>>();
+  const note = async () => {
+    for (const { name, label } of await scrape())
+      if (label !== undefined) seen.set(name, (seen.get(name) ?? new Set()).add(label));
+  };
+  for (let round = 0; round < 3; round++) {
+    const stop = start();
+    const ends = Array.from({ length: 40 }, (_, id) => useEverything(`${round}-${id}`));
+    await note();
+    for (const end of ends) end();
+    await note();
+    stop();
+  }
+  const unbounded = Object.values<Metric>(METRICS).filter(({ labels }) => /path|code/.test(labels.join()));
+  expect([...seen.values()].map(({ size }) => size)).toEqual(unbounded.map(() => 101));
+});
+
+it('a cluster adds up what each process counts for itself, and nothing else', async () => {
+  const { registry } = withMetrics();
+  useEverything('ended')();
+  useEverything('open');
+  const ofWorker = await registry.getMetricsAsJSON();
+  const workers = [1, 2, 3, 4].map(() => structuredClone(ofWorker));
+  const ofCluster = await AggregatorRegistry.aggregate(workers).getMetricsAsJSON();
+  const highest = (all: typeof ofWorker, at: number) => Math.max(...(all[at]?.values ?? []).map(({ value }) => value));
+  const manual = readFileSync(new URL('../../../docs/monitoring.md', import.meta.url), 'utf8');
+  expect(ofWorker).toHaveLength(Object.keys(METRICS).length);
+  for (const [at, { name, type }] of ofWorker.entries()) {
+    const isCount = String(type) !== 'gauge' || name === 'zookeeper_client_disconnected';
+    expect(highest(ofCluster, at) / highest(ofWorker, at), name).toBeCloseTo(isCount ? 4 : 1);
+    expect(manual).toMatch(new RegExp(`\\| \`${name}\` .*\\| ${isCount ? 'sum' : 'max'} `));
+  }
+});
+
+it.each([
+  [10, 60_020],
+  [100_000, 260_000],
+])('a queue of %i items disappears when it has not been measured for %i ms', async (depth, keptMs) => {
+  const { series } = withMetrics();
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  channel('zookeeper:queue-depth').publish({ path: '/jobs', depth, oldestAt: new Date() });
+  now.mockReturnValue(keptMs - 1);
+  expect(await series('zookeeper_queue_')).toHaveLength(2);
+  now.mockReturnValue(keptMs + 1);
+  expect(await series('zookeeper_queue_')).toEqual([]);
+});
+
 it('all clients count, without their namespaces; a lease is a lock, and is logged at debug', async () => {
   const { series } = withMetrics();
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
@@ -242,14 +352,8 @@ it('requireParentSpan leaves out a request outside any span', async () => {
 });
 
 it("OpenTelemetry's meter gets the metrics, and a released lock does not look held", async () => {
-  const reader = new (class extends MetricReader {
-    protected async onForceFlush() {}
-    protected async onShutdown() {}
-  })();
-  onTestFinished(collectIntoMeter({ meterProvider: new MeterProvider({ readers: [reader] }) }));
-  const points = async (name: string) =>
-    (await reader.collect()).resourceMetrics.scopeMetrics[0]?.metrics.find(({ descriptor }) => descriptor.name === name)
-      ?.dataPoints;
+  const { meterProvider, points } = withMeter();
+  onTestFinished(collectIntoMeter({ meterProvider }));
   const held = await (await started()).mutex.acquire();
   expect(await points(conventions.METRIC_DB_CLIENT_OPERATION_DURATION)).toContainEqual(
     expect.objectContaining({ attributes: expect.objectContaining({ 'db.operation.name': 'create2' }) }),
@@ -259,6 +363,26 @@ it("OpenTelemetry's meter gets the metrics, and a released lock does not look he
   ]);
   await held.release();
   expect(await points('zookeeper.lock.held')).toMatchObject([{ value: 0 }]);
+});
+
+it("a stopped adapter leaves no lock that looks held in OpenTelemetry's meter", async () => {
+  const { meterProvider, points } = withMeter();
+  const stop = collectIntoMeter({ meterProvider });
+  useEverything('lock');
+  await points('zookeeper.lock.held');
+  stop();
+  expect(await points('zookeeper.lock.held')).toMatchObject([{ value: 0 }]);
+});
+
+it("the zeros of a stopped adapter do not hide its successor's values", async () => {
+  const { meterProvider, points } = withMeter();
+  const stop = collectIntoMeter({ meterProvider });
+  useEverything('jobs');
+  await points('zookeeper.queue.depth');
+  stop();
+  onTestFinished(collectIntoMeter({ meterProvider }));
+  useEverything('jobs');
+  for (let round = 0; round < 3; round++) expect(await points('zookeeper.queue.depth')).toMatchObject([{ value: 10 }]);
 });
 
 it.each([

@@ -11,6 +11,7 @@ import {
   LeaderSelector,
 } from 'zookeeper-recipes-ts';
 import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
+import { orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
 const HOLDER = /^waiting at \/r for \/r\/_c_\S+ \(session 0x\w+, data "holder"/;
 const LEASE = /^waiting at \/r for a lease: 1 of 1 are taken, the oldest is \/r\/leases\/_c_/;
@@ -32,7 +33,7 @@ it.each([
   const lines: string[] = [];
   const ignore = () => undefined;
   const info = (line) => line.startsWith('waiting') && lines.push(line);
-  await using server = await TestingServer.start({ clock });
+  await using server = await orKeeper(TestingServer.start({ clock }));
   await using holder = await connect(server.connectString, { clock, defaultData: 'holder' });
   await using waiter = await connect(server.connectString, {
     clock,

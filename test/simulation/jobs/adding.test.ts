@@ -243,14 +243,11 @@ describe('add', () => {
     await expect(add('/later')).rejects.toThrow(/has layout 2.*upgrade/);
   });
 
-  it('names the version that a server without multiRead lacks, and asks it only once', async () => {
+  it('reads one by one where the server refuses multiRead', async () => {
     const { run, jobs } = await withJobs();
-    const multiRead = vi
-      .spyOn(run.client.zookeeper, 'multiRead')
-      .mockRejectedValue(new UnimplementedError('multiRead'));
-    for (const call of [() => jobs.add('job'), () => jobs.counts()])
-      await expect(run.perform<unknown>(call)).rejects.toThrow('needs ZooKeeper 3.6 or later');
-    expect([multiRead.mock.calls.length, run.textAt('/jobs')]).toEqual([1, undefined]);
+    vi.spyOn(run.client.zookeeper, 'multiRead').mockRejectedValue(new UnimplementedError('multiRead'));
+    await run.perform(() => jobs.add('job'));
+    expect(await run.perform(() => jobs.counts())).toMatchObject({ waiting: 1 });
   });
 
   it('a queue that somebody deletes is created again, and its worker goes on', async () => {

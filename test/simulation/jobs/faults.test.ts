@@ -31,7 +31,7 @@ class Service {
 
   constructor(seed: number) {
     this.#seed = seed;
-    this.run = new RecipeWorld({ seed, actors: 5, workMs: 10_000 });
+    this.run = new RecipeWorld({ seed, actors: 5, workMs: 10_000, hasOldClients: seed % 4 === 0 });
     this.checker = new JobChecker(this.run);
     // The first actor never dies, so it works.
     this.producing = new Set(this.run.actors.slice(3));

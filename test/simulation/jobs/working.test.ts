@@ -269,15 +269,6 @@ describe('control', () => {
 });
 
 describe('consuming', () => {
-  it('a worker starts although lost connections have made its client take the server for an old one', async () => {
-    const { run, jobs, errors } = await withJobs();
-    const { persistentWatches } = run.client.watchScope;
-    for (let losses = 0; losses < 4; losses++) persistentWatches.onLoss('s1:2181');
-    expect(persistentWatches.isRefusedBy(run.client.zookeeper.server)).toBe(true);
-    jobs.work(({ data }) => data);
-    expect([await run.perform(async () => (await jobs.add('a', { delayMs: 10 })).result()), errors]).toEqual(['a', []]);
-  });
-
   it('workers that share a client and a namespace stop one at a time', async () => {
     const { run } = await withJobs();
     const { jobs } = newJobs(run.client.usingNamespace('shop'));

@@ -56,6 +56,8 @@ export interface RecipeWorldOptions {
   readonly strike?: Strike | undefined;
   /** How long programs begin new things, and faults happen. */
   readonly workMs?: number;
+  /** Whether every second client takes the server for ZooKeeper 3.5. */
+  readonly hasOldClients?: boolean;
 }
 
 /** One thing that goes wrong for the first of the actors, at one step of its life. */
@@ -85,7 +87,7 @@ export class Actor {
   readonly #faults: MessageFault[];
   readonly #random: SeededRandom;
 
-  constructor(world: World, name: string, faults: MessageFault[], sessionTimeoutMs: number) {
+  constructor(world: World, name: string, faults: MessageFault[], sessionTimeoutMs: number, isOld = false) {
     this.name = name;
     this.#faults = faults;
     this.process = world.spawn(name, { usesPromises: true });
@@ -98,6 +100,7 @@ export class Actor {
       .connectionTimeoutMs(sessionTimeoutMs)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
+      .zookeeperCompatibility(isOld ? 'ZOOKEEPER_3_5' : 'LATEST')
       .ports({ clock, transport: this.wire, random })
       .build();
   }
@@ -156,7 +159,7 @@ export class RecipeWorld {
   /** The first. */
   #violation: Error | undefined;
 
-  constructor({ seed, actors, isCalm = false, strike, workMs = 15_000 }: RecipeWorldOptions) {
+  constructor({ seed, actors, isCalm = false, strike, workMs = 15_000, hasOldClients = false }: RecipeWorldOptions) {
     this.#draws = new Draws(seed, 'recipe-world');
     const chop = CHOPS[this.#draws.between([0, CHOPS.length - 1], 0)] ?? 'whole';
     this.world = new World({ seed, trace: process.env.SIM_TRACE !== undefined, network: { chop } });
@@ -176,7 +179,14 @@ export class RecipeWorld {
     const sessionTimeoutMs = this.#draws.between(SESSION_TIMEOUTS_MS, 1);
     this.actors = Array.from(
       { length: actors },
-      (_, index) => new Actor(this.world, `c${index + 1}`, this.#messageFaults(index), sessionTimeoutMs),
+      (_, index) =>
+        new Actor(
+          this.world,
+          `c${index + 1}`,
+          this.#messageFaults(index),
+          sessionTimeoutMs,
+          hasOldClients && index % 2 === 0,
+        ),
     );
     for (const actor of this.actors) {
       const { client, name } = actor;

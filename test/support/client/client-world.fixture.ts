@@ -6,7 +6,14 @@
  * - the server ends no session that the client still believes in (R-CONN: LOST comes no later than the server's own expiry);
  * - every connection state follows from the one before it, and another session never comes without LOST (CURATOR-367).
  */
-import { type Clock, type ConnectionState, CuratorFramework, RetryNTimes, type RetryPolicy } from 'zookeeper-client-ts';
+import {
+  type Clock,
+  type ConnectionState,
+  CuratorFramework,
+  RetryNTimes,
+  type RetryPolicy,
+  type ZookeeperCompatibility,
+} from 'zookeeper-client-ts';
 import type { SessionId } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
@@ -79,6 +86,7 @@ export interface ClientWorldOptions {
   readonly faults?: readonly MessageFault[] | undefined;
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
+  readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
 }
 
 export class ClientWorld {
@@ -99,7 +107,13 @@ export class ClientWorld {
   /** What the checks after each event have found. */
   readonly #violations: string[] = [];
 
-  constructor({ seed = 1, retry, faults, hasSurroundings = false }: ClientWorldOptions) {
+  constructor({
+    seed = 1,
+    retry,
+    faults,
+    hasSurroundings = false,
+    zookeeperCompatibility = 'LATEST',
+  }: ClientWorldOptions) {
     // It is the faults that cut messages here.
     this.world = new World({ seed, network: { chop: 'whole' } });
     const serverProcess = this.world.spawn('s1');
@@ -120,6 +134,7 @@ export class ClientWorld {
         .ensembleTracker(false);
     this.client = builder(SESSION_TIMEOUT_MS)
       .retryPolicy(retry)
+      .zookeeperCompatibility(zookeeperCompatibility)
       .ports({ clock: this.#clock, transport: hasSurroundings ? this.surroundings : this.wire, random })
       .build();
     this.client.on('state', (state) => this.states.push(state));

@@ -11,6 +11,11 @@ export type Direction = 'request' | 'reply';
 
 const BOTH: readonly Direction[] = ['request', 'reply'];
 
+/** Rewrites the bytes of one connection. With `hangsUp`, the connection ends after the bytes that it returns. */
+export interface Rewriter {
+  rewrite(direction: Direction, bytes: Buffer): { readonly bytes: Buffer; readonly hangsUp: boolean };
+}
+
 export class TcpProxy implements AsyncDisposable {
   readonly #server: Server;
   readonly #routes = new Set<Route>();
@@ -25,11 +30,11 @@ export class TcpProxy implements AsyncDisposable {
   }
 
   /** @returns when connections to it are passed on to this port of the loopback */
-  static async start(targetPort: number): Promise<TcpProxy> {
+  static async start(targetPort: number, newRewriter?: () => Rewriter): Promise<TcpProxy> {
     // Sockets end one by one, as the other side does.
     const server = createServer({ allowHalfOpen: true, noDelay: true });
     const proxy = new TcpProxy(server);
-    server.on('connection', (client) => proxy.#onConnection(client, targetPort));
+    server.on('connection', (client) => proxy.#onConnection(client, targetPort, newRewriter?.()));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     return proxy;
@@ -100,11 +105,12 @@ export class TcpProxy implements AsyncDisposable {
     return this.close();
   }
 
-  #onConnection(client: Socket, targetPort: number): void {
+  #onConnection(client: Socket, targetPort: number, rewriter: Rewriter | undefined): void {
     const server = connect({ host: '127.0.0.1', port: targetPort, allowHalfOpen: true, noDelay: true });
     const route: Route = new Route(client, server, {
       silent: this.#silent,
       delayMs: this.#delayMs,
+      rewriter,
       passing: (direction, bytes) => this.#passing(direction, bytes),
       onGone: () => this.#routes.delete(route),
     });
@@ -127,6 +133,7 @@ export class TcpProxy implements AsyncDisposable {
 interface RouteOptions {
   readonly silent: ReadonlySet<Direction>;
   readonly delayMs: Readonly<Record<Direction, number>>;
+  readonly rewriter: Rewriter | undefined;
   passing(direction: Direction, bytes: number): number | undefined;
   onGone(): void;
 }
@@ -173,8 +180,9 @@ class Route {
   }
 
   #carry(direction: Direction, from: Socket, to: Socket): void {
-    from.on('data', (bytes: Buffer) => {
-      const passing = this.#options.passing(direction, bytes.length);
+    from.on('data', (received: Buffer) => {
+      const { bytes, hangsUp } = this.#options.rewriter?.rewrite(direction, received) ?? { bytes: received };
+      const passing = hangsUp ? bytes.length : this.#options.passing(direction, bytes.length);
       if (passing === undefined) return this.#later(direction, () => to.write(bytes));
       // What passes must be on its way before the end.
       this.#later(direction, () => {

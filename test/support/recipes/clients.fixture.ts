@@ -3,10 +3,10 @@
  * client with `perform`, and of the other with `performElsewhere`; nothing else takes time.
  */
 import { ExponentialBackoffRetry, type RetryPolicy } from 'zookeeper-client-ts';
-import { ClientWorld } from '../client/client-world.fixture.ts';
+import { ClientWorld, type ClientWorldOptions } from '../client/client-world.fixture.ts';
 import type { MessageFault } from '../simulator/message-faults.ts';
 
-export interface ConnectedOptions {
+export interface ConnectedOptions extends Pick<ClientWorldOptions, 'zookeeperCompatibility'> {
   /** What goes wrong for the first client. More may be added while it runs. */
   readonly faults?: readonly MessageFault[];
   /** Of the first client. Default: one that is patient enough for any fault. */
@@ -14,8 +14,8 @@ export interface ConnectedOptions {
 }
 
 /** Both are connected. */
-export async function connected({ faults, retry }: ConnectedOptions = {}): Promise<ClientWorld> {
-  const run = new ClientWorld({ retry: retry ?? new ExponentialBackoffRetry(100, 8), faults });
+export async function connected({ retry, ...options }: ConnectedOptions = {}): Promise<ClientWorld> {
+  const run = new ClientWorld({ retry: retry ?? new ExponentialBackoffRetry(100, 8), ...options });
   await run.runFor(10);
   await run.perform(() => run.client.start().blockUntilConnected());
   await run.performElsewhere(() => run.other.start().blockUntilConnected());
