@@ -67,7 +67,10 @@ export interface PendingAdd {
 /** Parent → the ids of abandoned protected znodes that may exist below it. One listing of the parent finds them all. */
 export type UnwantedZnodes = Map<string, Set<string>>;
 
-/** Whether the program has refused containers as parents. What the servers refuse is in the table of features. */
+/**
+ * Whether the program has refused containers as parents. What the servers refuse is in the table of features. It is no
+ * plain boolean, because released types reach it.
+ */
 export interface ContainerSupport {
   refused: boolean;
 }

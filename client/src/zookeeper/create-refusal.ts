@@ -9,7 +9,8 @@ import type { Chroot } from '../session/chroot.ts';
 
 interface RefusedCreate {
   readonly path: string;
-  readonly hasTtl: boolean;
+  /** Only for a create in a multi. `Call` explains an UNIMPLEMENTED that answers a whole request. */
+  readonly hasTtl?: boolean;
   readonly chroot: Chroot;
   readonly operationCodes?: readonly string[];
 }

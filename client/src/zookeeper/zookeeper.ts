@@ -170,7 +170,7 @@ export interface ZooKeeperOptions {
   readonly tls?: ClientTls | undefined;
 }
 
-const OPTIONS = optionNames<keyof ZooKeeperOptions & string>({
+const OPTIONS = optionNames<keyof ZooKeeperOptions>({
   connectString: true,
   namedServers: true,
   sessionTimeoutMs: true,
@@ -439,7 +439,7 @@ export class ZooKeeper implements AsyncDisposable {
           : this.#statAt(created.path, options).then(toCreated, () => toCreated());
       };
       const onRefused = (code: number) => {
-        throw createRefusal(code, { path, hasTtl: create.type === OpCode.createTTL, chroot: this.#chroot });
+        throw createRefusal(code, { path, chroot: this.#chroot });
       };
       if (create.type === OpCode.createTTL) {
         const operation = operations.createTTL;
