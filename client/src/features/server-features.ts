@@ -6,6 +6,7 @@
  * - ZooKeeper has no such list, and its members differ during an upgrade. So their answers fill in the table.
  */
 import { ErrorCode, OpCode } from 'zookeeper-protocol-ts';
+import { getOrCreate } from '../get-or-create.ts';
 import { OPTIONAL_OPERATIONS } from './optional-operations.ts';
 
 /** The server version to assume (Curator's `ZookeeperCompatibility`). */
@@ -90,8 +91,6 @@ export class ServerFeatures {
   }
 
   #member(server: string): Member {
-    const member = this.#members.get(server) ?? { support: new Map(), losses: 0 };
-    this.#members.set(server, member);
-    return member;
+    return getOrCreate(this.#members, server, () => ({ support: new Map(), losses: 0 }));
   }
 }

@@ -2,6 +2,7 @@
  * Limits the values of labels. A program with a lock for each user must not fill its own memory, or Prometheus, with
  * series. A monitoring system remembers each series that it has seen, so a value never gives up its place.
  */
+import { getOrCreate } from 'zookeeper-client-ts/internal';
 
 const LABEL_VALUES_MAX = 100;
 
@@ -19,8 +20,7 @@ const shared: { [PLACES]?: WeakMap<object, Places> } = globalThis as object;
 
 export function labelLimitOf(destination: object): LabelLimit {
   shared[PLACES] ??= new WeakMap();
-  const places = shared[PLACES].get(destination) ?? {};
-  shared[PLACES].set(destination, places);
+  const places = getOrCreate(shared[PLACES], destination, () => ({}));
   return (family, value) => {
     places[family] ??= new Set();
     const values = places[family];

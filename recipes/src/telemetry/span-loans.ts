@@ -6,7 +6,7 @@
  * never changes.
  */
 import { type Context, context, trace } from '@opentelemetry/api';
-import { type SpanHook, spanHooks } from 'zookeeper-client-ts/internal';
+import { isPromise, type SpanHook, spanHooks } from 'zookeeper-client-ts/internal';
 
 /** Returns the function that removes the hook. */
 export function hookSpans(): () => void {
@@ -33,15 +33,12 @@ export function lendActiveSpan<T>(run: () => T): T {
   let result: T | undefined;
   try {
     result = context.with(new BorrowingContext(trace.deleteSpan(lender), loan), run);
-    // `finally` makes a promise of the same type, whose rejection still counts as unhandled if nobody handles it.
-    return isPromise(result) ? (result.finally(end) as T) : result;
+    // `finally` makes a new promise, whose rejection still counts as unhandled if nobody handles it.
+    return isPromise(result) ? (Promise.resolve(result).finally(end) as T) : result;
   } finally {
     if (!isPromise(result)) end();
   }
 }
-
-/** Without `instanceof`: a test runner may have several classes `Promise`. */
-const isPromise = (value: unknown): value is Promise<unknown> => typeof Object(value).finally === 'function';
 
 interface Loan {
   /** It may have borrowed the span itself. Undefined after the loan, so background work does not keep the span in memory. */

@@ -4,6 +4,7 @@
  * time. Its known tickets keep the worker busy meanwhile.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { getOrCreate } from 'zookeeper-client-ts/internal';
 import { ANY_LENGTH } from '../../queue/item/listing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
@@ -32,11 +33,10 @@ export class ListedFolders {
   async list(folder: TicketFolder): Promise<string[]> {
     const client = this.#client;
     const { path } = folder;
-    const listed = this.#listed.get(folder) ?? {
+    const listed = getOrCreate(this.#listed, folder, () => ({
       watches: new OneShotWatches(client, () => void this.#onEvent(folder)),
       changed: undefined,
-    };
-    this.#listed.set(folder, listed);
+    }));
     listed.changed?.abort();
     listed.changed = undefined;
     const { watches } = listed;
