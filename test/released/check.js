@@ -38,6 +38,9 @@ function testAgain() {
   const { testResults } = JSON.parse(readFileSync(report, 'utf8'));
   const failed = testResults.filter(({ status }) => status === 'failed').map(({ name }) => name);
   if (failed.length === 0 || !failed.every((file) => file.startsWith(folder))) return false;
+  // Vitest has written these to the error output, which the long run drops if a stage passes.
+  for (const { fullName, status, failureMessages } of testResults.flatMap((file) => file.assertionResults))
+    if (status === 'failed') console.log(`\nFirst run of ${fullName}: ${failureMessages.join('\n')}`);
   console.log('\nThe released tests that failed are run again, alone. What counts is how they end now.');
   return test('--maxWorkers=1', ...failed);
 }
