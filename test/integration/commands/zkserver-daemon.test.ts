@@ -171,6 +171,23 @@ describe('zkserver stop', () => {
     expect(await zkserver(['stop', file])).toMatchObject({ code: 0, output: expect.stringMatching(/STOPPED$/m) });
     expect((await ended)[1]).toBe('SIGTERM');
   });
+
+  it('succeeds if the server is gone before the next signal', async () => {
+    const { file, pidFile } = await configure('a');
+    const quick = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)', '--', 'start-foreground', file]);
+    await once(quick, 'spawn');
+    writeFileSync(pidFile, String(quick.pid));
+    pidIn(pidFile);
+    // As on a busy machine, the command goes on only when the process has ended.
+    const stall = `const kill = process.kill.bind(process);
+      process.kill = (pid, signal) => {
+        kill(pid, signal);
+        if (signal === 'SIGTERM') try { for (;;) kill(pid, 0); } catch {}
+      };`;
+    const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(stall)}` };
+    expect(await zkserver(['stop', file], env)).toMatchObject({ code: 0, output: expect.stringMatching(/STOPPED$/m) });
+    expect(existsSync(pidFile)).toBe(false);
+  });
 });
 
 describe('zkserver start', () => {

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { toError } from 'zookeeper-protocol-ts';
+import { codeOf, toError } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../../config/config.ts';
 import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
 import { ExitCode } from './exit-code.ts';
@@ -173,9 +173,14 @@ export async function stop(source: ConfigSource): Promise<number> {
     console.log(`${dataDir} is in use by ${description}, which can't be stopped from here`);
     return ExitCode.FAILED;
   }
-  process.kill(pid, 'SIGTERM');
-  // A stopped process handles SIGTERM only after SIGCONT. Windows has no SIGCONT.
-  if (process.platform !== 'win32') process.kill(pid, 'SIGCONT');
+  try {
+    process.kill(pid, 'SIGTERM');
+    // A stopped process handles SIGTERM only after SIGCONT. Windows has no SIGCONT.
+    if (process.platform !== 'win32') process.kill(pid, 'SIGCONT');
+  } catch (error) {
+    // The server may have ended before either signal.
+    if (codeOf(error) !== 'ESRCH') throw error;
+  }
   if (!(await isTrueWithin(STOP_MS, () => !isRunning(pid)))) {
     console.log(`${description} is still running`);
     return ExitCode.FAILED;
