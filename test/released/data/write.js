@@ -3,6 +3,7 @@
  *
  * - `standalone/`: four lives of a server alone, with a log of each, and snapshots without compression, with gz and with snappy.
  * - `member/`: server 1 of an ensemble, after crashes of each member. Its log has a folder of its own.
+ * - `reconfigured/`: a single voter without a zoo.cfg, to which `reconfig` has added an observer. Its folder has the member lists.
  *
  * `../keep.js` runs it beside the packages of the commit that it keeps.
  */
@@ -15,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CreateMode, ZooKeeper } from 'zookeeper-client-ts';
 import { connectRequest, JuteWriter, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';
+import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
 import { hashOf, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 /** The longest that the protocol has: 34 years. */
@@ -236,9 +238,30 @@ async function writeMember() {
   return { sessions, znodes };
 }
 
+async function writeReconfigured() {
+  const ports = await freePorts(6);
+  const voter = `server.1=127.0.0.1:${ports[0]}:${ports[1]}:participant;127.0.0.1:${ports[2]}`;
+  const observer = `server.2=127.0.0.1:${ports[3]}:${ports[4]}:observer;127.0.0.1:${ports[5]}`;
+  const settings = [...SETTINGS, 'reconfigEnabled=true', 'standaloneEnabled=false', voter].join('\n');
+  const text = `${settings}\ndataDir=${join(target, 'reconfigured')}`;
+  const { config } = parseZooCfg(text, { file: 'zoo.cfg', readMyid: () => '1' });
+  const server = await ZooKeeperServer.start({ ...config, configFile: undefined });
+  const client = await connect(server.connectString);
+  await client.reconfig({ joining: [observer] });
+  await client.create('/after the change');
+  await client.close();
+  const znodes = await listOf(server.connectString);
+  await server.close();
+  return { settings, ports, znodes };
+}
+
 try {
   mkdirSync(target, { recursive: true });
-  const contents = { standalone: await writeStandalone(), member: await writeMember() };
+  const contents = {
+    standalone: await writeStandalone(),
+    member: await writeMember(),
+    reconfigured: await writeReconfigured(),
+  };
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`);
 } finally {
   for (const child of running) child.kill('SIGKILL');
