@@ -6,7 +6,7 @@
  * - When the wait is over, however it ends, no watch is left.
  */
 import { type CuratorFramework, hasCode, type Zxid } from 'zookeeper-client-ts';
-import { AcquireTimeoutError } from '../acquire-timeout.ts';
+import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 

@@ -4,11 +4,11 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, withinTime } from '../acquire-timeout.ts';
-import { setFlag } from '../flag-znode.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
+import { type AcquireOptions, checkAcquireOptions, withinTime } from '../call/acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
 import { done, SLEEP } from '../waiting/recipe-loop.ts';
+import { setFlag } from '../znode/flag-znode.ts';
 import { waitAtBarrier, watchUntilGone } from './barrier-wait.ts';
 
 /**

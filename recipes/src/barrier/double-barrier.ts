@@ -28,14 +28,14 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../acquire-timeout.ts';
+import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../call/acquire-timeout.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
+import { reportUnknownChildren } from '../children/unknown-children.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import { RecipeStateError } from '../recipe-state.ts';
-import { reportUnknownChildren } from '../unknown-children.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { AGAIN, done, type Next, SLEEP } from '../waiting/recipe-loop.ts';
 import { takeTurn } from '../waiting/take-turn.ts';

@@ -1,8 +1,8 @@
 /** The lifecycle of recipes that show the content of a cache in another form. */
 
-import { mayBeIgnored } from '../error-events.ts';
-import type { CallLimit } from '../limited-call.ts';
-import type { RecipeState } from '../recipe-state.ts';
+import type { CallLimit } from '../call/limited-call.ts';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
 
 /** @inline */
 export interface CacheCallOptions extends CallLimit {}

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClientClosedError, NoAuthError } from 'zookeeper-client-ts';
 import { settle } from '../fake-client.fixture.ts';
-import { json, string } from '../serializer.ts';
+import { json, string } from '../serializer/serializer.ts';
 import { NodeCache } from './node-cache.ts';
 import { PathChildrenCache } from './path-children-cache.ts';
 import { changed, created, current, deleted, script, synced, znode } from './scripted-tree.fixture.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ClientClosedError, NoAuthError, type Znode } from 'zookeeper-client-ts';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
-import { RecipeStateError } from '../recipe-state.ts';
-import { DeserializationError, json, type Serializer, string } from '../serializer.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { DeserializationError, json, type Serializer, string } from '../serializer/serializer.ts';
 import { CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 import { changed, created, current, deleted, type Scripted, script, synced, znode } from './scripted-tree.fixture.ts';
 

@@ -30,12 +30,12 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { warnUnlessStarted } from '../forgotten-start.ts';
-import { LimitedCalls, toStartOptions } from '../limited-call.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
-import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer/serializer.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { Waiters } from '../waiting/waiters.ts';

@@ -14,9 +14,9 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { warnUnlessStarted } from '../forgotten-start.ts';
-import type { ReadOptionsFor } from '../serializer.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import type { ReadOptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 

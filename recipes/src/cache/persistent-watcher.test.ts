@@ -8,7 +8,7 @@ import {
   type Watcher,
 } from 'zookeeper-client-ts';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
-import { RecipeStateError } from '../recipe-state.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { PersistentWatcher } from './persistent-watcher.ts';
 
 function watched(client = new FakeServers().newClient().start()) {

@@ -19,11 +19,11 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { ExpectedStart } from '../forgotten-start.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { ExpectedStart } from '../lifecycle/forgotten-start.ts';
+import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
 import { type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 

@@ -8,7 +8,7 @@
 
 import { type CuratorFramework, NO_SESSION } from 'zookeeper-client-ts';
 import { inBackground } from 'zookeeper-client-ts/internal';
-import { mayBeIgnored } from '../error-events.ts';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import type { ChildData } from './curator-cache.ts';

@@ -6,7 +6,7 @@
  * remove a healthy instance. It returns `timeoutMs` after its first error. A new registration counts as a new instance.
  */
 import { type Clock, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkTimeout } from '../acquire-timeout.ts';
+import { checkTimeout } from '../call/acquire-timeout.ts';
 import { registrationKeyOf, type ServiceInstance } from './service-instance.ts';
 
 /** When an instance is down. */

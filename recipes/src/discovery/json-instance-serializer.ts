@@ -16,7 +16,7 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { checkWrite, json, type Serializer } from '../serializer.ts';
+import { checkWrite, json, type Serializer } from '../serializer/serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';
 

@@ -11,9 +11,9 @@ import { type EventName, type EventSource, type ListenerOf, shareClasses } from 
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { LimitedCalls, toStartOptions } from '../limited-call.ts';
-import type { Serializer } from '../serializer.ts';
+import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import type { Serializer } from '../serializer/serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
 

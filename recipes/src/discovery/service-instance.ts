@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
-import { checkWhole } from '../recipe-arguments.ts';
+import { checkWhole } from '../call/recipe-arguments.ts';
 import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';
 

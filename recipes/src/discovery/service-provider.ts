@@ -5,9 +5,9 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkOptions, onAbort, optionNames, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, withinTime } from '../acquire-timeout.ts';
 import { CacheView } from '../cache/cache-view.ts';
-import { RecipeStateError } from '../recipe-state.ts';
+import { type AcquireOptions, withinTime } from '../call/acquire-timeout.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { done, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
 import { type ProviderStrategy, RoundRobinStrategy } from './provider-strategy.ts';

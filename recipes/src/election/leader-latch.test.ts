@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ClientClosedError, NoAuthError, NoNodeError } from 'zookeeper-client-ts';
 import { afterMicrotasks, type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import type { OwnershipLostError } from '../ownership/ownership.ts';
-import { RecipeStateError } from '../recipe-state.ts';
 import { LeaderLatch, type LeaderLatchOptions } from './leader-latch.ts';
 
 const PATH = '/master';

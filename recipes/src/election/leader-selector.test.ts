@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { ConnectionLossError, NoAuthError } from 'zookeeper-client-ts';
 import { afterMicrotasks, type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { type Ownership, whenEnded } from '../ownership/ownership.ts';
-import { RecipeStateError } from '../recipe-state.ts';
 import { LeaderSelector, type LeaderSelectorOptions } from './leader-selector.ts';
 
 const PATH = '/master';

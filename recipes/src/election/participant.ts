@@ -1,6 +1,6 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
 
 export interface Participant {

@@ -1,7 +1,7 @@
 /** The time limit of an orderly stop. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkTimeout } from '../acquire-timeout.ts';
-import { checkLimit, LimitedCalls, toListenerLimit } from '../limited-call.ts';
+import { checkTimeout } from '../call/acquire-timeout.ts';
+import { checkLimit, LimitedCalls, toListenerLimit } from '../call/limited-call.ts';
 import type { CloseQueueOptions } from '../queue/item-queue.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { pause } from '../waiting/pause.ts';

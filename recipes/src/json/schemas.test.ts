@@ -2,7 +2,7 @@ import { type } from 'arktype';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { deserialize, json, serializeOver } from '../serializer.ts';
+import { deserialize, json, serializeOver } from '../serializer/serializer.ts';
 
 const textOf = (data) => Buffer.from(data).toString();
 const refused = (words) =>

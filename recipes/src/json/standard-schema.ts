@@ -1,6 +1,6 @@
 /** The common interface of schema libraries (https://standardschema.dev, version 1), as far as we use it. */
 import { describeIssues, isPromise, type SchemaIssue } from 'zookeeper-client-ts/internal';
-import { mayBeIgnored } from '../error-events.ts';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
 
 /** A schema of zod (3.24 or later), valibot, arktype or another library. `T` is the type of its output. */
 export interface StandardSchema<T> {

@@ -7,12 +7,12 @@ import {
   type FirstInLine,
   toContender,
   withinTime,
-} from '../acquire-timeout.ts';
-import type { GrantingRecipe } from '../diagnostics.ts';
+} from '../call/acquire-timeout.ts';
 import { Line } from '../ownership/line.ts';
 import { type NamingOptions, namingOf } from '../ownership/naming.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
+import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 
 export interface LockWait<Grant> extends AcquireOptions {
   readonly client: CuratorFramework;

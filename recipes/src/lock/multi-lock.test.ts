@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
-import { AcquireTimeoutError } from '../acquire-timeout.ts';
+import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import type { Held } from './lock.ts';
 import { InterProcessMultiLock } from './multi-lock.ts';

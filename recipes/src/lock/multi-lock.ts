@@ -11,8 +11,8 @@
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions } from '../acquire-timeout.ts';
-import { LimitedCalls } from '../limited-call.ts';
+import { type AcquireOptions, checkAcquireOptions } from '../call/acquire-timeout.ts';
+import { LimitedCalls } from '../call/limited-call.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
 import { FairLock, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';

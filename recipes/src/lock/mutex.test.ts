@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { ClientClosedError, NoAuthError } from 'zookeeper-client-ts';
-import { AcquireTimeoutError } from '../acquire-timeout.ts';
+import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
 import { afterMicrotasks, FakeServers, settle } from '../fake-client.fixture.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
-import { RecipeStateError } from '../recipe-state.ts';
 import { InterProcessMutex } from './mutex.ts';
 import { attemptRevoke } from './revocation.ts';
 

@@ -5,7 +5,7 @@
  * thrown.
  */
 import { outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
-import type { CallLimit, LimitedCalls } from '../limited-call.ts';
+import type { CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { askFirst, type OwnershipLostError, toEndError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ConnectionLossError, InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
 import { EventSource } from 'zookeeper-client-ts/internal';
 import { toSessionId } from 'zookeeper-protocol-ts';
-import { AcquireTimeoutError } from '../acquire-timeout.ts';
+import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
 import { afterMicrotasks, type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import type { Held } from './lock.ts';

@@ -27,16 +27,16 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../acquire-timeout.ts';
-import type { GrantingRecipe } from '../diagnostics.ts';
-import { type ErrorEvents, emitError, eventsOf } from '../error-events.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../call/acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
+import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
 import { childrenOf, lineUp } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
-import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
+import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 import { type FairLock, scopesOf } from './fair-lock.ts';
 import {
   LEASE,

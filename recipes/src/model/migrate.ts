@@ -18,11 +18,11 @@ import {
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import { describeRejection, nameOfKind, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import { deserialize, json } from '../serializer.ts';
+import { deserialize, json } from '../serializer/serializer.ts';
 import { untilUncontested } from '../waiting/conflict-backoff.ts';
 import { canWrite, isOutage } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';

@@ -2,7 +2,7 @@
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import { isStandardSchema, type StandardSchema } from '../json/standard-schema.ts';
-import { checksWrites, checkWrite, json, type Serializer } from '../serializer.ts';
+import { checksWrites, checkWrite, json, type Serializer } from '../serializer/serializer.ts';
 import { type ParentTemplate, type PathParameters, PathTemplate } from './path-template.ts';
 import { TypedChildren } from './typed-children.ts';
 import { TypedZnode } from './typed-znode.ts';

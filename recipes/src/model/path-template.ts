@@ -1,7 +1,7 @@
 /** A path with parameters, such as `/tenants/{tenant}/limits`. Each parameter stands for one whole name. */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { isWriteMark, nameOfKind } from 'zookeeper-client-ts/internal';
-import { checkRecipePath } from '../recipe-arguments.ts';
+import { checkRecipePath } from '../call/recipe-arguments.ts';
 
 type ParameterNames<Template extends string> = Template extends `${string}{${infer Name}}${infer Rest}`
   ? Name | ParameterNames<Rest>

@@ -1,8 +1,8 @@
 import type { Observable } from 'rxjs';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
-import type { Seed } from '../serializer.ts';
-import { toObservable } from '../to-observable.ts';
+import { toObservable } from '../call/to-observable.ts';
+import type { Seed } from '../serializer/serializer.ts';
 import type { TypedChildren } from './typed-children.ts';
 import type { TypedZnode } from './typed-znode.ts';
 

@@ -4,7 +4,7 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { warnOfMistake } from 'zookeeper-client-ts/internal';
-import { reportUnknownChildren } from '../unknown-children.ts';
+import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { kindOf, type LineName, lineNameOf, SEMAPHORE_MUTEX, UnknownContenderError } from './contender-names.ts';
 import type { KnownList } from './known-list.ts';
 import type { PlainNameOption } from './plain-contender.ts';

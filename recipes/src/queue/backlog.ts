@@ -5,9 +5,9 @@
 
 import { type CuratorFramework, joinPath, type Timer } from 'zookeeper-client-ts';
 import { inBackground } from 'zookeeper-client-ts/internal';
-import { isQueueDepthWanted, publishQueueDepth } from '../diagnostics.ts';
+import { namesIn } from '../children/listing.ts';
+import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
 import { bySequence, readListing } from './item/item-names.ts';
-import { namesIn } from './item/listing.ts';
 import { UnreadableItems } from './item/unreadable-items.ts';
 
 /** The items that wait in a queue, for health checks. */

@@ -7,7 +7,7 @@
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
-import type { OptionsFor } from '../serializer.ts';
+import type { OptionsFor } from '../serializer/serializer.ts';
 import { byName, priorityLabel } from './item/item-names.ts';
 import { ItemQueue, type QueueOptions } from './item-queue.ts';
 import type { PutOptions } from './producer/producer.ts';

@@ -1,9 +1,9 @@
 /** The simplest schedule: a period, whose work is due as soon as the period has begun. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
-import type { CallLimit } from '../limited-call.ts';
+import type { CallLimit } from '../call/limited-call.ts';
+import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
 import type { ScheduleOptions } from './schedule.ts';
 import { Scheduler } from './scheduler.ts';
 import { ticksOf } from './ticks.ts';

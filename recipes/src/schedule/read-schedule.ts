@@ -1,8 +1,8 @@
 /** Reads a schedule from outside. It writes nothing, and needs no running instance. */
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
 import { leaderOf } from '../election/participant.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
 import { firstOwedTick } from './next-step.ts';
 import { readStored } from './schedule-znodes.ts';
 

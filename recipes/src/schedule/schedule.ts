@@ -1,9 +1,9 @@
 /** Runs work at the times of a cron expression or a period, in one of all instances of a service. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
-import type { CallLimit } from '../limited-call.ts';
+import type { CallLimit } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
 import { CATCH_UPS } from './schedule-znodes.ts';
 import { Scheduler, type Work } from './scheduler.ts';
 import { ticksOf } from './ticks.ts';

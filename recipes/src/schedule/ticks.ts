@@ -5,7 +5,7 @@
 import { CronDate, CronPattern } from 'croner';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
-import { checkWhole } from '../recipe-arguments.ts';
+import { checkWhole } from '../call/recipe-arguments.ts';
 import { TimeZone } from './time-zone.ts';
 
 /** A cron expression with its time zone, or a period. */

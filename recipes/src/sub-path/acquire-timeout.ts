@@ -8,4 +8,4 @@ export {
   type FirstInLine,
   /** @deprecated Not meant for programs. */
   withinTime,
-} from '../acquire-timeout.ts';
+} from '../call/acquire-timeout.ts';

@@ -1,1 +1,1 @@
-export { type RecipeState, RecipeStateError } from '../recipe-state.ts';
+export { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';

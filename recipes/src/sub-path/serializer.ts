@@ -7,4 +7,4 @@ export {
   type OptionsFor,
   type Serializer,
   string,
-} from '../serializer.ts';
+} from '../serializer/serializer.ts';

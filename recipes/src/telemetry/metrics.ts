@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError, isZooKeeperError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
-import type { GrantingRecipe, QueueDepthMessage } from '../diagnostics.ts';
+import type { GrantingRecipe, QueueDepthMessage } from './diagnostics.ts';
 import { type LabelFamily, type LabelLimit, labelLimitOf } from './label-limit.ts';
 import { METRICS, type Metric } from './metric-table.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';

@@ -4,7 +4,7 @@
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
-import type { Serializer } from '../serializer.ts';
+import type { Serializer } from '../serializer/serializer.ts';
 import { type AtomicCallOptions, type AtomicOptions, type AtomicResult, AtomicZnode } from './atomic-znode.ts';
 
 /** How to compute with numbers of one kind. */

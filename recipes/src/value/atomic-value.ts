@@ -4,7 +4,7 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { type OptionsFor, type Serializer, toSerializer } from '../serializer.ts';
+import { type OptionsFor, type Serializer, toSerializer } from '../serializer/serializer.ts';
 import { type AtomicOptions, AtomicZnode } from './atomic-znode.ts';
 
 export interface AtomicValueOptions<T = Uint8Array> extends AtomicOptions {

@@ -19,12 +19,12 @@ import {
   type Stat,
 } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, withJson } from 'zookeeper-client-ts/internal';
-import { type AcquireTimeoutError, checkTimeout } from '../acquire-timeout.ts';
-import { type CallLimit, LimitedCalls } from '../limited-call.ts';
+import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import { deserialize, type Serializer, withoutChecks } from '../serializer.ts';
+import { deserialize, type Serializer, withoutChecks } from '../serializer/serializer.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { takeTurn } from '../waiting/take-turn.ts';

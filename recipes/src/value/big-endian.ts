@@ -3,7 +3,7 @@
  * `DistributedAtomicInteger` have 4 bytes, its `DistributedAtomicLong` has 8. Empty data is 0, as in Curator.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import type { Serializer } from '../serializer.ts';
+import type { Serializer } from '../serializer/serializer.ts';
 
 /** −2³¹ ≤ n < 2³¹ in 4 bytes. */
 export const int32: Serializer<number> = {

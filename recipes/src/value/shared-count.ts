@@ -4,10 +4,10 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { warnUnlessStarted } from '../forgotten-start.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';
-import type { RecipeState } from '../recipe-state.ts';
 import { int32 } from './big-endian.ts';
 import { SharedValue, type SharedValueCallOptions, type VersionedValue } from './shared-value.ts';
 

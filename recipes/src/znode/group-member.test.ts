@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
 import { created, current, deleted, script, synced, znode } from '../cache/scripted-tree.fixture.ts';
 import { settle } from '../fake-client.fixture.ts';
-import { RecipeStateError } from '../recipe-state.ts';
-import { json, string } from '../serializer.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { json, string } from '../serializer/serializer.ts';
 import { GroupMember } from './group-member.ts';
 
 function memberOf() {

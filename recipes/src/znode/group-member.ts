@@ -16,11 +16,11 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../error-events.ts';
-import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../limited-call.ts';
-import { checkRecipe } from '../recipe-arguments.ts';
-import type { RecipeState } from '../recipe-state.ts';
-import type { OptionsFor, Serializer } from '../serializer.ts';
+import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
+import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
+import type { OptionsFor, Serializer } from '../serializer/serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { PersistentNode } from './persistent-node.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ConnectionLossError, CreateMode, NoAuthError } from 'zookeeper-client-ts';
 import { type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
-import { RecipeStateError } from '../recipe-state.ts';
-import { string } from '../serializer.ts';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { string } from '../serializer/serializer.ts';
 import { PersistentTtlNode } from './persistent-ttl-node.ts';
 
 const PATH = '/jobs/j';

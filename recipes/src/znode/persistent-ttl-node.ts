@@ -18,11 +18,11 @@ import {
   optionNames,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { mayBeIgnored } from '../error-events.ts';
-import type { CallLimit } from '../limited-call.ts';
-import { checkRecipe, checkWhole } from '../recipe-arguments.ts';
-import type { RecipeState } from '../recipe-state.ts';
-import type { NeededOptionsFor } from '../serializer.ts';
+import type { CallLimit } from '../call/limited-call.ts';
+import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
+import type { NeededOptionsFor } from '../serializer/serializer.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 

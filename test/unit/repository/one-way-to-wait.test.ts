@@ -17,8 +17,8 @@ const OWN_MEANS: Record<string, RegExp> = {
 
 /** File → why it needs one of them. */
 const EXCEPTIONS: Record<string, string> = {
-  'acquire-timeout.ts': 'the time limit of all calls',
-  'forgotten-start.ts': 'a delayed warning',
+  'call/acquire-timeout.ts': 'the time limit of all calls',
+  'lifecycle/forgotten-start.ts': 'a delayed warning',
   'jobs/worker/running-job.ts': 'the time limit of a job',
   'ownership/wait-notice.ts': 'a delayed log line',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',

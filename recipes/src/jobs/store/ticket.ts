@@ -10,7 +10,7 @@
  * What must always hold: no two runs of a job have the same ticket, unless the first was given back untouched. So a
  * transaction that deletes a ticket proves that the job is still as it was read.
  */
-import { fromZnodeName, toZnodeName } from '../../znode-names.ts';
+import { fromZnodeName, toZnodeName } from '../../children/znode-names.ts';
 
 export interface Ticket {
   readonly name: string;

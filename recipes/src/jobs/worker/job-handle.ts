@@ -1,5 +1,5 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
-import type { CallLimit } from '../../limited-call.ts';
+import type { CallLimit } from '../../call/limited-call.ts';
 import type { HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */

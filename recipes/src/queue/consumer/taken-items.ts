@@ -1,6 +1,6 @@
 /** An item of Curator's queues, from when the server has given it to us until its claim ends. */
 import type { Clock } from 'zookeeper-client-ts';
-import type { LimitedCalls } from '../../limited-call.ts';
+import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
 import { type Claim, type Claims, REMOVED } from '../view/claims.ts';

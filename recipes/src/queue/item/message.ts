@@ -3,12 +3,10 @@
  * One consumer holds the whole znode, and deletes it when its last message is settled.
  */
 
-import type { CallLimit, LimitedCalls } from '../../limited-call.ts';
+import type { CallLimit, LimitedCalls } from '../../call/limited-call.ts';
+import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
-import { RecipeStateError } from '../../recipe-state.ts';
-
-/** Trace headers, such as `traceparent`. */
-export type TraceHeaders = Readonly<Record<string, string>>;
+import type { TraceHeaders } from '../../serializer/trace.ts';
 
 /** A message of a queue. Settle it with one of its methods. Until then it counts against `prefetch`. */
 export interface QueueMessage<T> {

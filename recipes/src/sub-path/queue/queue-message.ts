@@ -4,7 +4,6 @@ export {
   type ReadItem,
   /** @deprecated Not meant for programs. */
   type Settlement,
-  type TraceHeaders,
   /** @deprecated Not meant for programs. */
   type Verdict,
   /** @deprecated Not meant for programs. */
@@ -12,3 +11,4 @@ export {
   /** @deprecated Not meant for programs. */
   type ZnodeInHandOptions,
 } from '../../queue/item/message.ts';
+export type { TraceHeaders } from '../../serializer/trace.ts';

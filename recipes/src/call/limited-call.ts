@@ -4,8 +4,8 @@
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { unlessAborted } from '../waiting/pause.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
-import { unlessAborted } from './waiting/pause.ts';
 
 /**
  * How long a call may wait. Neither option undoes a write that was sent.

@@ -1,6 +1,6 @@
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { FakeServers, settle } from './fake-client.fixture.ts';
-import * as recipes from './index.ts';
+import { FakeServers, settle } from '../fake-client.fixture.ts';
+import * as recipes from '../index.ts';
 
 const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
 beforeEach(() => void warnings.mockClear());

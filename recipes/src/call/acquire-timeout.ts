@@ -18,7 +18,7 @@ import {
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import { checkOptions, lendSpan, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
-import { keepSpare, silentSignalOf, takeSpare } from './waiting/spare-signals.ts';
+import { keepSpare, silentSignalOf, takeSpare } from '../waiting/spare-signals.ts';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
 export interface AcquireOptions {

@@ -1,15 +1,16 @@
 /**
- * Traces through a queue: a serializer that carries the producer's trace headers, and a span for each message.
+ * Traces through a queue: a serializer that carries the producer's trace headers.
  *
  *     payload = FF "trace" 01  headers: JSON  0A  what the inner serializer wrote
  *
  * No UTF-8 text starts with FF, and `JSON.stringify` writes no line break.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { nameOfKind, onAbort } from 'zookeeper-client-ts/internal';
-import type { QueueItemMessage, Span } from '../../diagnostics.ts';
-import { type Serializer, toSerializer } from '../../serializer.ts';
-import type { QueueMessage, TraceHeaders } from './message.ts';
+import { nameOfKind } from 'zookeeper-client-ts/internal';
+import { type Serializer, toSerializer } from './serializer.ts';
+
+/** Trace headers, such as `traceparent`. */
+export type TraceHeaders = Readonly<Record<string, string>>;
 
 const MAGIC = Buffer.from('\xfftrace\x01', 'latin1');
 
@@ -54,42 +55,4 @@ function unwrap(data: Uint8Array): { readonly payload: Uint8Array; readonly trac
   const trace: unknown = end < 0 ? undefined : JSON.parse(Buffer.from(data.subarray(MAGIC.length, end)).toString());
   if (!isHeaders(trace)) throw new RangeError('the trace headers before the value are damaged');
   return { payload: data.subarray(end + 1), trace };
-}
-
-/** Starts the span of a message, if anybody subscribes. */
-export type StartSpan = (message: QueueMessage<unknown>) => Span<QueueItemMessage> | undefined;
-
-type Messages<T> = Required<Pick<AsyncIterator<QueueMessage<T>, undefined>, 'next' | 'return'>>;
-
-/**
- * Gives each message of a loop a span, until it is settled or its lock ends. A message without a lock need not be
- * settled: its span ends with the loop's next step at the latest.
- */
-export function withSpans<T>(messages: Messages<T>, startSpan: StartSpan): Messages<T> {
-  const unlocked: Span<QueueItemMessage>[] = [];
-  const endUnlocked = () => {
-    for (const span of unlocked.splice(0)) span.end();
-  };
-  return {
-    async next() {
-      endUnlocked();
-      const result = await messages.next();
-      const span = result.done ? undefined : startSpan(result.value);
-      if (result.done || span === undefined) return result;
-      const { held, ack, requeue, reject } = result.value;
-      if (held === undefined) unlocked.push(span);
-      else if (held.signal.aborted) span.end();
-      else onAbort(held.signal, () => span.end());
-      const ending = (settle: () => Promise<void>, failure?: string) => () => {
-        span.end(failure === undefined ? {} : { error: new Error(`the message was ${failure}`) });
-        return settle();
-      };
-      const settlers = { ack: ending(ack), requeue: ending(requeue, 'requeued'), reject: ending(reject, 'rejected') };
-      return { done: false, value: { ...result.value, ...settlers } };
-    },
-    return() {
-      endUnlocked();
-      return messages.return();
-    },
-  };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
+import { VirtualClock } from '../../../client/src/operations/virtual-clock.fixture.ts';
 import { AcquireTimeoutError, withinTime } from './acquire-timeout.ts';
 
 /** Waits for nothing but the signal. */
