@@ -2,9 +2,9 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkTimeout } from '../call/acquire-timeout.ts';
 import { checkLimit, LimitedCalls, toListenerLimit } from '../call/limited-call.ts';
-import type { CloseQueueOptions } from '../queue/item-queue.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { pause } from '../waiting/pause.ts';
+import type { CloseQueueOptions } from '../work/queue-lifecycle.ts';
 
 /** Kubernetes kills a process 30 s after SIGTERM. Its jobs should be back in the queue by then. */
 const STOP_TIMEOUT_MS = 25_000;

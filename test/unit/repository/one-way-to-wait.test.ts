@@ -22,9 +22,9 @@ const EXCEPTIONS: Record<string, string> = {
   'jobs/worker/running-job.ts': 'the time limit of a job',
   'ownership/wait-notice.ts': 'a delayed log line',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',
-  'queue/backlog.ts': 'takes samples at intervals',
   'queue/item-queue.ts': 'limits the closing of consumers',
   'queue/simple-queue.ts': 'a call that has given up still waits for its deletion',
+  'work/backlog.ts': 'takes samples at intervals',
 };
 
 const found = readdirSync(root, { recursive: true, encoding: 'utf8' })

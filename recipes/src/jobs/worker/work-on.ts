@@ -1,6 +1,6 @@
 /** Calls a program's function for one job, and ends the attempt by its outcome. */
 import { isInterruption } from '../../ownership/ownership.ts';
-import type { Handled } from '../../queue/consumer/message-loop.ts';
+import type { Handled } from '../../work/message-loop.ts';
 import type { Job } from './job.ts';
 import type { RunningJob } from './running-job.ts';
 

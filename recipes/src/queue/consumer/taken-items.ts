@@ -2,10 +2,10 @@
 import type { Clock } from 'zookeeper-client-ts';
 import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
+import type { Place, Taken } from '../../work/supply.ts';
 import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
 import { type Claim, type Claims, REMOVED } from '../view/claims.ts';
 import type { HeldLock, WonItem } from './delivery.ts';
-import type { Place, Taken } from './supply.ts';
 
 export interface TakenScope {
   readonly claims: Claims;

@@ -12,7 +12,7 @@
  */
 import { sequenceOf } from 'zookeeper-client-ts';
 import { sequenceSuffix } from 'zookeeper-client-ts/internal';
-import { MARK_PREFIX } from './exactly-once.ts';
+import { MARK_PREFIX } from '../../work/exactly-once.ts';
 
 /** What all names of items begin with. */
 export const ITEM_PREFIX = 'queue-';

@@ -1,12 +1,10 @@
 export {
-  type CloseQueueOptions,
   type ConsumeOptions,
   type ErrorMode,
   /** @deprecated Not meant for programs. */
   ItemQueue,
   type OnMessageOptions,
-  type QueueErrorContext,
-  type QueueEvents,
   type QueueOptions,
   UnknownItemError,
 } from '../../queue/item-queue.ts';
+export type { CloseQueueOptions, QueueErrorContext, QueueEvents } from '../../work/queue-lifecycle.ts';

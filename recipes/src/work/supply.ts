@@ -1,7 +1,7 @@
 /** What a `QueueConsumer` needs of a queue. A supply knows the znodes; the consumer knows room, order and callers. */
 import type { CuratorFramework, SessionScope } from 'zookeeper-client-ts';
-import type { Ownership } from '../../ownership/ownership.ts';
-import type { Next } from '../../waiting/recipe-loop.ts';
+import type { Ownership } from '../ownership/ownership.ts';
+import type { Next } from '../waiting/recipe-loop.ts';
 
 /**
  * Opens the supply of one consumer in one session. The previous one has been closed.

@@ -3,12 +3,9 @@
  * is stuck or behind does not see its queue grow.
  */
 
-import { type CuratorFramework, joinPath, type Timer } from 'zookeeper-client-ts';
+import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
 import { inBackground } from 'zookeeper-client-ts/internal';
-import { namesIn } from '../children/listing.ts';
 import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
-import { bySequence, readListing } from './item/item-names.ts';
-import { UnreadableItems } from './item/unreadable-items.ts';
 
 /** The items that wait in a queue, for health checks. */
 export interface QueueBacklog {
@@ -16,27 +13,6 @@ export interface QueueBacklog {
   readonly waiting: number;
   /** When the first of them was stored, by the servers' clock. Undefined if none waits. */
   readonly oldestAt: Date | undefined;
-}
-
-/** For the queues with Curator's znodes. */
-export async function readBacklog(
-  client: CuratorFramework,
-  { path, lockPath, prefix }: { readonly path: string; readonly lockPath?: string; readonly prefix: string },
-): Promise<QueueBacklog> {
-  // Locks first: an item that is acknowledged in between is not among the children any more.
-  const [locked, unreadable, children] = await Promise.all([
-    lockPath === undefined ? [] : namesIn(client, lockPath),
-    new UnreadableItems(client, path).names(),
-    namesIn(client, path),
-  ]);
-  const others = new Set([...locked, ...unreadable]);
-  const waiting = readListing(children, { ...bySequence, prefix }).items.filter(({ name }) => !others.has(name));
-  for (const [index, { name }] of waiting.entries()) {
-    const stat = await client.checkExists(joinPath(path, name));
-    // Those before it have been taken in the meantime.
-    if (stat !== undefined) return { waiting: waiting.length - index, oldestAt: new Date(stat.ctime) };
-  }
-  return { waiting: 0, oldestAt: undefined };
 }
 
 interface MeasuredQueue {

@@ -1,0 +1,25 @@
+/** How every queue closes, and how it reports errors while it runs. */
+
+/** How to close a queue. Choose a `timeoutMs` below your platform's time between SIGTERM and SIGKILL. */
+export interface CloseQueueOptions {
+  /**
+   * The time limit for running callbacks. Then `held.signal` fires, their messages are given back, and `close`
+   * resolves. By default it waits until they are over.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Aborting rejects with its reason. It ends only the wait: closing goes on. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What an `error` event of a queue is about. An error about an item is also logged at `warn`. */
+export interface QueueErrorContext {
+  /** The path of the queue. */
+  readonly queue: string;
+  /** The path of the item. Undefined if the error concerns no single item. */
+  readonly item: string | undefined;
+}
+
+/** Event name → the arguments of its listeners. */
+export interface QueueEvents {
+  readonly error: readonly [error: unknown, context: QueueErrorContext];
+}
