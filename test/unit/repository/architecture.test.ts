@@ -125,8 +125,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'telemetry',
     'ownership',
     'cache election lock work',
-    'queue schedule value znode',
-    'barrier discovery jobs model',
+    'schedule value znode',
+    'barrier discovery jobs model queue',
     'rx',
     'index opentelemetry prom-client sub-path',
   ],
@@ -320,6 +320,18 @@ describe('the sources', () => {
 
   it('import only from lower layers', () => {
     expect(imports.filter(([from, to]) => areaOf(from) !== areaOf(to) && layerOf(to) >= layerOf(from))).toEqual([]);
+  });
+
+  it("keep jobs and Curator's queues apart, with what they share below both", () => {
+    const [jobs, queue, work] = ['jobs', 'queue', 'work'].map((area) => layerOf(`recipes/src/${area}`));
+    // Areas of one layer can't import each other, not even through a third.
+    expect(jobs).toBe(queue);
+    expect(work).toBeLessThan(queue);
+  });
+
+  it('have only entry points at the top of the recipes', () => {
+    const atTop = sources.map(({ path }) => path).filter((path) => dirname(path) === 'recipes/src');
+    expect(atTop.filter((path) => !entryPoints.some(({ source }) => source === path))).toEqual([]);
   });
 
   it.each(Object.entries(pure))('keep %s apart from the rest of the server', (_name, areas) => {
