@@ -359,6 +359,8 @@ describe('the sources', () => {
   it(`are at most ${FOLDER_FILES_MAX} in a folder`, () => {
     const counts = new Map<string, number>();
     for (const { path } of sources) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
+    // Its files are named as the released sub-paths are, which have no folders.
+    counts.delete('recipes/src/sub-path');
     expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
   });
 

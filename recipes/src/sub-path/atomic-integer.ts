@@ -1,0 +1,1 @@
+export { DistributedAtomicInteger } from '../value/atomic-integer.ts';

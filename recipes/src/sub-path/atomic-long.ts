@@ -1,0 +1,1 @@
+export { DistributedAtomicLong } from '../value/atomic-long.ts';

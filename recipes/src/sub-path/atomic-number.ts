@@ -1,0 +1,1 @@
+export { type Arithmetic, DistributedAtomicNumber } from '../value/atomic-number.ts';

@@ -1,0 +1,1 @@
+export { type AtomicValueOptions, DistributedAtomicValue } from '../value/atomic-value.ts';

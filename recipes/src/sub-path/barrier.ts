@@ -1,0 +1,1 @@
+export { DistributedBarrier } from '../barrier/barrier.ts';

@@ -1,0 +1,1 @@
+export { CachedAtomicInteger, CachedAtomicLong } from '../value/cached-atomic-number.ts';

@@ -1,0 +1,1 @@
+export { DistributedDelayQueue } from '../queue/delay-queue.ts';

@@ -1,0 +1,1 @@
+export { DistributedDoubleBarrier } from '../barrier/double-barrier.ts';

@@ -1,0 +1,6 @@
+export {
+  GroupMember,
+  type GroupMemberEvents,
+  type GroupMemberOptions,
+  type GroupMembers,
+} from '../znode/group-member.ts';

@@ -1,0 +1,1 @@
+export { DistributedIdQueue, type IdQueueOptions } from '../queue/id-queue.ts';

@@ -1,0 +1,6 @@
+export {
+  type CloseLatchOptions,
+  LeaderLatch,
+  type LeaderLatchOptions,
+  type LeaderLatchStatus,
+} from '../election/leader-latch.ts';

@@ -1,0 +1,5 @@
+export {
+  LeaderSelector,
+  type LeaderSelectorListener,
+  type LeaderSelectorOptions,
+} from '../election/leader-selector.ts';

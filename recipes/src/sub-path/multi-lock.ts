@@ -1,0 +1,1 @@
+export { InterProcessMultiLock, type MultiLockOptions } from '../lock/multi-lock.ts';

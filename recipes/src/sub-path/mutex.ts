@@ -1,0 +1,1 @@
+export { InterProcessMutex, type MutexOptions } from '../lock/mutex.ts';

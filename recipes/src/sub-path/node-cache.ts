@@ -1,0 +1,1 @@
+export { NodeCache, type NodeCacheEvents, type NodeCacheOptions } from '../cache/node-cache.ts';

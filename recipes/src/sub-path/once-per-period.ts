@@ -1,0 +1,1 @@
+export { oncePerPeriod } from '../schedule/once-per-period.ts';

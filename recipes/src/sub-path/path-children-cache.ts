@@ -1,0 +1,5 @@
+export {
+  PathChildrenCache,
+  type PathChildrenCacheEvents,
+  type PathChildrenCacheOptions,
+} from '../cache/path-children-cache.ts';

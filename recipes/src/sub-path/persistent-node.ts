@@ -1,0 +1,1 @@
+export { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from '../znode/persistent-node.ts';

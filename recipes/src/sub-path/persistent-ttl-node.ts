@@ -1,0 +1,1 @@
+export { PersistentTtlNode, type PersistentTtlNodeOptions } from '../znode/persistent-ttl-node.ts';

@@ -1,0 +1,5 @@
+export {
+  PersistentWatcher,
+  type PersistentWatcherEvents,
+  type PersistentWatcherOptions,
+} from '../cache/persistent-watcher.ts';

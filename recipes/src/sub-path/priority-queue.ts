@@ -1,0 +1,1 @@
+export { DistributedPriorityQueue, type PriorityQueueOptions } from '../queue/priority-queue.ts';

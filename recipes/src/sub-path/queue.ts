@@ -1,0 +1,1 @@
+export { DistributedQueue } from '../queue/queue.ts';

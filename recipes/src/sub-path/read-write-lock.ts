@@ -1,0 +1,1 @@
+export { InterProcessReadWriteLock, LockUpgradeError } from '../lock/read-write-lock.ts';

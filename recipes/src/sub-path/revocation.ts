@@ -1,0 +1,5 @@
+export {
+  attemptRevoke,
+  /** @deprecated Not meant for programs. */
+  isRevocation,
+} from '../lock/revocation.ts';

@@ -1,0 +1,1 @@
+export { InterProcessSemaphoreMutex } from '../lock/semaphore-mutex.ts';

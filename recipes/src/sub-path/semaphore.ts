@@ -1,0 +1,1 @@
+export { InterProcessSemaphoreV2, type SemaphoreOptions, type SharedCountReader } from '../lock/semaphore.ts';

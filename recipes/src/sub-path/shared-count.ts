@@ -1,0 +1,1 @@
+export { SharedCount, type SharedCountEvents } from '../value/shared-count.ts';

@@ -1,0 +1,1 @@
+export { SimpleDistributedQueue } from '../queue/simple-queue.ts';

@@ -1,0 +1,6 @@
+export {
+  TreeCache,
+  type TreeCacheEvents,
+  type TreeCacheOptions,
+  type TreeCacheSelector,
+} from '../cache/tree-cache.ts';
