@@ -166,12 +166,16 @@ describe('the packages', () => {
   });
 
   it('have a file behind each sub-path of recipes, and keep the other files private', async () => {
+    const files = await readdir(join(root, 'recipes/src/sub-path'), { recursive: true });
+    const subPaths = files.filter((file) => file.endsWith('.ts')).map((file) => `./${file.slice(0, -3)}`);
     const { exports } = JSON.parse(await readFile(join(root, 'recipes/package.json'), 'utf8'));
+    const names = Object.keys(exports)
+      .flatMap((path) => (path === './*' ? subPaths : path))
+      .map((path) => `zookeeper-recipes-ts${path.slice(1)}`);
     const require = createRequire(join(folder, 'any.cjs'));
-    expect(Object.keys(exports)).toContain('./leader-latch');
-    for (const subPath of Object.keys(exports)) {
-      expect(() => require.resolve(`zookeeper-recipes-ts${subPath.slice(1)}`), subPath).not.toThrow();
-    }
-    expect(() => require.resolve('zookeeper-recipes-ts/wake-up')).toThrow('is not defined by "exports"');
+    expect(names).toContain('zookeeper-recipes-ts/leader-latch');
+    for (const name of names) expect(() => require.resolve(name), name).not.toThrow();
+    for (const inner of ['wake-up', 'work/consumer', 'dist/work/consumer.js'])
+      expect(() => require.resolve(`zookeeper-recipes-ts/${inner}`), inner).toThrow('Cannot find module');
   });
 });

@@ -1,5 +1,5 @@
 /** Each entry point that a `package.json` publishes, with its source file. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 export const readSource = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
@@ -16,6 +16,19 @@ export const entryPoints = PACKAGES.flatMap(([folder, sources]) => {
   return Object.entries(manifest.exports).flatMap(([path, { import: built }]) =>
     built === undefined
       ? []
-      : { name: manifest.name + path.slice(1), source: built.replace('./dist', sources).replace(/\.js$/, '.ts') },
+      : expand(manifest.name + path.slice(1), built.replace('./dist', sources).replace(/\.js$/, '.ts')),
   );
 });
+
+/** A pattern publishes every file below its folder. */
+function expand(name: string, source: string): { name: string; source: string }[] {
+  if (!name.includes('*')) return [{ name, source }];
+  return readdirSync(new URL(`../../../${source.split('*')[0]}`, import.meta.url), {
+    recursive: true,
+    encoding: 'utf8',
+  })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => file.replaceAll('\\', '/').replace(/\.ts$/, ''))
+    .sort()
+    .map((match) => ({ name: name.replace('*', match), source: source.replace('*', match) }));
+}
