@@ -8,9 +8,6 @@ import {
   toContender,
   withinTime,
 } from '../call/acquire-timeout.ts';
-import { Line } from '../ownership/line.ts';
-import { type NamingOptions, namingOf } from '../ownership/naming.ts';
-import type { Ownership } from '../ownership/ownership.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 
@@ -36,24 +33,6 @@ export function waitForLock<Grant>(
 ): Promise<Grant> {
   const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
   return recipe === undefined ? withinTime(limit, wait) : traceWait(recipe, signal, () => withinTime(limit, wait));
-}
-
-interface LineWait extends Pick<LockWait<unknown>, 'client' | 'path' | 'recipe' | 'signal' | 'timeoutMs'> {
-  readonly naming: Omit<NamingOptions, 'report'>;
-  readonly report: (error: unknown) => void;
-}
-
-/** {@link waitForLock} for a lock with one line of contenders. */
-export function waitInLine(
-  { client, path, recipe, signal, timeoutMs, naming, report }: LineWait,
-  wait: (signal: AbortSignal) => Promise<Ownership | undefined>,
-): Promise<Ownership | undefined> {
-  const undo = (held: Ownership | undefined) => void held?.release().catch(report);
-  const findFirst = async () => {
-    const { key } = namingOf(client, path, { ...naming, report });
-    return Line.of(client, key)?.readFirst((name) => readContender(client, path, name));
-  };
-  return waitForLock({ client, path, recipe, signal, timeoutMs, undo, dropsSignal: true, findFirst }, wait);
 }
 
 /** A `tryAcquire` is a wait of 0 ms, unless it has a limit. Without one, its error blames the connection. */
