@@ -14,25 +14,16 @@ type Class = { readonly prototype: object };
  */
 export function shareClasses(classes: Readonly<Record<string, Class>>): void {
   for (const [name, shared] of Object.entries(classes)) {
-    const mark = markOf(name);
+    const mark = Symbol.for(`curator-ts.class.${name}`);
     Object.defineProperty(shared.prototype, mark, { value: true });
     Object.defineProperty(shared, Symbol.hasInstance, {
       value(this: Class, value: unknown): boolean {
         if (this !== shared) return Function.prototype[Symbol.hasInstance].call(this, value);
-        return hasMark(value, mark);
+        if (typeof value !== 'object' || value === null) return false;
+        // As usual, a prototype is not an instance of its own class.
+        const prototype: unknown = Object.getPrototypeOf(value);
+        return typeof prototype === 'object' && prototype !== null && mark in prototype;
       },
     });
   }
-}
-
-/** `instanceof` by the name of a shared class. It keeps the class out of a bundle that makes no instance. */
-export const isInstanceOf = (name: string, value: unknown): boolean => hasMark(value, markOf(name));
-
-const markOf = (name: string): symbol => Symbol.for(`curator-ts.class.${name}`);
-
-function hasMark(value: unknown, mark: symbol): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  // As usual, a prototype is not an instance of its own class.
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return typeof prototype === 'object' && prototype !== null && mark in prototype;
 }

@@ -4,12 +4,13 @@ import {
   errorCodeName,
   type JuteReader,
   OpCode,
+  operations,
+  replyHeader,
   type SaslClientMechanism,
   SaslLogin,
   SpecialXid,
   type Xid,
 } from 'zookeeper-protocol-ts';
-import { clientOperations as operations, readReplyHeader } from 'zookeeper-protocol-ts/internal';
 import { AuthFailedError } from '../errors.ts';
 import { hostName } from './connect-string.ts';
 import type { RequestWriter } from './request-writer.ts';
@@ -52,7 +53,7 @@ export class ConnectionLogin {
       const xid = writer.writeRequest({
         opCode: OpCode.sasl,
         path: undefined,
-        write: (body) => operations.sasl.writeRequest(body, { token }),
+        write: (body) => operations.sasl.request.write(body, { token }),
       });
       if (typeof xid === 'number') this.#send(xid);
       else this.#onSaslEnd(xid);
@@ -67,7 +68,7 @@ export class ConnectionLogin {
 
   /** @throws if the frame is no verdict on the credentials: another connection may succeed */
   onFrame(frame: JuteReader): void {
-    const { xid, err } = readReplyHeader(frame);
+    const { xid, err } = replyHeader.read(frame);
     if (xid !== this.#dueXid) throw new Error(`the server answered xid ${xid} during the login`);
     this.#dueXid = undefined;
     if (xid === SpecialXid.auth) {
@@ -75,7 +76,7 @@ export class ConnectionLogin {
       if (err === ErrorCode.OK) return this.#presentNext();
       return this.#onEnd(new AuthFailedError(`${this.#server} did not accept the credentials of the scheme ${scheme}`));
     }
-    if (err === ErrorCode.OK) return this.#sasl?.onToken(operations.sasl.readResponse(frame).token);
+    if (err === ErrorCode.OK) return this.#sasl?.onToken(operations.sasl.response.read(frame).token);
     if (err !== ErrorCode.AUTH_FAILED && err !== ErrorCode.SESSION_CLOSED_REQUIRE_SASL_AUTH) {
       throw new Error(`the server answered a SASL token with ${errorCodeName(err) ?? err}`);
     }

@@ -2,8 +2,7 @@
  * Checks a session's requests against the table of features. Before the first one that ClickHouse Keeper may lack, it
  * asks whether the ensemble is Keeper. That costs ZooKeeper one read, and Keeper two. No chroot applies.
  */
-import { ErrorCode, OpCode } from 'zookeeper-protocol-ts';
-import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
+import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
 import { errorFromCode, type UnimplementedError } from '../errors.ts';
 import { lackOf, OPTIONAL_OPERATIONS } from '../features/optional-operations.ts';
 import type { Product, ServerFeatures } from '../features/server-features.ts';
@@ -66,11 +65,11 @@ export class FeatureGate {
       opCode: OpCode.getData,
       path,
       settled: false,
-      write: (writer) => operations.getData.writeRequest(writer, { path, watch: false }),
+      write: (writer) => operations.getData.request.write(writer, { path, watch: false }),
       onReply: (code, body) => {
         // That drops the connection, and the next one asks again.
         if (UNDECIDED.includes(code)) throw errorFromCode(code, path);
-        onData(Buffer.from((code === ErrorCode.OK && operations.getData.readResponse(body).data) || []));
+        onData(Buffer.from((code === ErrorCode.OK && operations.getData.response.read(body).data) || []));
       },
       onFailure: () => this.#onAnswer(),
     });

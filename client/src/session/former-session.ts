@@ -2,8 +2,15 @@
  * A session that the client has given up, and that the servers may still keep with its ephemeral znodes. The next
  * session closes it first, on a connection of its own: a handshake with its id and password, then closeSession.
  */
-import { ErrorCode, type JuteReader, NO_SESSION, SpecialXid, ZERO_ZXID } from 'zookeeper-protocol-ts';
-import { readConnectResponse, readReplyHeader } from 'zookeeper-protocol-ts/internal';
+import {
+  connectResponse,
+  ErrorCode,
+  type JuteReader,
+  NO_SESSION,
+  replyHeader,
+  SpecialXid,
+  ZERO_ZXID,
+} from 'zookeeper-protocol-ts';
 import { toCloseRequest } from './own-requests.ts';
 import type { RequestWriter } from './request-writer.ts';
 import type { SessionKey } from './session-options.ts';
@@ -34,11 +41,11 @@ export class FormerSessionClosing {
   /** @throws if the attempt has failed */
   onFrame(frame: JuteReader): ClosingProgress {
     if (this.#hasAskedToClose) {
-      const { xid, err } = readReplyHeader(frame);
+      const { xid, err } = replyHeader.read(frame);
       if (err === ErrorCode.SESSION_MOVED) throw new Error('the former session has moved to another server');
       return xid === SpecialXid.notification ? 'waiting' : 'closed';
     }
-    const { readOnly, timeoutMs, sessionId } = readConnectResponse(frame);
+    const { readOnly, timeoutMs, sessionId } = connectResponse.read(frame);
     if (readOnly) return 'readOnly';
     if (timeoutMs <= 0 || sessionId === NO_SESSION) return 'closed';
     return 'joined';

@@ -1,6 +1,5 @@
 /** The requests that a session makes for itself. */
-import { ErrorCode, OpCode, type SetWatches2Request } from 'zookeeper-protocol-ts';
-import { clientOperations as operations } from 'zookeeper-protocol-ts/internal';
+import { ErrorCode, OpCode, operations, type SetWatches2Request } from 'zookeeper-protocol-ts';
 import { errorFromCode } from '../errors.ts';
 import type { SessionRequest } from './session-request.ts';
 
@@ -15,7 +14,7 @@ export function toWatchRequest(
     opCode: operation.opCode,
     path: undefined,
     settled: false,
-    write: (writer) => operation.writeRequest(writer, watches),
+    write: (writer) => operation.request.write(writer, watches),
     onReply: (code) => {
       if (!isPlain) onPersistentAnswer(code);
       // A connection without the watches is of no use.

@@ -6,17 +6,15 @@
 import {
   type Codec,
   type ConnectRequest,
+  connectRequest,
   JuteWriter,
   OpCode,
+  operations,
+  requestHeader,
   SpecialXid,
   toXid,
   type Xid,
 } from 'zookeeper-protocol-ts';
-import {
-  clientOperations as operations,
-  writeConnectRequest,
-  writeRequestHeader,
-} from 'zookeeper-protocol-ts/internal';
 import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import { type Credential, describe, type SessionRequest } from './session-request.ts';
 
@@ -52,25 +50,25 @@ export class RequestWriter {
   }
 
   writeConnect(request: ConnectRequest): void {
-    this.#writeFrame(writeConnectRequest, request);
+    this.#writeFrame(connectRequest, request);
   }
 
   writeCredential({ scheme, auth }: Pick<Credential, 'scheme' | 'auth'>): void {
     const frame = this.#writer.startFrame();
-    writeRequestHeader(this.#writer, { xid: SpecialXid.auth, type: OpCode.auth });
-    operations.auth.writeRequest(this.#writer, { type: 0, scheme, auth });
+    requestHeader.write(this.#writer, { xid: SpecialXid.auth, type: OpCode.auth });
+    operations.auth.request.write(this.#writer, { type: 0, scheme, auth });
     this.#writer.endFrame(frame);
   }
 
   writePing(): void {
-    this.#writeFrame(writeRequestHeader, { xid: SpecialXid.ping, type: OpCode.ping });
+    this.#writeFrame(requestHeader, { xid: SpecialXid.ping, type: OpCode.ping });
   }
 
   #writeBody(request: Outgoing, xid: Xid, mark: number): ZooKeeperError | undefined {
     const { path, trace } = request;
     try {
       const frame = this.#writer.startFrame();
-      writeRequestHeader(this.#writer, { xid, type: request.opCode });
+      requestHeader.write(this.#writer, { xid, type: request.opCode });
       request.write(this.#writer);
       this.#writer.endFrame(frame);
     } catch (cause) {
@@ -88,9 +86,9 @@ export class RequestWriter {
     return undefined;
   }
 
-  #writeFrame<T>(write: Codec<T>['write'], value: T): void {
+  #writeFrame<T>(codec: Codec<T>, value: T): void {
     const frame = this.#writer.startFrame();
-    write(this.#writer, value);
+    codec.write(this.#writer, value);
     this.#writer.endFrame(frame);
   }
 

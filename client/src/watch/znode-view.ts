@@ -132,9 +132,11 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
   }
 }
 
+const { NodeCreated, NodeDeleted, NodeDataChanged, NodeChildrenChanged } = EventType;
+
 /** The znode with its data. */
 export const dataAspect: Aspect<Znode, ZnodeChange> = {
-  events: [EventType.NodeCreated, EventType.NodeDeleted, EventType.NodeDataChanged],
+  events: [NodeCreated, NodeDeleted, NodeDataChanged],
   async read(pass, { server, user }) {
     const read = (options: Parameters<typeof pass.zk.getData>[1]) => pass.zk.getData(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
@@ -148,7 +150,7 @@ export const dataAspect: Aspect<Znode, ZnodeChange> = {
 
 /** Whether the znode exists. */
 export const existenceAspect: Aspect<Stat, ExistenceChange> = {
-  events: [EventType.NodeCreated, EventType.NodeDeleted],
+  events: [NodeCreated, NodeDeleted],
   read: ({ zk, watcher }, { server }) => zk.exists(server, { watcher }),
   differs: (old, now) => !isSameZnode(old, now),
   follows: () => false,
@@ -163,7 +165,7 @@ interface Children {
 
 /** The names of its children. */
 export const childrenAspect: Aspect<Children, ChildrenChange> = {
-  events: [EventType.NodeCreated, EventType.NodeDeleted, EventType.NodeChildrenChanged],
+  events: [NodeCreated, NodeDeleted, NodeChildrenChanged],
   async read(pass, { server }) {
     const read = (options: Parameters<typeof pass.zk.getChildren>[1]) => pass.zk.getChildren(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });

@@ -1,4 +1,4 @@
-import type { Codec, Read, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** `path ustring, mode int`: a persistent watch, since 3.6. */
 export interface AddWatchRequest {
@@ -7,14 +7,12 @@ export interface AddWatchRequest {
   readonly mode: number;
 }
 
-export const writeAddWatchRequest: Write<AddWatchRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeInt(value.mode);
-};
-
 export const addWatchRequest: Codec<AddWatchRequest> = {
   read: (reader) => ({ path: reader.readRequiredString('path'), mode: reader.readInt() }),
-  write: writeAddWatchRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeInt(value.mode);
+  },
 };
 
 /** `err int`, always 0 after a header without error. */
@@ -22,9 +20,7 @@ export interface ErrorResponse {
   readonly err: number;
 }
 
-export const readErrorResponse: Read<ErrorResponse> = (reader) => ({ err: reader.readInt() });
-
 export const errorResponse: Codec<ErrorResponse> = {
-  read: readErrorResponse,
+  read: (reader) => ({ err: reader.readInt() }),
   write: (writer, value) => writer.writeInt(value.err),
 };

@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** Credentials of a connection. `type int (0), scheme ustring, auth buffer`; the reply has no body. */
 export interface AuthPacket {
@@ -7,19 +7,17 @@ export interface AuthPacket {
   readonly auth: Uint8Array | null;
 }
 
-export const writeAuthPacket: Write<AuthPacket> = (writer, value) => {
-  writer.writeInt(value.type);
-  writer.writeString(value.scheme);
-  writer.writeBuffer(value.auth);
-};
-
 export const authPacket: Codec<AuthPacket> = {
   read: (reader) => ({
     type: reader.readInt(),
     scheme: reader.readRequiredString('scheme'),
     auth: reader.readBuffer(),
   }),
-  write: writeAuthPacket,
+  write: (writer, value) => {
+    writer.writeInt(value.type);
+    writer.writeString(value.scheme);
+    writer.writeBuffer(value.auth);
+  },
 };
 
 /** A step of a SASL exchange, both ways. `token buffer`. */

@@ -1,4 +1,4 @@
-import type { Codec, Read } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { type PathRequest, pathRequest } from './path-request.ts';
 
 export type GetAllChildrenNumberRequest = PathRequest;
@@ -9,11 +9,7 @@ export interface GetAllChildrenNumberResponse {
   readonly totalNumber: number;
 }
 
-export const readGetAllChildrenNumberResponse: Read<GetAllChildrenNumberResponse> = (reader) => ({
-  totalNumber: reader.readInt(),
-});
-
 export const getAllChildrenNumberResponse: Codec<GetAllChildrenNumberResponse> = {
-  read: readGetAllChildrenNumberResponse,
+  read: (reader) => ({ totalNumber: reader.readInt() }),
   write: (writer, value) => writer.writeInt(value.totalNumber),
 };

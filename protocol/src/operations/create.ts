@@ -1,6 +1,6 @@
-import type { Codec, Read, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { type Acl, aclList } from '../records/acl.ts';
-import { readStat, type Stat, stat } from '../records/stat.ts';
+import { type Stat, stat } from '../records/stat.ts';
 import { type PathRequest, pathRequest } from './path-request.ts';
 
 /** Body of create, create2 and createContainer. `path ustring, data buffer, acl vector<ACL>, flags int`. */
@@ -12,13 +12,6 @@ export interface CreateRequest {
   readonly flags: number;
 }
 
-export const writeCreateRequest: Write<CreateRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeBuffer(value.data);
-  aclList.write(writer, value.acl);
-  writer.writeInt(value.flags);
-};
-
 export const createRequest: Codec<CreateRequest> = {
   read: (reader) => ({
     path: reader.readRequiredString('path'),
@@ -26,7 +19,12 @@ export const createRequest: Codec<CreateRequest> = {
     acl: aclList.read(reader),
     flags: reader.readInt(),
   }),
-  write: writeCreateRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeBuffer(value.data);
+    aclList.write(writer, value.acl);
+    writer.writeInt(value.flags);
+  },
 };
 
 /** Body of createTTL: create's, then `ttl long`, ms. */
@@ -34,14 +32,12 @@ export interface CreateTtlRequest extends CreateRequest {
   readonly ttlMs: number;
 }
 
-export const writeCreateTtlRequest: Write<CreateTtlRequest> = (writer, value) => {
-  writeCreateRequest(writer, value);
-  writer.writeLongFromNumber(value.ttlMs);
-};
-
 export const createTtlRequest: Codec<CreateTtlRequest> = {
   read: (reader) => ({ ...createRequest.read(reader), ttlMs: reader.readLongAsNumber() }),
-  write: writeCreateTtlRequest,
+  write: (writer, value) => {
+    createRequest.write(writer, value);
+    writer.writeLongFromNumber(value.ttlMs);
+  },
 };
 
 /** Reply of create: the path with its sequence number. */
@@ -53,13 +49,8 @@ export interface Create2Response {
   readonly stat: Stat;
 }
 
-export const readCreate2Response: Read<Create2Response> = (reader) => ({
-  path: reader.readRequiredString('path'),
-  stat: readStat(reader),
-});
-
 export const create2Response: Codec<Create2Response> = {
-  read: readCreate2Response,
+  read: (reader) => ({ path: reader.readRequiredString('path'), stat: stat.read(reader) }),
   write: (writer, value) => {
     writer.writeString(value.path);
     stat.write(writer, value.stat);

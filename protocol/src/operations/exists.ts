@@ -1,5 +1,5 @@
-import type { Codec, Read } from '../codec.ts';
-import { readStat, type Stat, stat } from '../records/stat.ts';
+import type { Codec } from '../codec.ts';
+import { type Stat, stat } from '../records/stat.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
 /** `path ustring, watch boolean`. The watch is set even when the znode doesn't exist. */
@@ -11,9 +11,7 @@ export interface StatResponse {
   readonly stat: Stat;
 }
 
-export const readStatResponse: Read<StatResponse> = (reader) => ({ stat: readStat(reader) });
-
 export const statResponse: Codec<StatResponse> = {
-  read: readStatResponse,
+  read: (reader) => ({ stat: stat.read(reader) }),
   write: (writer, value) => stat.write(writer, value.stat),
 };

@@ -1,6 +1,6 @@
-import type { Codec, Read } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { type Acl, aclList } from '../records/acl.ts';
-import { readStat, type Stat, stat } from '../records/stat.ts';
+import { type Stat, stat } from '../records/stat.ts';
 import { type PathRequest, pathRequest } from './path-request.ts';
 
 export type GetAclRequest = PathRequest;
@@ -12,13 +12,8 @@ export interface GetAclResponse {
   readonly stat: Stat;
 }
 
-export const readGetAclResponse: Read<GetAclResponse> = (reader) => ({
-  acl: aclList.read(reader),
-  stat: readStat(reader),
-});
-
 export const getAclResponse: Codec<GetAclResponse> = {
-  read: readGetAclResponse,
+  read: (reader) => ({ acl: aclList.read(reader), stat: stat.read(reader) }),
   write: (writer, value) => {
     aclList.write(writer, value.acl);
     stat.write(writer, value.stat);

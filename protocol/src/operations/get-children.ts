@@ -1,5 +1,5 @@
-import type { Codec, Read } from '../codec.ts';
-import { readStat, type Stat, stat } from '../records/stat.ts';
+import type { Codec } from '../codec.ts';
+import { type Stat, stat } from '../records/stat.ts';
 import { stringList } from '../records/string-list.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
@@ -12,10 +12,8 @@ export interface GetChildrenResponse {
   readonly children: readonly string[];
 }
 
-export const readGetChildrenResponse: Read<GetChildrenResponse> = (reader) => ({ children: stringList.read(reader) });
-
 export const getChildrenResponse: Codec<GetChildrenResponse> = {
-  read: readGetChildrenResponse,
+  read: (reader) => ({ children: stringList.read(reader) }),
   write: (writer, value) => stringList.write(writer, value.children),
 };
 
@@ -24,13 +22,8 @@ export interface GetChildren2Response extends GetChildrenResponse {
   readonly stat: Stat;
 }
 
-export const readGetChildren2Response: Read<GetChildren2Response> = (reader) => ({
-  children: stringList.read(reader),
-  stat: readStat(reader),
-});
-
 export const getChildren2Response: Codec<GetChildren2Response> = {
-  read: readGetChildren2Response,
+  read: (reader) => ({ children: stringList.read(reader), stat: stat.read(reader) }),
   write: (writer, value) => {
     stringList.write(writer, value.children);
     stat.write(writer, value.stat);

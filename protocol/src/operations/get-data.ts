@@ -1,5 +1,5 @@
-import type { Codec, Read } from '../codec.ts';
-import { readStat, type Stat, stat } from '../records/stat.ts';
+import type { Codec } from '../codec.ts';
+import { type Stat, stat } from '../records/stat.ts';
 import { type WatchablePathRequest, watchablePathRequest } from './path-request.ts';
 
 /** `path ustring, watch boolean`. No watch is set when the znode doesn't exist. */
@@ -12,13 +12,8 @@ export interface GetDataResponse {
   readonly stat: Stat;
 }
 
-export const readGetDataResponse: Read<GetDataResponse> = (reader) => ({
-  data: reader.readBuffer(),
-  stat: readStat(reader),
-});
-
 export const getDataResponse: Codec<GetDataResponse> = {
-  read: readGetDataResponse,
+  read: (reader) => ({ data: reader.readBuffer(), stat: stat.read(reader) }),
   write: (writer, value) => {
     writer.writeBuffer(value.data);
     stat.write(writer, value.stat);

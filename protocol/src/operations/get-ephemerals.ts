@@ -1,4 +1,4 @@
-import type { Codec, Read, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { stringList } from '../records/string-list.ts';
 
 /** `prefixPath ustring`: of this session's ephemerals, those that start with it; null, empty or `/` for all. */
@@ -6,12 +6,9 @@ export interface GetEphemeralsRequest {
   readonly prefixPath: string | null;
 }
 
-export const writeGetEphemeralsRequest: Write<GetEphemeralsRequest> = (writer, value) =>
-  writer.writeString(value.prefixPath);
-
 export const getEphemeralsRequest: Codec<GetEphemeralsRequest> = {
   read: (reader) => ({ prefixPath: reader.readString() }),
-  write: writeGetEphemeralsRequest,
+  write: (writer, value) => writer.writeString(value.prefixPath),
 };
 
 /** `ephemerals vector<ustring>`: whole paths. */
@@ -19,11 +16,7 @@ export interface GetEphemeralsResponse {
   readonly ephemerals: readonly string[];
 }
 
-export const readGetEphemeralsResponse: Read<GetEphemeralsResponse> = (reader) => ({
-  ephemerals: stringList.read(reader),
-});
-
 export const getEphemeralsResponse: Codec<GetEphemeralsResponse> = {
-  read: readGetEphemeralsResponse,
+  read: (reader) => ({ ephemerals: stringList.read(reader) }),
   write: (writer, value) => stringList.write(writer, value.ephemerals),
 };

@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** A request that only names a znode. */
 export interface PathRequest {
@@ -15,14 +15,12 @@ export interface WatchablePathRequest extends PathRequest {
   readonly watch: boolean;
 }
 
-export const writeWatchablePathRequest: Write<WatchablePathRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeBool(value.watch);
-};
-
 export const watchablePathRequest: Codec<WatchablePathRequest> = {
   read: (reader) => ({ path: reader.readRequiredString('path'), watch: reader.readBool() }),
-  write: writeWatchablePathRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeBool(value.watch);
+  },
 };
 
 /** A write that demands a version. `path ustring, version int`; -1 is any version. */
@@ -30,12 +28,10 @@ export interface VersionedPathRequest extends PathRequest {
   readonly version: number;
 }
 
-export const writeVersionedPathRequest: Write<VersionedPathRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeInt(value.version);
-};
-
 export const versionedPathRequest: Codec<VersionedPathRequest> = {
   read: (reader) => ({ path: reader.readRequiredString('path'), version: reader.readInt() }),
-  write: writeVersionedPathRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeInt(value.version);
+  },
 };

@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** `joiningServers ustring, leavingServers ustring, newMembers ustring, curConfigId long`. The reply is getData's. */
 export interface ReconfigRequest {
@@ -9,13 +9,6 @@ export interface ReconfigRequest {
   readonly configId: bigint;
 }
 
-export const writeReconfigRequest: Write<ReconfigRequest> = (writer, value) => {
-  writer.writeString(value.joiningServers);
-  writer.writeString(value.leavingServers);
-  writer.writeString(value.newMembers);
-  writer.writeLong(value.configId);
-};
-
 export const reconfigRequest: Codec<ReconfigRequest> = {
   read: (reader) => ({
     joiningServers: reader.readString(),
@@ -23,5 +16,10 @@ export const reconfigRequest: Codec<ReconfigRequest> = {
     newMembers: reader.readString(),
     configId: reader.readLong(),
   }),
-  write: writeReconfigRequest,
+  write: (writer, value) => {
+    writer.writeString(value.joiningServers);
+    writer.writeString(value.leavingServers);
+    writer.writeString(value.newMembers);
+    writer.writeLong(value.configId);
+  },
 };

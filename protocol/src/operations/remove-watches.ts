@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** Body of checkWatches and removeWatches. `path ustring, type int`; the replies have no body. */
 export interface WatchesRequest {
@@ -7,12 +7,10 @@ export interface WatchesRequest {
   readonly type: number;
 }
 
-export const writeWatchesRequest: Write<WatchesRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeInt(value.type);
-};
-
 export const watchesRequest: Codec<WatchesRequest> = {
   read: (reader) => ({ path: reader.readRequiredString('path'), type: reader.readInt() }),
-  write: writeWatchesRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeInt(value.type);
+  },
 };

@@ -1,4 +1,4 @@
-import type { Codec, Read, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { type SessionId, toSessionId, toZxid, type Zxid } from '../ids.ts';
 import { MarshallingError } from '../marshalling-error.ts';
 
@@ -22,15 +22,6 @@ export interface ConnectRequest {
   readonly readOnly: boolean | undefined;
 }
 
-export const writeConnectRequest: Write<ConnectRequest> = (writer, value) => {
-  writer.writeInt(value.protocolVersion);
-  writer.writeLong(value.lastZxidSeen);
-  writer.writeInt(value.timeoutMs);
-  writer.writeLong(value.sessionId);
-  writer.writeBuffer(value.password);
-  if (value.readOnly !== undefined) writer.writeBool(value.readOnly);
-};
-
 export const connectRequest: Codec<ConnectRequest> = {
   read: (reader) => ({
     protocolVersion: reader.readInt(),
@@ -40,7 +31,14 @@ export const connectRequest: Codec<ConnectRequest> = {
     password: reader.readBuffer(),
     readOnly: reader.remaining > 0 ? reader.readBool() : undefined,
   }),
-  write: writeConnectRequest,
+  write: (writer, value) => {
+    writer.writeInt(value.protocolVersion);
+    writer.writeLong(value.lastZxidSeen);
+    writer.writeInt(value.timeoutMs);
+    writer.writeLong(value.sessionId);
+    writer.writeBuffer(value.password);
+    if (value.readOnly !== undefined) writer.writeBool(value.readOnly);
+  },
 };
 
 /** The first frame back; it has no header. A session id of 0 says that the session asked for is gone. */
@@ -54,23 +52,21 @@ export interface ConnectResponse {
   readonly readOnly: boolean | undefined;
 }
 
-export const readConnectResponse: Read<ConnectResponse> = (reader) => {
-  const protocolVersion = reader.readInt();
-  const timeoutMs = reader.readInt();
-  const sessionId = toSessionId(reader.readLong());
-  const password = reader.readBuffer();
-  if (password === null) throw new MarshallingError('password of a connect response is null');
-  return {
-    protocolVersion,
-    timeoutMs,
-    sessionId,
-    password,
-    readOnly: reader.remaining > 0 ? reader.readBool() : undefined,
-  };
-};
-
 export const connectResponse: Codec<ConnectResponse> = {
-  read: readConnectResponse,
+  read: (reader) => {
+    const protocolVersion = reader.readInt();
+    const timeoutMs = reader.readInt();
+    const sessionId = toSessionId(reader.readLong());
+    const password = reader.readBuffer();
+    if (password === null) throw new MarshallingError('password of a connect response is null');
+    return {
+      protocolVersion,
+      timeoutMs,
+      sessionId,
+      password,
+      readOnly: reader.remaining > 0 ? reader.readBool() : undefined,
+    };
+  },
   write: (writer, value) => {
     writer.writeInt(value.protocolVersion);
     writer.writeInt(value.timeoutMs);

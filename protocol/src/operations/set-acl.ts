@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { type Acl, aclList } from '../records/acl.ts';
 
 /** `path ustring, acl vector<ACL>, version int`: the ACL's version, -1 for any. The reply is a Stat. */
@@ -8,17 +8,15 @@ export interface SetAclRequest {
   readonly version: number;
 }
 
-export const writeSetAclRequest: Write<SetAclRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  aclList.write(writer, value.acl);
-  writer.writeInt(value.version);
-};
-
 export const setAclRequest: Codec<SetAclRequest> = {
   read: (reader) => ({
     path: reader.readRequiredString('path'),
     acl: aclList.read(reader),
     version: reader.readInt(),
   }),
-  write: writeSetAclRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    aclList.write(writer, value.acl);
+    writer.writeInt(value.version);
+  },
 };

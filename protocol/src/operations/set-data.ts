@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** `path ustring, data buffer, version int`; -1 is any version. The reply is a Stat. */
 export interface SetDataRequest {
@@ -7,17 +7,15 @@ export interface SetDataRequest {
   readonly version: number;
 }
 
-export const writeSetDataRequest: Write<SetDataRequest> = (writer, value) => {
-  writer.writeString(value.path);
-  writer.writeBuffer(value.data);
-  writer.writeInt(value.version);
-};
-
 export const setDataRequest: Codec<SetDataRequest> = {
   read: (reader) => ({
     path: reader.readRequiredString('path'),
     data: reader.readBuffer(),
     version: reader.readInt(),
   }),
-  write: writeSetDataRequest,
+  write: (writer, value) => {
+    writer.writeString(value.path);
+    writer.writeBuffer(value.data);
+    writer.writeInt(value.version);
+  },
 };

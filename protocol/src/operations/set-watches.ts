@@ -1,4 +1,4 @@
-import type { Codec, Write } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 import { toZxid, type Zxid } from '../ids.ts';
 import { stringList } from '../records/string-list.ts';
 
@@ -11,13 +11,6 @@ export interface SetWatchesRequest {
   readonly childWatches: readonly string[];
 }
 
-export const writeSetWatchesRequest: Write<SetWatchesRequest> = (writer, value) => {
-  writer.writeLong(value.relativeZxid);
-  stringList.write(writer, value.dataWatches);
-  stringList.write(writer, value.existWatches);
-  stringList.write(writer, value.childWatches);
-};
-
 export const setWatchesRequest: Codec<SetWatchesRequest> = {
   read: (reader) => ({
     relativeZxid: toZxid(reader.readLong()),
@@ -25,7 +18,12 @@ export const setWatchesRequest: Codec<SetWatchesRequest> = {
     existWatches: stringList.read(reader),
     childWatches: stringList.read(reader),
   }),
-  write: writeSetWatchesRequest,
+  write: (writer, value) => {
+    writer.writeLong(value.relativeZxid);
+    stringList.write(writer, value.dataWatches);
+    stringList.write(writer, value.existWatches);
+    stringList.write(writer, value.childWatches);
+  },
 };
 
 /** setWatches2, since 3.6: with the persistent watches. */
@@ -34,17 +32,15 @@ export interface SetWatches2Request extends SetWatchesRequest {
   readonly persistentRecursiveWatches: readonly string[];
 }
 
-export const writeSetWatches2Request: Write<SetWatches2Request> = (writer, value) => {
-  writeSetWatchesRequest(writer, value);
-  stringList.write(writer, value.persistentWatches);
-  stringList.write(writer, value.persistentRecursiveWatches);
-};
-
 export const setWatches2Request: Codec<SetWatches2Request> = {
   read: (reader) => ({
     ...setWatchesRequest.read(reader),
     persistentWatches: stringList.read(reader),
     persistentRecursiveWatches: stringList.read(reader),
   }),
-  write: writeSetWatches2Request,
+  write: (writer, value) => {
+    setWatchesRequest.write(writer, value);
+    stringList.write(writer, value.persistentWatches);
+    stringList.write(writer, value.persistentRecursiveWatches);
+  },
 };

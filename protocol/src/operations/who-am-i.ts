@@ -1,4 +1,4 @@
-import type { Codec, Read } from '../codec.ts';
+import type { Codec } from '../codec.ts';
 
 /** One identity of the connection. For `digest`, only the user name. */
 export interface ClientInfo {
@@ -11,19 +11,17 @@ export interface WhoAmIResponse {
   readonly clientInfo: readonly ClientInfo[];
 }
 
-export const readWhoAmIResponse: Read<WhoAmIResponse> = (reader) => ({
-  clientInfo:
-    reader.readVector(
-      () => ({
-        authScheme: reader.readRequiredString('scheme'),
-        user: reader.readRequiredString('user'),
-      }),
-      8,
-    ) ?? [],
-});
-
 export const whoAmIResponse: Codec<WhoAmIResponse> = {
-  read: readWhoAmIResponse,
+  read: (reader) => ({
+    clientInfo:
+      reader.readVector(
+        () => ({
+          authScheme: reader.readRequiredString('scheme'),
+          user: reader.readRequiredString('user'),
+        }),
+        8,
+      ) ?? [],
+  }),
   write: (writer, value) =>
     writer.writeVector(value.clientInfo, (w, info) => {
       w.writeString(info.authScheme);

@@ -20,14 +20,7 @@ const packages = {
     commands: [],
   },
   client: {
-    imports: [
-      'zookeeper-protocol-ts',
-      'zookeeper-protocol-ts/internal',
-      'zookeeper-protocol-ts/tls',
-      'rxjs',
-      'retry',
-      'debug/src/common.js',
-    ],
+    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
     commands: ['cli/main.ts'],
   },
   recipes: {
@@ -100,7 +93,6 @@ const layers: Record<PackageName, readonly string[]> = {
     'codec framing',
     'records',
     'operations',
-    'client-operations',
     'index internal tls',
   ],
   client: [
