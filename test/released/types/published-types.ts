@@ -5,7 +5,7 @@ import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
 import { entriesOf } from '../installed-packages.ts';
 import { type Break, TypeComparison } from './type-comparison.ts';
 
-const options: ts.CompilerOptions = {
+export const options: ts.CompilerOptions = {
   module: ts.ModuleKind.NodeNext,
   moduleResolution: ts.ModuleResolutionKind.NodeNext,
   target: ts.ScriptTarget.ES2023,

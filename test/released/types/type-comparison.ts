@@ -304,8 +304,8 @@ const isOurs = (type: ts.Type): boolean => OURS.test(fileOf(type.symbol));
 function nameOf(type: ts.Type): string | undefined {
   const symbol = type.aliasSymbol ?? type.symbol;
   const [, package_] = OURS.exec(fileOf(symbol)) ?? [];
-  // Many types have a parameter `T`, so its place names it.
-  if (type.isTypeParameter() && symbol?.name === 'T') return undefined;
+  // Many type parameters have the same name, so their places name them.
+  if (type.isTypeParameter()) return undefined;
   if (package_ === undefined || !(symbol.flags & SymbolFlags.Type) || symbol.name.startsWith('__')) return undefined;
   return `${package_} ${symbol.name}`;
 }

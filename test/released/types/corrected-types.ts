@@ -1,0 +1,29 @@
+const words = (text: string): string[] => text.split(/\s+/);
+
+/**
+ * The differences that the comparison finds and that we accept, under the last release that has the old type. Each is one line of
+ * its report, without the package. A feature is no reason for an entry.
+ */
+export const CORRECTED_TYPES: Readonly<Record<string, readonly string[]>> = {
+  b727a63: [
+    // The types said that every name is an event, so a misspelt one compiled.
+    ...words(`EventSource CuratorCache NodeCache PathChildrenCache PersistentWatcher TreeCache ServiceCache
+      LeaderLatch LeaderSelector InterProcessMutex InterProcessSemaphoreV2 DistributedDelayQueue
+      SharedCount SharedValue GroupMember PersistentNode PersistentTtlNode`).map(
+      (name) => `${name}.on(name): no longer accepts Name`,
+    ),
+    ...words(`CuratorCache NodeCache PathChildrenCache PersistentWatcher TreeCache ServiceCache Lock Queue
+      SharedCount SharedValue GroupMember PersistentNode`).map((name) => `${name}Events[string]: is gone`),
+    // Secrets may come from functions.
+    'Authorization.auth: was Uint8Array<ArrayBufferLike>, is () => string | Uint8Array<ArrayBufferLike> | PromiseLike<string | Uint8Array<ArrayBufferLike>>',
+    'FrameworkOptions.authorization: was readonly Authorization[], is () => readonly RenewableAuthorization[] | PromiseLike<readonly RenewableAuthorization[]>',
+    'FrameworkOptions.sasl: may now be () => SaslCredentials | PromiseLike<SaslCredentials>',
+    'FrameworkOptions.tls: may now be () => TlsOptions | PromiseLike<TlsOptions>',
+    // The seed widened the serializer's type.
+    'SharedValue(seed): no longer accepts T',
+    // A consumer had to return nothing.
+    'CallbackConsumer(): may now be unknown',
+    // The type did not compile without prom-client.
+    'PromClientOptions.registry: may now be PrometheusRegistry',
+  ],
+};
