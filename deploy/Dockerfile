@@ -5,7 +5,7 @@
 FROM node:26-slim AS build
 WORKDIR /build
 COPY . .
-RUN npm ci --ignore-scripts --no-audit --no-fund && node build/prepare.js
+RUN npm ci --ignore-scripts --no-audit --no-fund && node package/prepare.js
 # The commands need only the runtime packages, in the versions of the lock file.
 RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev --omit=optional --workspaces=false
 

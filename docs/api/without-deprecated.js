@@ -4,7 +4,7 @@ import { ReflectionKind } from 'typedoc';
 
 /** The lines of each entry point: its names, and `* of OTHER` for all names of another one. */
 const entries = new Map(
-  readFileSync(new URL('../../entry/public-names.txt', import.meta.url), 'utf8')
+  readFileSync(new URL('../../package/public-names.txt', import.meta.url), 'utf8')
     .split(/^(?=\S)/m)
     .map((entry) => entry.split(/\n */))
     .map(([name, ...lines]) => [name, lines]),

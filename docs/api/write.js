@@ -8,22 +8,21 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Application, Converter, ReflectionKind } from 'typedoc';
+import { entryPointsOf, PARTS } from '../../package/manifests.js';
 import { removeDeprecated } from './without-deprecated.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const COMMITTED = join(root, 'docs/reference/api');
 
-/** The name that programs import, such as `curator-ts/rx`, by the name of its file in `entry`. */
-const importNames = new Map(
-  Object.entries(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).exports)
-    .filter(([, target]) => target.import !== undefined)
-    .map(([subPath, target]) => [/([\w-]+)\.js$/.exec(target.import)[1], `curator-ts${subPath.slice(1)}`]),
-);
+const entryPoints = entryPointsOf('package');
+/** Package names lead to the sources, because declarations lack the parameters' defaults. */
+const paths = Object.fromEntries(PARTS.flatMap(entryPointsOf).map(({ name, source }) => [name, [join(root, source)]]));
 
 async function writeTo(out) {
   const application = await Application.bootstrapWithPlugins({
     name: 'API reference',
-    entryPoints: [...importNames.keys()].map((name) => join(root, `entry/${name}.ts`)),
+    entryPoints: entryPoints.map(({ source }) => join(root, source)),
+    compilerOptions: { paths },
     tsconfig: join(root, 'docs/api/tsconfig.json'),
     plugin: [fileURLToPath(import.meta.resolve('typedoc-plugin-markdown'))],
     out,
@@ -51,7 +50,7 @@ async function writeTo(out) {
   });
   application.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const module of project.getChildrenByKind(ReflectionKind.Module)) {
-      module.name = importNames.get(module.name);
+      module.name = entryPoints.find(({ stem }) => stem === module.name).name;
     }
     removeDeprecated(project);
   });

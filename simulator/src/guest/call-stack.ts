@@ -21,8 +21,12 @@ const placeOf = (frame: string): string => /\((.*)\)$/.exec(frame)?.[1] ?? frame
 
 /** The package may be linked, and then it is not below `node_modules`. */
 const OWN_FOLDER = placeOf(framesAbove(framesAbove)[0] ?? '').replace(/(guest[\\/])?[^\\/]*$/, '');
+/** With source maps, a frame of ours names either the joined file or its source, such as `client/src/errors.ts`. */
+const PACKAGE_FOLDER = /^(?:file:\/\/)?(.*[\\/])(?:simulator.src|dist|dist.commonjs).$/.exec(OWN_FOLDER)?.[1];
 
-const isOwn = (frame: string): boolean => OWN_FOLDER !== '' && frame.includes(OWN_FOLDER);
+const isOwn = (frame: string): boolean =>
+  (OWN_FOLDER !== '' && frame.includes(OWN_FOLDER)) ||
+  (PACKAGE_FOLDER !== undefined && /^(dist|\w+.src)[\\/]/.test(frame.split(PACKAGE_FOLDER)[1] ?? ''));
 const isUsers = (frame: string): boolean => !LIBRARY.test(frame) && !isOwn(frame);
 
 /** The file, line and column of the user's innermost frame, or else of a library's. */

@@ -24,7 +24,7 @@ async function newFolder(): Promise<string> {
 
 /** Starts a command, and waits for the address in its output. */
 async function run([name, ...words]: string[], address: RegExp, env = {}) {
-  const script = fileURLToPath(new URL(`../../../entry/dist/${name}.js`, import.meta.url));
+  const script = fileURLToPath(new URL(`../../../dist/${name}.js`, import.meta.url));
   const child = spawn(process.execPath, [script, ...words], { env: { ...process.env, ...env } });
   const closed = once(child, 'close');
   let output = '';

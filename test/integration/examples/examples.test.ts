@@ -10,7 +10,7 @@ import { describe, expect, it } from 'vitest';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
 const installed = installExamples();
-const DEMO = fileURLToPath(new URL('../../../demo/dist/start.js', import.meta.url));
+const DEMO = fileURLToPath(new URL('../../../examples/dist/demo/start.js', import.meta.url));
 
 async function run(
   script: string,

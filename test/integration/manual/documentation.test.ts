@@ -52,8 +52,8 @@ it('every TypeScript block in a document compiles', async () => {
           noUnusedParameters: false,
           typeRoots: [join(root, 'node_modules/@types')],
           paths: {
-            'curator-ts': [join(root, 'entry/dist/index.d.ts')],
-            'curator-ts/*': [join(root, 'entry/dist/*.d.ts')],
+            'curator-ts': [join(root, 'package/dist/index.d.ts')],
+            'curator-ts/*': [join(root, 'package/dist/*.d.ts')],
           },
         },
         include: ['*.ts'],

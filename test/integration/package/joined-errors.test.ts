@@ -1,4 +1,4 @@
-/** The build of `curator-ts` makes most error classes with one function. They must behave as those of the sources do. */
+/** A program may use `curator-ts` beside the separate packages. Their error classes must be interchangeable. */
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import * as client from 'zookeeper-client-ts';

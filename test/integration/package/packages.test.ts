@@ -158,8 +158,9 @@ describe('the packages', () => {
       const maps = files.filter((file) => file.endsWith('.js.map'));
       expect(maps.length).toBeGreaterThan(10);
       for (const map of maps) {
-        const { sources } = JSON.parse(await readFile(join(target, map), 'utf8')) as { sources: string[] };
-        for (const source of sources) expect(files).toContain(join(map, '..', source));
+        const { sources, sourcesContent = [] } = JSON.parse(await readFile(join(target, map), 'utf8'));
+        for (const source of sources.filter((_, at) => !sourcesContent[at]))
+          expect(files).toContain(join(map, '..', source));
       }
       expect(files).toEqual(expect.arrayContaining(['README.md', 'LICENSE']));
     }

@@ -14,11 +14,10 @@ export const pagesIn = (...folders: string[]): string[] =>
       .map((name) => `${folder}/${name}`),
   );
 
-export const DEVELOPER_PAGES = ['README.md', ...pagesIn('docs', 'docs/start', 'docs/guides')];
 export const USER_PAGES = [
-  ...DEVELOPER_PAGES,
+  'README.md',
   'CHANGELOG.md',
-  ...pagesIn('docs/operate', 'docs/reference', 'docs/migrate'),
+  ...pagesIn('docs', 'docs/start', 'docs/guides', 'docs/operate', 'docs/reference', 'docs/migrate'),
 ];
 
 /** The tutorial says that the manual's programs compile with these. */

@@ -9,23 +9,13 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, wri
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { PARTS } from '../../../package/manifests.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Relative to the repository's root. */
 export const VITEST = 'node_modules/vitest/vitest.mjs';
 /** The files and folders that the tests need. */
-const COPIED = [
-  'protocol',
-  'client',
-  'recipes',
-  'server',
-  'console',
-  'simulator',
-  'test',
-  'package.json',
-  'tsconfig.base.json',
-  'vitest.config.ts',
-];
+const COPIED = [...PARTS, 'package', 'test', 'package.json', 'tsconfig.base.json', 'vitest.config.ts'];
 const LEFT_OUT = /(^|[\\/])(node_modules|dist)([\\/]|$)|\.tsbuildinfo$/;
 /** A checker's name at the beginning of its message: A8, LIVENESS, LOG-3. */
 const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d|[JR]-[A-Z]+)\b(?=:)/;

@@ -15,10 +15,13 @@ it('the code in the README is the example that runs', async () => {
 });
 
 it('the README, the manual and the examples import no package of ours but curator-ts', async () => {
+  // The demo runs only in a clone, and the package does not ship it.
   const files = ['README.md'];
   for (const folder of ['docs', 'examples']) {
     const names = await readdir(join(root, folder), { recursive: true });
-    files.push(...names.filter((name) => /^(?!api|dist).*\.(md|ts)$/.test(name)).map((name) => `${folder}/${name}`));
+    files.push(
+      ...names.filter((name) => /^(?!api|dist|demo).*\.(md|ts)$/.test(name)).map((name) => `${folder}/${name}`),
+    );
   }
   expect(files).toContain('examples/locks.ts');
   for (const file of files)

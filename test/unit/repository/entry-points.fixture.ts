@@ -5,7 +5,7 @@ export const readSource = (path: string): string => readFileSync(new URL(`../../
 
 /** The folder of each package, and that of its sources. */
 const PACKAGES = [
-  ['.', 'entry'],
+  ['.', 'package/src'],
   ...['client', 'recipes', 'server', 'protocol'].map((name) => [name, `${name}/src`]),
 ] as const;
 

@@ -32,7 +32,7 @@ it('each entry point only lists names, or passes on another entry point', () => 
 });
 
 // After a deliberate addition: npx vitest run public-names --update
-it('entry/public-names.txt lists the public names', async () => {
+it('package/public-names.txt lists the public names', async () => {
   const lines = published.flatMap(({ name, source }) => [name, ...namesOf(source).map((each) => `  ${each}`)]);
-  await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../../entry/public-names.txt');
+  await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../../package/public-names.txt');
 });

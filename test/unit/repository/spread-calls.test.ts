@@ -10,7 +10,7 @@ import { parseAst } from 'rolldown/parseAst';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const FOLDERS = 'protocol/src client/src recipes/src server/src console/src console/page entry demo examples'.split(
+const FOLDERS = 'protocol/src client/src recipes/src server/src console/src console/page package/src examples'.split(
   ' ',
 );
 

@@ -1,16 +1,15 @@
 /** Installs the packages of the lock file if any is missing or has another version. It uses nothing but Node. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { existsSync } from 'node:fs';
+import { read, toFile } from './files.js';
 
-const root = new URL('..', import.meta.url);
-const read = (path) => (existsSync(new URL(path, root)) ? JSON.parse(readFileSync(new URL(path, root), 'utf8')) : {});
+const readJson = (path) => (existsSync(toFile(path)) ? JSON.parse(read(path)) : {});
 
 /** Optional packages are those of other systems, as a rule. */
 const isInstalled = () =>
-  Object.entries(read('package-lock.json').packages).every(
+  Object.entries(readJson('package-lock.json').packages).every(
     ([path, { optional, link, version }]) =>
-      optional || (link ? existsSync(new URL(path, root)) : read(`./${path}/package.json`).version === version),
+      optional || (link ? existsSync(toFile(path)) : readJson(`./${path}/package.json`).version === version),
   );
 
 export function installIfMissing() {
@@ -18,7 +17,7 @@ export function installIfMissing() {
   console.log('Installing the packages with `npm ci`. This takes about half a minute, once.');
   // On Windows, npm is a script for the shell. `--include=dev` overrules NODE_ENV=production.
   const { status } = spawnSync('npm ci --include=dev --no-audit --no-fund --loglevel=error', {
-    cwd: fileURLToPath(root),
+    cwd: toFile(''),
     stdio: 'inherit',
     shell: true,
   });

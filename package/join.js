@@ -1,0 +1,26 @@
+/** Joins the compiler's output, because Node loads a few large files much faster than hundreds of small ones. */
+import { existsSync, readFileSync } from 'node:fs';
+import { build } from 'rolldown';
+import { toFile } from './files.js';
+
+/** Passes each file on unchanged, with the compiler's source map. So the joined maps lead to the TypeScript sources. */
+const withSourceMaps = {
+  name: 'with-source-maps',
+  load: (file) =>
+    existsSync(`${file}.map`)
+      ? { code: readFileSync(file, 'utf8'), map: readFileSync(`${file}.map`, 'utf8'), moduleSideEffects: true }
+      : null,
+};
+
+/** Takes rolldown's options. The maps only name the sources, which each package ships once. */
+export const join = ({ output, ...options }) =>
+  build({
+    cwd: toFile(''),
+    platform: 'node',
+    tsconfig: false,
+    plugins: [withSourceMaps],
+    // On a busy machine, it would advise those who install the package to tune the build.
+    checks: { bundlerTimings: false },
+    ...options,
+    output: { keepNames: true, comments: { jsdoc: false }, sourcemap: true, sourcemapExcludeSources: true, ...output },
+  });
