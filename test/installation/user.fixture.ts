@@ -1,5 +1,5 @@
 /** What users do: write a program, install packages, run commands. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,6 +17,12 @@ interface RunOptions {
 export const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(npm_(?!config_registry)|node_env$|vitest|vite_)/i.test(name)),
 );
+
+// npm takes no version that is younger than our lock file, so one commit gets one verdict. The nightly run tries the newest.
+if (!process.env.NEWEST_TOOLS) {
+  const words = ['log', '-1', '--format=%cI', '--', 'package-lock.json'];
+  environment.npm_config_before = execFileSync('git', words, { cwd: root, encoding: 'utf8' }).trim();
+}
 
 /** @returns all output of a command. Rejects with it if the command fails. */
 export function run(command: string, words: readonly string[], { cwd, env, uid }: RunOptions): Promise<string> {

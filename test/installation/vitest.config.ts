@@ -1,13 +1,11 @@
-import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 /** `npm run installation`: the package as users install it, with the tools that they have. Needs the npm registry. */
 export default defineConfig({
   test: {
     name: 'installation',
-    root: fileURLToPath(new URL('.', import.meta.url)),
-    include: ['*.test.ts'],
-    globalSetup: './shared-folder.setup.ts',
+    include: ['test/installation/*.test.ts'],
+    globalSetup: 'test/installation/shared-folder.setup.ts',
     maxWorkers: 2,
     // Says of each tool whether it works, or why it wasn't tried.
     reporters: ['verbose'],

@@ -62,10 +62,10 @@ export default class SummaryReporter extends DefaultReporter {
   }
 }
 
-/** Vitest marks the tests that its filter of tags leaves out as skipped. They belong to the other command. */
+/** Vitest marks the tests that its filter of tags leaves out as skipped. They belong to another part. */
 function isOfThisRun({ tags }: TestCase): boolean {
-  if (process.env.TEST_LENGTH === 'short') return !tags.includes('long');
-  return process.env.TEST_LENGTH !== 'long' || tags.length > 0;
+  const { only = [], without = [] }: Record<string, string[]> = JSON.parse(process.env.TEST_TAGS ?? '{}');
+  return (only.length === 0 || only.some((tag) => tags.includes(tag))) && !without.some((tag) => tags.includes(tag));
 }
 
 function count(tests: readonly TestCase[]): string {

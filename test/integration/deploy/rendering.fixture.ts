@@ -60,7 +60,7 @@ export async function renderCompose(files: readonly string[], variables: object)
 
 /**
  * Whether a suite must be skipped. It prints the reason.
- * @throws Error with that reason in the gate, which sets INTEROP_REQUIRED
+ * @throws Error with that reason in the full run, which sets INTEROP_REQUIRED
  */
 export function isSkipped(suite: string, programs: readonly string[], otherReason?: string): boolean {
   const missing = programs.find((program) => spawnSync(program, ['--help']).error !== undefined);

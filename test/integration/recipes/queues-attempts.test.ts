@@ -59,6 +59,7 @@ const fail = (): never => {
 
 it.each(['at-least-once', 'at-most-once'] as const)(
   'a message that fails is tried so often, after growing pauses, and others go on meanwhile, %s',
+  { tags: ['measures'] },
   async (delivery) => {
     const client = await newClient();
     const queue = newQueue(client);

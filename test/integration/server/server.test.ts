@@ -118,11 +118,13 @@ describe('a session', () => {
     await expect(withSession({ lastZxidSeen: toZxid(1n << 40n) })).rejects.toThrow('closed');
   });
 
-  it('expires when its client is silent, within its timeout and two ticks, and takes its ephemerals along', async () => {
+  it('expires when its client is silent, within its timeout and two ticks, and takes its ephemerals along', {
+    tags: ['measures'],
+  }, async () => {
     const { connection: observer } = await withSession({ timeoutMs: 2000 });
     const { connection: silent, session } = await withSession({ timeoutMs: 400 });
-    await create(silent, '/e', { flags: CreateMode.EPHEMERAL });
     const lastHeard = performance.now();
+    await create(silent, '/e', { flags: CreateMode.EPHEMERAL });
     await observer.call(operations.exists, { path: '/e', watch: true });
     while (observer.events.length === 0) await observer.ping();
     const silence = performance.now() - lastHeard;
@@ -133,7 +135,7 @@ describe('a session', () => {
     expect((await withSession(session)).session.sessionId).toBe(NO_SESSION);
   });
 
-  it('lives on by pings alone', async () => {
+  it('lives on by pings alone', { tags: ['measures'] }, async () => {
     const { connection } = await withSession({ timeoutMs: 300 });
     await create(connection, '/e', { flags: CreateMode.EPHEMERAL });
     for (const until = performance.now() + 900; performance.now() < until; ) {

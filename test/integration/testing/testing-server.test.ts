@@ -74,7 +74,7 @@ describe('a testing server', () => {
     expect(states).toEqual(['SUSPENDED', 'LOST', 'RECONNECTED']);
   });
 
-  it('needs memory for its tree, and not for all that was ever written', async () => {
+  it('needs memory for its tree, and not for all that was ever written', { tags: ['measures'] }, async () => {
     setFlagsFromString('--expose-gc');
     const gc = runInNewContext('gc') as () => void;
     const heldMb = () => {
@@ -202,7 +202,7 @@ describe('a testing server', () => {
     await suspended;
   });
 
-  it('is ready in well under 100 ms, and as quickly again', async () => {
+  it('is ready in well under 100 ms, and as quickly again', { tags: ['measures'] }, async () => {
     const started: number[] = [];
     for (let i = 0; i < 10; i++) {
       const before = performance.now();

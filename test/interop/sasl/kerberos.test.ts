@@ -11,7 +11,7 @@ import { KDC_FILES, REALM, startKdc } from './kdc.fixture.ts';
 import { leadInTurn, mixedRunners, PROVIDER, QUORUM_STEPS, zkCli } from './peers.fixture.ts';
 
 const beside = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-/** It is native code, so `.ci/run` installs it apart from the other packages. */
+/** It is native code, so `.ci/full` installs it apart from the other packages. */
 const KERBEROS = beside('../../../node_modules/.kerberos/node_modules/kerberos');
 const missing =
   whyNoApacheZooKeeper() ??

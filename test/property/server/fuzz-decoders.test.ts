@@ -92,7 +92,9 @@ describe('every codec', () => {
     );
   });
 
-  it('refuses a vector or a string that is longer than its input before it allocates anything', () => {
+  it('refuses a vector or a string that is longer than its input before it allocates anything', {
+    tags: ['measures'],
+  }, () => {
     const huge = Buffer.alloc(64);
     for (let at = 0; at + 4 <= huge.length; at += 4) huge.writeInt32BE(0x7fff_ffff, at);
     const before = process.memoryUsage();

@@ -5,7 +5,7 @@
 import { createServer } from 'node:net';
 
 const PORTS_PER_WORKER = 2000;
-/** The long run starts several runners side by side, and each numbers its workers from 1. */
+/** Each runner numbers its workers from 1. `TEST_WORKERS_BEFORE=5` gives a second runner on one machine other ports. */
 const worker = Number(process.env.TEST_WORKERS_BEFORE ?? 0) + Number(process.env.VITEST_POOL_ID ?? 0);
 const first = 12_000 + (worker % 10) * PORTS_PER_WORKER;
 /** Random, for two test runs on one machine. */

@@ -25,7 +25,7 @@ it(`no folder has more than ${FOLDER_FILES_MAX} files of code`, () => {
   expect(new Set(full)).toEqual(new Set());
 });
 
-it('a file imports from no other folder of test/ than its own and support/', () => {
+it('a file imports from no other folder of test/ than its own, support/ and tools/', () => {
   const imports = files.flatMap((file) =>
     [...readFileSync(at(file), 'utf8').matchAll(/from '(\.[^']+)'/g)].map(([, path]) => [
       file,
@@ -34,5 +34,5 @@ it('a file imports from no other folder of test/ than its own and support/', () 
   );
   expect(imports.length).toBeGreaterThan(300);
   const topOf = (path) => path.split('/')[0];
-  expect(imports.filter(([from, to]) => !['..', 'support', topOf(from)].includes(topOf(to)))).toEqual([]);
+  expect(imports.filter(([from, to]) => !['..', 'support', 'tools', topOf(from)].includes(topOf(to)))).toEqual([]);
 });

@@ -184,7 +184,7 @@ it('the answer for a client that has gone is counted, and its write stays', () =
   expect(machine.server.database.tree.find('/a')).toBeDefined();
 });
 
-it('nothing is kept of writes that are done', () => {
+it('nothing is kept of writes that are done', { tags: ['measures'] }, () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
   const machine = new MemoryMachine();
