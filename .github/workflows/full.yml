@@ -1,0 +1,31 @@
+name: full
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # The stages need Debian's packages, and root for their namespaces.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    env:
+      NEWEST_TOOLS: "1"
+      # The checkout belongs to the runner's user, and Git trusts it only for this id.
+      SUDO_UID: "1001"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: bash .ci/full
