@@ -1,6 +1,6 @@
 # zkserver, zkconsole, zkcli and the file tools. From the root of the repository:
 #
-#     docker build -f deploy/Dockerfile -t curator-ts:0.1.0 .
+#     docker build -f deploy/Dockerfile -t curator-ts .
 
 FROM node:26-slim AS build
 WORKDIR /build

@@ -3,3 +3,4 @@
 export { Asn1Value } from './asn1.ts';
 export { sequence } from './der.ts';
 export { wordsOfJvmFlags } from './properties/jvm-flags.ts';
+export { OWN_VERSION } from './version.ts';

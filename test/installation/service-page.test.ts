@@ -176,7 +176,7 @@ it('the steps of the Dockerfile give a service that runs, in an empty folder ins
   for (const [, step, rest = ''] of page.matchAll(/^(COPY|RUN) (.*)$/gm)) {
     if (step === 'RUN') await run('sh', ['-c', rest], { cwd, env });
     else {
-      const sources = rest.split(' ');
+      const sources = rest.replace('curator-ts-*.tgz', tarball).split(' ');
       const target = sources.pop() ?? '';
       for (const name of sources) {
         await cp(join(context, name), join(cwd, target, target.endsWith('/') ? name : ''), { recursive: true });

@@ -6,11 +6,11 @@
 import { constants } from 'node:os';
 import { buffer } from 'node:stream/consumers';
 import { toError } from 'zookeeper-protocol-ts';
+import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';
 import { ExitCode } from './commands/command-error.ts';
 import { helpLines, PROGRAM_USAGE } from './commands/commands.ts';
-import { VERSION } from './commands/version.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
 import { type Invocation, parseInvocation } from './invocation.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
@@ -45,7 +45,7 @@ async function run(invocation: Invocation, terminal: ProcessTerminal): Promise<n
       terminal.output.write(`${helpLines().join('\n')}\n`);
       return ExitCode.OK;
     case 'version':
-      terminal.output.write(`zkcli ${VERSION}\n`);
+      terminal.output.write(`zkcli ${OWN_VERSION}\n`);
       return ExitCode.OK;
     case 'refused':
       terminal.error.write(`${invocation.problem}\nusage: ${PROGRAM_USAGE}\n`);

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode } from 'zookeeper-protocol-ts';
-import { VERSION } from './commands/version.ts';
 import { ShellUnderTest } from './shell.fixture.ts';
 
 const watched = (state: string, type = 'None', path = 'null') => [
@@ -215,9 +214,8 @@ describe('a shell', () => {
 
   it('has the version of its package', async () => {
     const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
-    expect(VERSION).toBe(version);
     const test = await new ShellUnderTest().connected();
-    expect((await test.type('version')).out).toEqual([`ZooKeeper CLI version: curator-ts ${VERSION}`]);
+    expect((await test.type('version')).out).toEqual([`ZooKeeper CLI version: curator-ts ${version}`]);
   });
 });
 

@@ -1,6 +1,7 @@
 /** What the shell shares with `zkconsole`. This is not a public API. */
+
+export { OWN_VERSION as VERSION } from 'zookeeper-protocol-ts/internal';
 export { toHostList } from '../ensemble/ensemble-config.ts';
 export { hostName, parseConnectString } from '../session/connect-string.ts';
 export { withTls } from '../tls/tls-transport.ts';
-export { VERSION } from './commands/version.ts';
 export { readClientConfiguration } from './read-client-configuration.ts';

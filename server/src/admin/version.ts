@@ -1,5 +1,4 @@
-/** The version of this program. */
-export const OWN_VERSION = '0.1.0';
+import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 
 /** The Apache ZooKeeper version that this server emulates, followed by its own. Tools parse the first number. */
 export const VERSION = `3.8.0-curator-ts-${OWN_VERSION}`;

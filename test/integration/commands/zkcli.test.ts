@@ -11,6 +11,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
+import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
 const command = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
@@ -203,7 +204,7 @@ describe('for scripts, zkcli', () => {
   });
 
   it('says its version', async () => {
-    expect(await bytes(data, '--version')).toEqual({ code: 0, out: Buffer.from('zkcli 0.1.0\n'), err: '' });
+    expect(await bytes(data, '--version')).toEqual({ code: 0, out: Buffer.from(`zkcli ${OWN_VERSION}\n`), err: '' });
   });
 
   it.skipIf(!existsSync('/dev/full'))('fails with one line when the disk is full', async () => {

@@ -86,7 +86,7 @@ const machine = [
  */
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
-    'names-by-number',
+    'names-by-number version',
     'copies der create-mode error-code ids json misread-flag op-code printable process-hold similar-names thrown watch-event',
     'marshalling-error path properties sasl',
     'asn1 jute',

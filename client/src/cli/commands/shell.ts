@@ -2,9 +2,10 @@
  * The commands about the shell itself: `connect`, `close`, `quit` and `exit`, `history`, `redo`, `printwatches`,
  * `version`, `help`. Apache ZooKeeper has no `help`: there any unknown word shows the usage.
  */
+
+import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 import type { Commands } from './command.ts';
 import { CommandError } from './command-error.ts';
-import { VERSION } from './version.ts';
 
 /** How many lines `history` shows before the present one. */
 const HISTORY_SHOWN = 10;
@@ -77,7 +78,7 @@ export const shellCommands: Commands = {
     usage: '',
     words: { min: 0, max: 0 },
     async run() {
-      return { out: [`ZooKeeper CLI version: curator-ts ${VERSION}`], json: { version: VERSION } };
+      return { out: [`ZooKeeper CLI version: curator-ts ${OWN_VERSION}`], json: { version: OWN_VERSION } };
     },
   },
   help: {
