@@ -5,7 +5,7 @@ import { TestingCluster, TestingServer } from 'zookeeper-server-ts/testing';
 
 const SOON = { timeoutMs: 900 };
 
-describe('a client with one server is back within a fraction of a second', () => {
+describe('a client with one server is back within a fraction of a second', { tags: ['measures'] }, () => {
   it.each(['dropConnections', 'restart'] as const)('after %s', async (fault) => {
     await using server = await TestingServer.start();
     await using client = await connect(server.connectString);

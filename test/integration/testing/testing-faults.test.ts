@@ -9,7 +9,7 @@ let client: CuratorFramework;
 
 beforeEach(async () => {
   server = await TestingServer.start();
-  client = await connect(server.connectString, { sessionTimeoutMs: 1000, retry: new RetryNTimes(0, 0) });
+  client = await connect(server.connectString, { sessionTimeoutMs: 10_000, retry: new RetryNTimes(0, 0) });
 });
 afterEach(async () => {
   await client.close();
@@ -33,7 +33,7 @@ describe('the answer to the next request', () => {
 
   it('is lost of a queue that puts once, in a transaction', async () => {
     await using patient = await connect(server.connectString, {
-      sessionTimeoutMs: 1000,
+      sessionTimeoutMs: 10_000,
       retry: new RetryNTimes(5, 10),
     });
     const queue = new DistributedQueue(patient, '/queue', { serializer: string });
@@ -51,7 +51,9 @@ describe('the answer to the next request', () => {
     await expect(unknown).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
   });
 
-  it('is late: the change is there before, and answers of the client keep their order', async () => {
+  it('is late: the change is there before, and answers of the client keep their order', {
+    tags: ['measures'],
+  }, async () => {
     await using other = await connect(server.connectString);
     server.next('setData', { path: '/a' }).delayAnswer(300);
     await client.create('/ab');

@@ -120,7 +120,9 @@ describe('a testing server', () => {
     expect(states).toEqual(['SUSPENDED', 'RECONNECTED']);
   });
 
-  it('answers nothing while it is paused, and everything afterwards, with the session and its ephemerals alive', async () => {
+  it('answers nothing while it is paused, and everything afterwards, with the session and its ephemerals alive', {
+    tags: ['measures'],
+  }, async () => {
     await using server = await TestingServer.start();
     const { connection, session } = await RawConnection.withSession(server.port, { timeoutMs: 300 });
     const ephemeral = { path: '/e', data: null, acl: OPEN_ACL, flags: CreateMode.EPHEMERAL };
