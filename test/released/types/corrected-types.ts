@@ -5,6 +5,10 @@ const words = (text: string): string[] => text.split(/\s+/);
  * its report, without the package. A feature is no reason for an entry.
  */
 export const CORRECTED_TYPES: Readonly<Record<string, readonly string[]>> = {
+  fe3923a: [
+    // The type promised a version that no later release can have.
+    'VERSION: was "0.1.0", is string',
+  ],
   b727a63: [
     // The types said that every name is an event, so a misspelt one compiled.
     ...words(`EventSource CuratorCache NodeCache PathChildrenCache PersistentWatcher TreeCache ServiceCache

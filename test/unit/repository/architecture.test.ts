@@ -8,10 +8,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { entryPointsOf, PARTS } from '../../../package/manifests.js';
 import { pagesIn, USER_PAGES } from '../../support/manual/pages.fixture.ts';
-import { entryPoints } from './entry-points.fixture.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
+const entryPoints = PARTS.flatMap(entryPointsOf);
 
 /** Packages, what else they may import, and where their commands start. */
 const packages = {
@@ -20,7 +21,14 @@ const packages = {
     commands: [],
   },
   client: {
-    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/tls', 'rxjs', 'retry', 'debug/src/common.js'],
+    imports: [
+      'zookeeper-protocol-ts',
+      'zookeeper-protocol-ts/internal',
+      'zookeeper-protocol-ts/tls',
+      'rxjs',
+      'retry',
+      'debug/src/common.js',
+    ],
     commands: ['cli/main.ts'],
   },
   recipes: {

@@ -1,14 +1,16 @@
 /** A name is public only if an entry point lists it, and then it stays for good. So each addition shows in a review. */
 import { expect, it } from 'vitest';
-import { entryPoints, readSource } from './entry-points.fixture.ts';
+import { read } from '../../../package/files.js';
+import { entryPointsOf } from '../../../package/manifests.js';
 
 const LIST = /export (type )?\{([^}]*)\} from '[^']+';|export \* from '([^']+)';/g;
 const COMMENT = /\/\*[\s\S]*?\*\/|\/\/.*/g;
 
+const entryPoints = ['package', 'client', 'recipes', 'server', 'protocol'].flatMap(entryPointsOf);
 const published = entryPoints.filter(({ name }) => !name.endsWith('/internal'));
 
 function namesOf(source: string): string[] {
-  const text = readSource(source).replace(COMMENT, (comment) => (comment.includes('@deprecated') ? '@ ' : ''));
+  const text = read(source).replace(COMMENT, (comment) => (comment.includes('@deprecated') ? '@ ' : ''));
   return [...text.matchAll(LIST)]
     .flatMap(([, allTypes, list, everything]) => {
       if (everything !== undefined) return `* of ${everything}`;
@@ -26,7 +28,7 @@ it('each entry point only lists names, or passes on another entry point', () => 
     everything === undefined || published.some(({ name }) => name === everything) ? '' : everything;
   const rests = entryPoints.map(({ source }) => [
     source,
-    readSource(source).replace(COMMENT, '').replace(LIST, isClosed).replace("import './node-version.ts';", '').trim(),
+    read(source).replace(COMMENT, '').replace(LIST, isClosed).replace("import './node-version.ts';", '').trim(),
   ]);
   expect(rests.filter(([, rest]) => rest !== '')).toEqual([]);
 });
