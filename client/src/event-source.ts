@@ -21,12 +21,17 @@ export type EventArgumentsOf<Events> = Record<keyof Events, readonly unknown[]>;
  * One of the names in `Events`; `Name` learns which. A constraint `Name extends keyof Events` would differ between the
  * recipes, and then a loop over several of them could not call `on`.
  */
-export type EventName<Events, Name> = (Name & keyof Events) | keyof Events;
+export type EventName<Events, Name> = (Name & keyof Events) | keyof Events | ComputedName<Name>;
 
-export type ListenerOf<Events extends EventArgumentsOf<Events>, Name> = (...args: Events[Name & keyof Events]) => void;
+/** A plain `string`, which only the running program can check. `Parameters<…>` passes `PropertyKey`, and gets the names. */
+type ComputedName<Name> = [string, Name] extends [Name, string] ? Name : never;
+
+export type ListenerOf<Events extends EventArgumentsOf<Events>, Name extends PropertyKey> = (
+  ...args: (Events & Record<PropertyKey, readonly unknown[]>)[Name]
+) => void;
 
 export class EventSource<Events extends EventArgumentsOf<Events>> {
-  readonly #listeners = new Map<keyof Events, ListenerList<Listener>>();
+  readonly #listeners = new Map<PropertyKey, ListenerList<Listener>>();
   readonly #logger: Logger | undefined;
   readonly #report: ((error: unknown) => void) | undefined;
   readonly #names: ReadonlySet<string> | undefined;

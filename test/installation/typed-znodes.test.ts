@@ -111,8 +111,7 @@ new curator.PersistentTtlNode(client, '/a', { data: 'text', ttlMs: 1 });
 // @ts-expect-error the data is no bytes
 new curator.GroupMember(client, '/a', 'id', { data: 'text' });
 // @ts-expect-error the seed is no bytes
-new curator.SharedValue(client, '/a', {}, {});
-// @ts-expect-error it would accept what it can't store
+new curator.SharedValue(client, '/a', { port: 1 }, {});
 new curator.DistributedQueue<unknown>(client, '/a');
 new curator.CuratorCache<unknown>(client, '/a');
 new curator.PersistentNode(client, '/a', { data: Buffer.from('a') });

@@ -2,7 +2,6 @@
 import { createRequire } from 'node:module';
 import type { ConnectionOptions } from 'node:tls';
 import { toError } from 'zookeeper-protocol-ts';
-import type { Renewable } from '../asking-transport.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions } from '../usage-warnings.ts';
 
@@ -18,7 +17,14 @@ import { checkOptions } from '../usage-warnings.ts';
 export type TlsOptions = Omit<ConnectionOptions, 'host' | 'port' | 'path' | 'socket' | 'lookup' | 'timeout'>;
 
 /** `true` trusts Node's public CAs. A function, also an async one, is asked for each connection. */
-export type ClientTls = boolean | Renewable<TlsOptions>;
+export type ClientTls = boolean | TlsOptions | (() => TlsOptions | PromisedTls);
+
+/**
+ * Every promise fits, because all options are optional. The intersection keeps programs compiling that were written for
+ * synchronous functions, and use the result as it is.
+ * @inline
+ */
+type PromisedTls = PromiseLike<TlsOptions> & TlsOptions;
 
 /** Loaded on demand: an import would slow down the start of every program without TLS. */
 export const loadTls = (): typeof import('node:tls') => createRequire('/')('node:tls');

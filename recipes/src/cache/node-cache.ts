@@ -12,7 +12,7 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
-import type { ReadOptionsFor } from '../serializer/serializer.ts';
+import type { OptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
 
@@ -40,7 +40,7 @@ export class NodeCache<T = Uint8Array> extends CacheView {
   readonly #cache: CuratorCache<T>;
   readonly #events: EventSource<NodeCacheEvents<T>>;
 
-  constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, NodeCacheOptions<T>>) {
+  constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, NodeCacheOptions<T>>) {
     checkOptions('new NodeCache(client, path, options)', options, OPTIONS);
     const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, singleNode: true });
     super(cache);

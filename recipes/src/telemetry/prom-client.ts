@@ -6,11 +6,26 @@ import { type Instruments, type MetricsOptions, measure } from './metrics.ts';
 import { chooseLibrary } from './prometheus-library.ts';
 
 /** A `Registry` of either package. The published types import neither, because a program may lack it. */
-interface PrometheusRegistry {
-  registerMetric(metric: never): void;
+type PrometheusRegistry = {
+  registerMetric(metric: OfPackage): void;
   removeSingleMetric(name: string): void;
   metrics(): Promise<string>;
-}
+} & { readonly [Name in UnusedMember]?: OfPackage };
+
+/** We need none of these, but programs use them on the registry of their options. */
+type UnusedMember =
+  | 'clear'
+  | 'contentType'
+  | 'getMetricsAsArray'
+  | 'getMetricsAsJSON'
+  | 'getSingleMetric'
+  | 'getSingleMetricAsString'
+  | 'resetMetrics'
+  | 'setContentType'
+  | 'setDefaultLabels';
+
+// biome-ignore lint/suspicious/noExplicitAny: a type of the package, which can't be imported
+type OfPackage = any;
 
 export interface PromClientOptions extends MetricsOptions {
   /** Default: the global `register` of the installed package. If both are installed, prom-client's, with a warning. */

@@ -18,16 +18,7 @@ export const CORRECTED_TYPES: Readonly<Record<string, readonly string[]>> = {
     ),
     ...words(`CuratorCache NodeCache PathChildrenCache PersistentWatcher TreeCache ServiceCache Lock Queue
       SharedCount SharedValue GroupMember PersistentNode`).map((name) => `${name}Events[string]: is gone`),
-    // Secrets may come from functions.
-    'Authorization.auth: was Uint8Array<ArrayBufferLike>, is () => string | Uint8Array<ArrayBufferLike> | PromiseLike<string | Uint8Array<ArrayBufferLike>>',
-    'FrameworkOptions.authorization: was readonly Authorization[], is () => readonly RenewableAuthorization[] | PromiseLike<readonly RenewableAuthorization[]>',
-    'FrameworkOptions.sasl: may now be () => SaslCredentials | PromiseLike<SaslCredentials>',
-    'FrameworkOptions.tls: may now be () => TlsOptions | PromiseLike<TlsOptions>',
-    // The seed widened the serializer's type.
-    'SharedValue(seed): no longer accepts T',
-    // A consumer had to return nothing.
-    'CallbackConsumer(): may now be unknown',
-    // The type did not compile without prom-client.
+    // The type did not compile without prom-client. The `Registry` that it named refuses what fe3923a accepts.
     'PromClientOptions.registry: may now be PrometheusRegistry',
   ],
 };

@@ -33,6 +33,12 @@ const breaking: readonly Case[] = [
     breaks: ['Options.retry: is gone'],
   },
   {
+    title: 'a new type parameter whose default changes a member',
+    before: 'export interface Pair { same: string; other: string }',
+    now: 'export type Pair<A = string, B = number> = { same: A; other: B };',
+    breaks: ['Pair.other: was string, is number'],
+  },
+  {
     title: 'an option of a type without a name',
     before: 'export declare function get(options: { path: string; watch?: boolean }): void;',
     now: 'export declare function get(options: { path: string }): void;',

@@ -52,11 +52,20 @@ export class TypeComparison {
     if (now.length < before.length || needed > before.filter((parameter) => parameter.default === undefined).length) {
       return [{ name, what: `had ${before.length} type arguments, has ${now.length}` }];
     }
-    const [old, current] = [this.#checker.getDeclaredTypeOfSymbol(was), this.#checker.getDeclaredTypeOfSymbol(is)];
+    const old = this.#checker.getDeclaredTypeOfSymbol(was);
+    const current =
+      before.length === 0 && now[0] ? this.#withDefaults(now[0].parent) : this.#checker.getDeclaredTypeOfSymbol(is);
     const directions = (['taken', 'given'] as const).filter((each) => this.#found.has(this.#key(old, current, each)));
     // Programs may use a type that no function has in either direction.
     const all = directions.length > 0 ? directions : (['taken', 'given'] as const);
     return all.flatMap((direction) => this.#compare(old, current, direction, name));
+  }
+
+  /** A generic type as programs get it that give no arguments. The compiler only resolves a reference that looks parsed. */
+  #withDefaults(generic: ts.Node): ts.Type {
+    // Only classes, interfaces and aliases come here.
+    const reference = ts.factory.createTypeReferenceNode((generic as ts.TypeAliasDeclaration).name);
+    return this.#checker.getTypeFromTypeNode(Object.assign(reference, { parent: generic, flags: ts.NodeFlags.None }));
   }
 
   #compare(was: ts.Type, is: ts.Type, direction: Direction, place: string): readonly Break[] {
@@ -195,8 +204,9 @@ export class TypeComparison {
     if (was.length > 0 && is.length === 0) return [{ name, what: 'can no longer be called' }];
     return was.flatMap((signature, i) => {
       const attempts = is.map((other) => this.#compareSignature(signature, other, direction, name));
-      if (attempts.some((breaks) => breaks.length === 0)) return [];
-      return attempts[Math.min(i, attempts.length - 1)] ?? [];
+      // The overload that fits best; among equals, the one in the same place.
+      const inPlace = attempts[Math.min(i, attempts.length - 1)] ?? [];
+      return attempts.reduce((best, breaks) => (breaks.length < best.length ? breaks : best), inPlace);
     });
   }
 

@@ -1,0 +1,135 @@
+/**
+ * Small programs that were right, by the release for which they were written. They show what a comparison of
+ * declarations can't: inference, narrowing, and the types that callbacks get from their context.
+ *
+ * Each has the client's names as `zk`, those of the recipes as `recipes`, a `client`, and the type `Job`.
+ */
+export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  '0102efa': {
+    'adds an identity to its options': `
+      (options: zk.FrameworkOptions) =>
+        zk.connect('', { ...options, authorization: [...(options.authorization ?? []), { scheme: 'digest', auth: '' }] });`,
+    'reads the identities of its options': `
+      (options: zk.ConnectOptions): readonly zk.Authorization[] => {
+        for (const { auth } of options.authorization ?? []) Buffer.from(auth);
+        return options.authorization ?? [];
+      };`,
+    'has event names as strings': `
+      const [latch, cache] = [new recipes.LeaderLatch(client, '/a'), new recipes.NodeCache(client, '/b')];
+      for (const name of ['leader', 'notLeader']) latch.on(name, (first, ...others) => console.log(first, others.length));
+      (name: string) => [latch, cache].map((recipe) => recipe.on(name, () => {}));`,
+    'forwards listeners to a recipe': `
+      type Events = recipes.NodeCacheEvents<Uint8Array>;
+      class Cache extends recipes.NodeCache {
+        override on<Name extends keyof Events>(name: Name, listener: (...args: Events[Name]) => void) {
+          return super.on(name, listener);
+        }
+      }`,
+    'returns the result of a consumer or a leader': `
+      (consume: recipes.CallbackConsumer<Job>) => async (...args: Parameters<typeof consume>): Promise<void> => consume(...args);
+      (listener: recipes.LeaderSelectorListener, held: recipes.Ownership): void | Promise<void> =>
+        listener.takeLeadership(client, held);`,
+    'passes on options that may be missing': `
+      (options?: recipes.QueueOptions<Job>) => new recipes.DistributedQueue(client, '/a', options);
+      <T,>(options?: recipes.QueueOptions<T>) => new recipes.DistributedQueue(client, '/a', options);
+      <T,>(options?: recipes.NodeCacheOptions<T>) => new recipes.NodeCache(client, '/a', options);
+      <T,>(serializer?: recipes.Serializer<T>) => new recipes.DistributedQueue(client, '/a', { serializer });`,
+    'has no serializer for a cache without data': `
+      new recipes.PathChildrenCache<Job>(client, '/a', { cacheData: false });`,
+    'reads the reason of a lost lock': `
+      ({ signal }: recipes.Ownership): string =>
+        signal.reason instanceof recipes.OwnershipLostError ? signal.reason.reason : String(signal.reason);`,
+  },
+  b727a63: {
+    'reads sasl from its options': `
+      ({ sasl }: zk.ConnectOptions) => (sasl?.mechanism === 'DIGEST-MD5' ? sasl.username : undefined);
+      (one: zk.FrameworkOptions, other: zk.ZooKeeperOptions): zk.SaslCredentials | undefined => one.sasl ?? other.sasl;`,
+    'reads tls from its options': `
+      ({ tls }: zk.FrameworkOptions | zk.ZooKeeperOptions): zk.TlsOptions | boolean | undefined =>
+        typeof tls === 'function' ? tls() : tls;
+      (tls: zk.ClientTls) => (typeof tls === 'function' ? tls().servername : undefined);`,
+    'leaves the types within sasl and tls to the compiler': `
+      const digest = { sasl: { mechanism: 'DIGEST-MD5', username: '', password: '' } } satisfies zk.ConnectOptions;
+      zk.connect('', digest);
+      const tls: zk.ClientTls = () => ({ minVersion: 'TLSv1.3', checkServerIdentity: (host) => new Error(host) });`,
+    'uses the registry of its options': `
+      import { Counter, register } from 'prom-client';
+      import type { PromClientOptions } from 'curator-ts/prom-client';
+      ({ registry = register }: PromClientOptions) => {
+        registry.registerMetric(new Counter({ name: 'b', help: 'b' }));
+        registry.resetMetrics();
+        return registry.metrics().then((text) => registry.contentType + text);
+      };`,
+    'has a seed that widens the type of its serializer': `
+      const value = new recipes.SharedValue(client, '/a', null, { serializer: recipes.json<Job>() });
+      value.getValue()?.id;
+      <T,>(seed: T, serializer: recipes.Serializer<T>) => new recipes.SharedValue(client, '/a', seed, { serializer });`,
+    'exports values whose types come from the options': `
+      import type { PromClientOptions } from 'curator-ts/prom-client';
+      import 'prom-client';
+      declare function traced<Args extends unknown[], Result>(call: (...args: Args) => Result): (...args: Args) => Result;
+      export const connect = traced(zk.connect);
+      export const copy = (one: zk.ConnectOptions, other: PromClientOptions) => ({ ...one, ...other });`,
+    'calls its bytes unknown': `
+      const queue: recipes.DistributedQueue<unknown> = new recipes.DistributedQueue(client, '/a');
+      new recipes.GroupMember<unknown>(client, '/a', 'id');
+      new recipes.PersistentTtlNode<unknown>(client, '/a', { ttlMs: 1 });`,
+    'returns the result of an HTTP handler': `
+      import type { HttpHandler } from 'curator-ts/server';
+      async (handler: HttpHandler, ...args: Parameters<HttpHandler['handle']>): Promise<void> => handler.handle(...args);
+      async (handler: HttpHandler): Promise<void> => handler.close?.();`,
+  },
+  fe3923a: {
+    'puts functions into its options': `
+      const options: zk.ConnectOptions = {
+        authorization: [{ scheme: 'digest', auth: async () => '' }],
+        sasl: async () => ({ mechanism: 'DIGEST-MD5', username: '', password: '' }),
+        tls: async () => ({ minVersion: 'TLSv1.3', checkServerIdentity: (host) => new Error(host) }),
+      };
+      zk.connect('', options);
+      zk.connect('', { tls: () => Promise.resolve({ minVersion: 'TLSv1.3' }) });
+      (tls: () => zk.TlsOptions | PromiseLike<zk.TlsOptions>) => zk.CuratorFramework.builder().tls(tls);
+      const plain: zk.ZooKeeperOptions = { connectString: '', sasl: () => ({ mechanism: 'DIGEST-MD5', username: '', password: '' }) };
+      new zk.ZooKeeper(plain);`,
+    'puts functions into types that it derives from the options': `
+      interface Settings extends zk.ConnectOptions { servers?: string }
+      const authorization: zk.FrameworkOptions['authorization'] = async () => [];
+      const all: [Settings, Omit<zk.ConnectOptions, 'retry'>] = [{ authorization: () => [] }, { authorization: () => [] }];
+      for (const options of all) zk.connect('', options);`,
+    'calls the functions of its options': `
+      async ({ authorization = [], sasl, tls }: zk.FrameworkOptions) => {
+        for (const { auth } of typeof authorization === 'function' ? await authorization() : authorization)
+          Buffer.from(typeof auth === 'function' ? await auth() : auth);
+        const credentials: zk.SaslCredentials | undefined = typeof sasl === 'function' ? await sasl() : sasl;
+        if (typeof tls !== 'function') return;
+        const result = tls();
+        return 'then' in result ? result.then(({ ca }) => ca) : (await tls()).ca;
+      };`,
+    'gives collectMetrics a registry of its own': `
+      import { collectMetrics, type PromClientOptions } from 'curator-ts/prom-client';
+      const options: PromClientOptions = { registry: { registerMetric() {}, removeSingleMetric() {}, metrics: async () => '' } };
+      collectMetrics(options);`,
+    'keeps the type of the serializer beside a seed': `
+      const value = new recipes.SharedValue(client, '/a', 'fast', { serializer: recipes.json<'fast' | 'safe'>() });
+      const mode: 'fast' | 'safe' = value.getValue();`,
+    'returns a value from a consumer': `
+      const consume: recipes.CallbackConsumer<Job> = (job) => job.id;`,
+    'relies on closed lists of events and reasons': `
+      (name: keyof recipes.SharedCountEvents): 'change' | 'error' => name;
+      (name: Parameters<recipes.SharedCount['on']>[0]): 'change' | 'error' => name;
+      (words: Record<recipes.OwnershipLostError['reason'], string>, { signal }: recipes.Ownership) => words[signal.reason.reason];`,
+    'expects the compiler to refuse wrong secrets': `
+      // @ts-expect-error
+      zk.connect('', { authorization: 'user:password' });
+      // @ts-expect-error
+      zk.connect('', { sasl: { mechanism: 'PLAIN', username: '', password: '' } });
+      // @ts-expect-error
+      zk.connect('', { tls: async () => 5 });
+      // @ts-expect-error
+      zk.CuratorFramework.builder().authorization([{ scheme: 'digest', auth: 5 }]);
+      // @ts-expect-error
+      new zk.ZooKeeper({ connectString: '', sasl: { mechanism: 'DIGEST-MD5' } });
+      // @ts-expect-error
+      const options: zk.ConnectOptions = { authorization: [{ scheme: 'digest' }] };`,
+  },
+};
