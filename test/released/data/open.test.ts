@@ -5,15 +5,18 @@
  * (`../README.md`), so that later versions read both.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { operations, toSessionId } from 'zookeeper-protocol-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
 import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 import { readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
@@ -143,5 +146,24 @@ describe(`data of ${commit}`, () => {
     const epoch = readFileSync(join(folder, 'member/data/version-2/acceptedEpoch'), 'utf8');
     expect(stat.czxid >> 32n).toBeGreaterThan(BigInt(epoch));
     await endSessions(ensemble.member(3).connectString, { sessions, znodes });
+  });
+
+  it('a server goes on with the members that `reconfig` stored in its folder', async ({ skip }) => {
+    skip(contents.reconfigured === undefined, 'this release was kept without such a folder');
+    const { settings, ports, znodes } = contents.reconfigured;
+    // The ports of that day may be taken today.
+    const free = await freePorts(ports.length);
+    const moved = (text) => text.replace(/(?<=:)\d+/g, (port) => free[ports.indexOf(Number(port))] ?? port);
+    const dataDir = join(folder, 'reconfigured');
+    for (const file of filesOf(join(dataDir, 'version-2'), 'ensemble'))
+      writeFileSync(file, moved(readFileSync(file, 'utf8')));
+
+    const lines = [moved(settings), `dataDir=${dataDir}`, '4lw.commands.whitelist=conf'];
+    const { config } = parseZooCfg(lines.join('\n'), { file: 'zoo.cfg', readMyid: () => '1' });
+    await using server = await ZooKeeperServer.start({ ...config, configFile: undefined });
+    expect(await znodesOf(server.connectString)).toEqual(znodes);
+    const socket = createConnection(server.address.port, '127.0.0.1');
+    socket.write('conf');
+    expect(await textOf(socket)).toContain(moved(znodes['/zookeeper/config'].data));
   });
 });
