@@ -1,7 +1,4 @@
-/**
- * The client's ports on the real machine, with connections that break between a request and its reply when a test says so. Their
- * time runs ten times as fast, so that a test needn't wait for a second each time before the client connects again.
- */
+/** The client's ports on the real machine, with connections that break between a request and its reply when a test says so. */
 import {
   type Clock,
   type Connection,
@@ -20,12 +17,7 @@ export class CuttingPorts implements Ports {
   /** Connections that it has broken. */
   cuts = 0;
   readonly #machine = systemPorts();
-  readonly clock: Clock = {
-    now: () => this.#machine.clock.now() * SPEED,
-    wallTime: () => this.#machine.clock.wallTime(),
-    after: (ms, run) => this.#machine.clock.after(ms / SPEED, run),
-    soon: (run) => this.#machine.clock.soon(run),
-  };
+  readonly clock: Clock = this.#machine.clock;
   readonly random = this.#machine.random;
   readonly transport = {
     connect: (address: HostAddress, handler: ConnectionHandler): Connection => this.#connect(address, handler),
@@ -64,5 +56,3 @@ export class CuttingPorts implements Ports {
     };
   }
 }
-
-const SPEED = 10;

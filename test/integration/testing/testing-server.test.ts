@@ -8,7 +8,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { type ConnectionState, type CuratorFramework, connect, RetryNTimes } from 'zookeeper-client-ts';
 import { CreateMode, ErrorCode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
-import { TestingServer, TestingServerStateError } from '../../../server/src/testing/testing-server.ts';
+import { TestingServer, TestingServerStateError } from 'zookeeper-server-ts/testing';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 
 const open = (server: TestingServer): Promise<CuratorFramework> =>
