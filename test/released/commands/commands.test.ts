@@ -1,10 +1,10 @@
 /**
  * Each command and flag does what it did: those of the released version and of today are run beside each other. Text may be added to
- * what they print, and nothing may disappear. `zkserver` has tests of its own among the released programs.
+ * what they print, and nothing may disappear. `zkserver` has tests of its own in the latest release's suite.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,17 +15,20 @@ const released = join(inject('project'), 'released');
 const current = inject('project');
 const versions = [released, current];
 
-/** What `npx` would run. */
+const manifestOf = (version, name) =>
+  JSON.parse(readFileSync(join(version, 'node_modules', name, 'package.json'), 'utf8'));
+
+/** What `npx` would run. The command may name its package: `zkcli of curator-ts`. */
 function programOf(version, command) {
-  const name = command === 'zkcli' ? 'zookeeper-client-ts' : 'zookeeper-server-ts';
-  const folder = join(version, 'node_modules', name);
-  return join(folder, JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).bin[command]);
+  const [bin, name = bin === 'zkcli' ? 'zookeeper-client-ts' : 'zookeeper-server-ts'] = command.split(' of ');
+  return join(version, 'node_modules', name, manifestOf(version, name).bin[bin]);
 }
 
 const run = (version, command, words, input = '') =>
   new Promise((resolve) => {
     const options = { maxBuffer: 2 ** 26 };
-    const done = (error, output) => resolve({ exitCode: error?.code ?? 0, lines: output.trim().split('\n') });
+    const done = (error, output, errors) =>
+      resolve({ exitCode: error?.code ?? 0, errors, lines: output.trim().split('\n') });
     execFile(process.execPath, [programOf(version, command), ...words], options, done).stdin.end(input);
   });
 
@@ -47,13 +50,39 @@ it.each([
   'zksnapshot --data snapshot.58.snappy',
   'zksnapshot --compare snapshot.2c.gz snapshot.2c.gz',
   'zksnapshot --compare snapshot.2c.gz snapshot.84',
-  'zkserver version',
 ])('%s', async (typed) => {
   const [command, ...words] = typed.split(' ').map((word) => (/^(log|snapshot)\./.test(word) ? inData(word) : word));
   const [was, is] = await Promise.all(versions.map((version) => run(version, command, words)));
   expect(is.exitCode).toBe(was.exitCode);
   const lines = new Set(is.lines);
   expect(was.lines.filter((line) => !lines.has(line))).toEqual([]);
+});
+
+it('zkserver version differs only in our version and the date', async () => {
+  const [was, is] = await Promise.all(
+    versions.map(async (version) => {
+      const { exitCode, lines } = await run(version, 'zkserver', ['version']);
+      const own = manifestOf(version, 'zookeeper-server-ts').version.replace('-released', '');
+      return { exitCode, text: lines[0].replace(`-${own},`, '-VERSION,').replace(/\d{4}-\d\d-\d\d \d\d:\d\d/, 'DATE') };
+    }),
+  );
+  expect(is).toEqual(was);
+});
+
+const published = readdirSync(join(released, 'node_modules')).flatMap((name) =>
+  Object.keys(manifestOf(released, name).bin ?? {}).map((bin) => `${bin} of ${name}`),
+);
+
+it.each(published)('the help of %s has every flag that it had', async (command) => {
+  const [was, is] = await Promise.all(
+    versions.map(async (version) => {
+      const { lines, errors } = await run(version, command, ['--help']);
+      const help = [...lines, errors].join('\n');
+      expect(help).toContain(`${command.split(' ')[0]} `);
+      return help.match(/(?<![\w-])--?[a-z][\w-]*/gi) ?? [];
+    }),
+  );
+  expect(was.filter((flag) => !is.includes(flag))).toEqual([]);
 });
 
 it('zksnapshot --json snapshot.84', async () => {

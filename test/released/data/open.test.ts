@@ -21,7 +21,7 @@ import { RawConnection } from '../../support/server/raw-connection.ts';
 import { readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));
-const zksnapshot = join(inject('project'), 'server/bin/zksnapshot.js');
+const zksnapshot = join(inject('project'), 'node_modules/zookeeper-server-ts/bin/zksnapshot.js');
 
 async function connect(connectString, options = {}) {
   const client = new ZooKeeper({ connectString, sessionTimeoutMs: SESSION_MS, ...options });
@@ -121,6 +121,9 @@ describe(`data of ${commit}`, () => {
     await using ensemble = await EnsembleOfProcesses.prepare({
       runners: [ours, ours, ours, theirs],
       settings: settingsWith(
+        // No member may give up on another because the machine is busy.
+        'initLimit=300',
+        'syncLimit=300',
         'dataDir=data',
         'dataLogDir=log',
         `maxSessionTimeout=${SESSION_MS}`,

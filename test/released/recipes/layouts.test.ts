@@ -2,21 +2,14 @@
  * Programs of both versions may work on the same znodes: during an upgrade, or because one of them is never upgraded. So each recipe
  * still writes what it wrote, and both versions respect what the other one holds.
  */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import * as currentClient from 'zookeeper-client-ts';
-import * as currentRecipes from 'zookeeper-recipes-ts';
+import { hostname } from 'node:os';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { importReleased } from '../installed-packages.ts';
-
-const versions = {
-  released: { ...(await importReleased('zookeeper-client-ts')), ...(await importReleased('zookeeper-recipes-ts')) },
-  current: { ...currentClient, ...currentRecipes },
-};
-const names = Object.keys(versions);
+import { treesOf, versions } from './versions.ts';
 
 let server: TestingServer;
 beforeAll(async () => {
-  server = await TestingServer.start({ extendedTypesEnabled: true });
+  server = await TestingServer.start();
 });
 afterAll(() => server.close());
 
@@ -71,47 +64,28 @@ const uses = {
     await client.create('/r');
     await client.create('/r/item-', { protect: true, mode: 'PERSISTENT_SEQUENTIAL' });
   },
-  'create with compress': (_r, client) => client.create('/r', { compress: true, data: 'data '.repeat(100) }),
+  'create with compressed': (_r, client) => client.create('/r', { compressed: true, data: 'data '.repeat(100) }),
 };
 
-const withoutIds = (text) =>
-  text
-    .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g, '<uuid>')
-    .replace(/\d{10}$/, '<number>');
-
-async function treeOf(client, path = '/r') {
-  const { data, stat } = await client.getData(path);
-  const kind = stat.ephemeralOwner === 0n ? '' : 'ephemeral ';
-  const children = await client.getChildren(path);
-  const below = await Promise.all(children.map((name) => treeOf(client, `${path}/${name}`)));
-  return [`${withoutIds(path)}: ${kind}${withoutIds(data.toString('latin1'))}`, ...below.flat()].sort();
-}
-
-/** The trees that the released and the current version write. */
-async function treesOf(name, use, options = {}) {
-  const trees = [];
-  for (const version of names) {
-    const root = `/${name}, ${version}`;
-    await using all = await currentClient.connect(server.connectString);
-    await all.create(root);
-    await using client = await versions[version].connect(`${server.connectString}${root}`, options);
-    await use(versions[version], client);
-    trees.push(await treeOf(client));
-  }
-  return trees;
+/** The tree that is right today, where a release wrote a wrong one. */
+function corrected(name, tree, holder) {
+  if (inject('commit') !== '0102efa' || !name.startsWith('InterProcess')) return tree;
+  // Its holder and that of a mutex at the same path both held. Now it also stands in the mutex's line.
+  const added = name === 'InterProcessSemaphoreMutex' ? ['/r/_c_<uuid>-lock-<number>: ephemeral semaphore mutex'] : [];
+  // A lock's znode was empty, so nobody could find its holder.
+  return [...tree, ...added].map((line) => line.replace(/: ephemeral $/, `$&${holder}`)).sort();
 }
 
 describe('what a recipe writes is what it wrote', () => {
   it.each(Object.entries(uses))('%s', async (name, use) => {
-    const [was, is] = await treesOf(name, use);
-    expect(is).toEqual(was);
+    const [was, is] = await treesOf(use);
+    expect(is).toEqual(corrected(name, was, `${hostname()}:${process.pid}`));
   });
 
-  // Without default data these store `host:pid`, which is a listed correction.
-  const locks = Object.entries(uses).filter(([name]) => /^InterProcess(?!SemaphoreMutex)/.test(name));
+  const locks = Object.entries(uses).filter(([name]) => name.startsWith('InterProcess'));
   it.each(locks)('%s, with empty default data', async (name, use) => {
-    const [was, is] = await treesOf(`${name}, empty`, use, { defaultData: '' });
-    expect(is).toEqual(was);
+    const [was, is] = await treesOf(use, { defaultData: '' });
+    expect(is).toEqual(corrected(name, was, ''));
   });
 });
 

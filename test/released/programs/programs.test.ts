@@ -1,0 +1,331 @@
+/** A release's examples and the programs of its manual, unchanged, as processes with the packages of today. */
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, inject, it } from 'vitest';
+import { connect, RetryForever } from 'zookeeper-client-ts';
+import { DistributedQueue, JobQueue, json, ServiceDiscovery } from 'zookeeper-recipes-ts';
+import { TestingServer } from 'zookeeper-server-ts/testing';
+import { eventually, startProgram } from '../../installation/program.fixture.ts';
+import { freePort } from '../../support/process/free-ports.fixture.ts';
+import { codeOf, compileManual } from './manual.ts';
+
+const project = inject('project');
+const isOfB727a63 = inject('commit') === 'b727a63';
+
+/** A program that ends by itself. Each line of its output is that text, or matches that pattern. */
+const prints =
+  (...lines) =>
+  async ({ finish }) =>
+    expect((await finish()).trimEnd().split('\n')).toEqual(
+      lines.map((line) => (line instanceof RegExp ? expect.stringMatching(line) : line)),
+    );
+
+/**
+ * A program that runs until SIGTERM. It must work at its start, after a restart of the server, and after the loss of its session.
+ * @param exit its exit code, or the signal that ends it
+ * @param works resolves when the program has done new work
+ * @param badData a znode that holds broken JSON before the start
+ */
+const service =
+  (exit, works, { badData, start = (stage) => stage.start() } = {}) =>
+  async (stage) => {
+    const { server, client } = stage;
+    if (badData !== undefined) await client.create(badData, { data: '{"broken', parents: true });
+    const program = await start(stage);
+    const sessions = () => server.sessions.filter((id) => id !== client.sessionId);
+    await works({ ...stage, program, round: 1 });
+
+    await server.restart();
+    await works({ ...stage, program, round: 2 });
+
+    const lost = sessions();
+    await Promise.all(lost.map((id) => server.expireSession(id)));
+    await eventually(() => expect(sessions()).not.toEqual([]));
+    await works({ ...stage, program, round: 3 });
+
+    expect(await program.stop('SIGTERM')).toBe(exit);
+    expect(sessions()).toEqual([]);
+  };
+
+const printsAgain =
+  (text) =>
+  ({ program }) => {
+    const { length } = program.stdout;
+    return eventually(() => expect(program.stdout.slice(length)).toContain(text));
+  };
+
+const checksOut = ({ answers, round }) => answers(`POST /carts/${round}/checkout`, `{"id":"${round}","paid":true}`);
+
+const runsMails = service(
+  'SIGTERM',
+  async ({ finish, round }) => expect(await finish(`${round}@example.org`)).toBe(`sent to ${round}@example.org\n`),
+  {
+    async start({ client, start }) {
+      const job = await new JobQueue(client, '/jobs/mail').add('nobody');
+      const program = start();
+      await expect(job.result()).rejects.toThrow('nobody is no address');
+      return program;
+    },
+  },
+);
+
+const runsItems = service(
+  0,
+  async ({ client, program, round }) => {
+    await new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: `job ${round}`, workMs: 1 });
+    await program.prints(`has done job ${round}`);
+  },
+  { badData: '/jobs/queue-0000000000' },
+);
+
+const passesInNode = async ({ finish }) => expect(await finish()).toMatch(/\bpass [1-9]/);
+
+async function passesInVitest({ node, file }) {
+  const patience = ['--testTimeout=120000', '--expect.poll.timeout=60000'];
+  const vitest = node('../node_modules/vitest/vitest.mjs', 'run', '--root=../manual/dist', ...patience, file);
+  expect(await vitest.exited).toBe(0);
+}
+
+/** How each program is run, or why it isn't. A driver serves every release that has a program of that name. */
+const DRIVERS = {
+  'examples/quick-start.ts': async ({ start, code }) => {
+    const program = start();
+    await program.prints('leading, with fencing token');
+    if (code.includes('closeOnSignals')) expect(await program.stop('SIGTERM')).toBe('SIGTERM');
+    else expect(await program.exited).toBe(0);
+    expect(program.stdout).toMatch(/^leading, .*\nleading no more\n$/);
+  },
+  'examples/transactions.ts': prints(
+    'savings 0, current 100, after 10 transfers',
+    'refused as a whole: OK, BAD_VERSION',
+  ),
+  'examples/locks.ts': prints(
+    'the report has 6 lines',
+    'without waiting: taken',
+    /^\/example\/report was not granted within 100 ms: /,
+    'carol holds the lock: false',
+    'refused, somebody else has had the lock since: carol goes on regardless',
+    '2 presses run, a third one has to wait',
+    'both locks held: true',
+  ),
+  'examples/read-write-lock.ts': prints(
+    'readers at the same time: 2',
+    'bob reads: apples, pears',
+    'alice still reads: true; bob could write: false',
+    'from reading to writing: refused',
+  ),
+  'examples/queue.ts': prints('alpha was killed with jobs in hand: SIGKILL', /^200 jobs were put, 200 were done, /),
+  'examples/service-discovery.ts': prints(
+    'services: greeter',
+    'hello from one, hello from two, hello from one',
+    'hello from two, hello from two, hello from two, hello from two',
+    'announced: 2, given: 1',
+    'versions: one 1.0, two 1.1',
+    'all gone',
+  ),
+  'examples/watch-streams.ts': async ({ finish }) => {
+    const output = await finish();
+    expect(output.match(/^limit: .*$/gm).at(-1)).toBe('limit: 20');
+    expect(output).toMatch(
+      /\+alpha.*SUSPENDED.*RECONNECTED.*tree: current \/workers\/bravo\ntree: synced \/workers\n$/s,
+    );
+  },
+  'examples/ten-tests.ts': passesInNode,
+  'examples/simulated-bugs.ts': passesInNode,
+  'examples/master-selector.ts': service(
+    0,
+    async (stage) => {
+      await stage.program.prints('joined with');
+      await printsAgain('leads, with fencing token')(stage);
+    },
+    { badData: '/MASTER_SELECTOR/stranger' },
+  ),
+  'examples/scheduler.ts': service(0, async ({ client }) => {
+    const runs = async () => (await client.checkExists('/scheduler/runs'))?.numChildren ?? 0;
+    const before = await runs();
+    await eventually(async () => expect(await runs()).toBeGreaterThan(before));
+  }),
+  'examples/job-worker.ts': isOfB727a63 ? runsItems : runsMails,
+  'examples/queue-worker.ts': runsItems,
+  'examples/live-configuration.ts': service(
+    0,
+    async ({ answers, store, round }) => {
+      await answers('GET /', round === 1 ? 'hello' : `hello ${round - 1}`);
+      await store('/greeter/config', { greeting: `hello ${round}` });
+      await answers('GET /', `hello ${round}`);
+    },
+    {
+      badData: '/greeter/config',
+      async start({ start, client }) {
+        const program = start();
+        await program.prints('/greeter/config');
+        if (!isOfB727a63) return program;
+        // A correction: without a default, `values$` fails if its first value is unreadable. It emitted nothing.
+        expect(await program.exited).toBe(1);
+        expect(program.stderr).toContain('DeserializationError');
+        await client.delete('/greeter/config');
+        return start();
+      },
+    },
+  ),
+  'examples/price-service.ts': service(0, async ({ client, program, answers, port }) => {
+    await program.prints('is found at');
+    const discovery = new ServiceDiscovery(client, '/shop/services');
+    await eventually(async () => expect(await discovery.queryForInstances('prices')).toMatchObject([{ port }]));
+    await answers('GET /', '100');
+  }),
+  'examples/gateway.ts': service(
+    0,
+    async ({ node, answers, store, round }) => {
+      const prices = node('--eval', 'process.env.PORT = 0; import("../examples/dist/price-service.js")');
+      await prices.prints('is found at');
+      await store('/shop/settings', { currency: `coin ${round}` });
+      await answers('GET /', `"price":100,"currency":"coin ${round}"`);
+      expect(await prices.stop()).toBe(0);
+    },
+    { badData: '/shop/services/prices/stranger' },
+  ),
+  'examples/monitored-service.ts': service(0, async ({ program, answers, round }) => {
+    await answers(`POST /orders/${round}`, 'accepted');
+    await program.prints(`"order":"${round}","msg":"booked"`);
+    await program.prints('"span":"acquire lock"');
+    await answers('GET /metrics', 'zookeeper_election_leading{path="/shop/master"} 1');
+  }),
+  'examples/peer/main.ts': "it is a tool of the tests, and the latest release's suite runs it",
+
+  'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
+  'manual/locks.mts': prints(/^importing with token \d+$/, 'imported'),
+  'manual/counters.mts': async ({ finish }) =>
+    expect((await Promise.all([finish(), finish()])).sort()).toEqual(['invoice 1\n', 'invoice 2\n']),
+  'manual/barriers.mts': (stage) =>
+    Promise.all([stage, stage, stage].map(prints('waiting for the others', 'testing', 'all have finished'))),
+  'manual/report-now.ts': async ({ finish }) => expect(await finish()).toContain('report for'),
+  'manual/ten.test.ts': passesInVitest,
+  'manual/leader.test.mts': passesInVitest,
+  'manual/billing.test.mts': passesInVitest,
+  'manual/worker.mts': service('SIGTERM', printsAgain('sending invoices')),
+  'manual/leader.mts': service('SIGTERM', printsAgain('sending invoices'), { badData: '/billing/leader/stranger' }),
+  'manual/schedules.mts': service('SIGTERM', printsAgain('report for'), {
+    badData: '/schedules/report-schedule-state',
+    async start({ start, client }) {
+      const program = start();
+      // A later version may have written that state, so the schedule waits until somebody repairs it.
+      await program.prints('DeserializationError');
+      await client.delete('/schedules/report-schedule-state');
+      return program;
+    },
+  }),
+  'manual/daily-report.ts': service('SIGTERM', async ({ program, client }) => {
+    await program.prints('report for');
+    await eventually(async () => expect(await client.getChildren('/shop/jobs/report')).toHaveLength(1));
+  }),
+  'manual/jobs.mts': runsMails,
+  'manual/queues.mts': service(
+    'SIGTERM',
+    async ({ program, finish, round }) => {
+      await finish(`order ${round}`);
+      await program.prints(`shipping order ${round}`);
+    },
+    { badData: '/queues/orders/queue-0000000000' },
+  ),
+  'manual/configuration.mts': service(
+    'SIGTERM',
+    async ({ program, store, round }) => {
+      await program.prints(/carts hold 10 items.*DeserializationError/s);
+      await store('/settings', { maxItems: round });
+      await program.prints(`carts hold ${round} items`);
+    },
+    { badData: '/settings' },
+  ),
+  'manual/watching.mts': service('SIGTERM', async ({ program, store, round }) => {
+    await store('/routes/shop', round);
+    await program.prints(`shop goes to ${round}`);
+  }),
+  'manual/discovery.mts': service('SIGTERM', printsAgain('hello from'), {
+    badData: '/services/greeter/stranger',
+    start: ({ start, port }) => start(String(port)),
+  }),
+  'manual/monitored.mts': service('SIGTERM', ({ answers }) =>
+    answers('GET /metrics', 'zookeeper_election_leading{path="/master"} 1'),
+  ),
+  'manual/app.mts': service('SIGTERM', checksOut),
+  'manual/nest-app.ts': service('SIGTERM', checksOut),
+  'manual/zookeeper-module.mts': service('SIGTERM', checksOut, {
+    start: ({ node }) => node('../manual/dist/nest-app.js'),
+  }),
+  'manual/express-app.ts': service(
+    'SIGTERM',
+    async (stage) => {
+      const { program, answers, store, round } = stage;
+      await answers('GET /settings', `{"maxItems":${round === 1 ? 10 : round - 1}}`);
+      await store('/shop/settings', { maxItems: round });
+      await checksOut(stage);
+      await program.prints("name: 'acquire lock'");
+    },
+    { badData: '/shop/settings', start: ({ node, file }) => node('--import', '../manual/dist/tracing.js', file) },
+  ),
+  'manual/zookeeper.ts': 'it runs as a part of express-app.ts',
+  'manual/settings.ts': 'it runs as a part of express-app.ts',
+  'manual/tracing.ts': 'it runs as a part of express-app.ts',
+};
+
+/** The text of each program of a project, by its name. */
+function programsOf(folder) {
+  const examples = readdirSync(join(folder, 'examples'), { recursive: true }).filter((path) =>
+    /^([^/]+|.*\/main)\.ts$/.test(path),
+  );
+  return Object.fromEntries([
+    ...examples.map((path) => [`examples/${path}`, readFileSync(join(folder, 'examples', path), 'utf8')]),
+    ...Object.entries(codeOf(folder).programs).map(([file, code]) => [`manual/${file}`, code]),
+  ]);
+}
+
+const later = inject('nextProject') === undefined ? {} : programsOf(inject('nextProject'));
+
+beforeAll(() => compileManual(project));
+
+it.concurrent.for(Object.entries(programsOf(project)))('%s works', async ([name, code], test) => {
+  const drive = DRIVERS[name] ?? expect.unreachable(`${name} needs a driver`);
+  test.skip(typeof drive === 'string', drive);
+  test.skip(later[name] === code, 'the next release has the same program, which runs there');
+
+  // The programs ask for short sessions, which a busy machine would end at a time of its own choosing.
+  await using server = await TestingServer.start({ minSessionTimeoutMs: 60_000, maxSessionTimeoutMs: 60_000 });
+  await using client = await connect(server.connectString, { retry: new RetryForever(50) });
+  const port = await freePort();
+  const place = { CONNECT: server.connectString, ZOOKEEPER: server.connectString, HOST: '127.0.0.1', PORT: `${port}` };
+  // These examples start a server of their own, unless they are given one. Some wait for a short session to end.
+  if (code.includes('with yours')) place.CONNECT = undefined;
+  const env = { ...place, HOLD_MS: '200', PERIOD_MS: '200', CRON: '* * * * * *', CURATOR_SEED: '1' };
+  const file = join(project, name.replace('/', '/dist/').replace(/ts$/, 'js'));
+  // Several programs keep their data in `./data`.
+  const cwd = mkdtempSync(join(project, 'run-'));
+  const node = (...words) => {
+    const program = startProgram(process.execPath, words, { cwd, env, test });
+    test.onTestFailed(({ task }) => {
+      task.result.errors[0].message += `\n\n${words.join(' ')} printed:\n${(program.stdout + program.stderr).slice(-2_000)}`;
+    });
+    return program;
+  };
+  await drive({
+    server,
+    client,
+    port,
+    code,
+    file,
+    node,
+    start: (...words) => node(file, ...words),
+    async finish(...words) {
+      const program = node(file, ...words);
+      expect(await program.exited).toBe(0);
+      return program.stdout;
+    },
+    store: (path, value) => client.create(path, { data: JSON.stringify(value), parents: true, orSetData: true }),
+    answers: (request, text) =>
+      eventually(async () => {
+        const [method, path] = request.split(' ');
+        const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, headers: { connection: 'close' } });
+        expect(await response.text()).toContain(text);
+      }),
+  });
+});

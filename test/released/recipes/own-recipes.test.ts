@@ -1,0 +1,300 @@
+/**
+ * Jobs, schedules, models and `lockManager` across versions. Each writes the znodes that it wrote, finishes what the other version has
+ * begun, and works beside it. Both directions count, because an upgrade may be rolled back.
+ */
+import { describe, expect, inject, it } from 'vitest';
+import { z } from 'zod';
+import { TestingServer } from 'zookeeper-server-ts/testing';
+import { treesOf, versions } from './versions.ts';
+
+const HOUR_MS = 3_600_000;
+const forEver = () => new Promise(() => undefined);
+
+function describeRecipe(name, tests) {
+  if (!(name in versions.current)) throw new Error(`no recipe is called ${name}`);
+  if (name in versions.released) describe(name, tests);
+  else it(name, ({ skip }) => skip(`${inject('commit')} did not have it yet`));
+}
+
+/** The test gets each version's names, with a client of that version. */
+const inBothOrders = (title, test) =>
+  it.each([
+    ['released', 'current'],
+    ['current', 'released'],
+  ])(`%s, then %s: ${title}`, async (one, other) => {
+    await using server = await TestingServer.start();
+    await using first = await versions[one].connect(server.connectString);
+    await using second = await versions[other].connect(server.connectString);
+    await test({ ...versions[one], client: first }, { ...versions[other], client: second }, server);
+  });
+
+/** @param mask replaces what differs from run to run */
+const writesWhatItWrote = (use, mask = (line) => line) =>
+  it('writes the znodes that it wrote', async () => {
+    const trees = await treesOf((version, client, server) => use({ ...version, client }, server));
+    const [was, is] = trees.map((tree) => tree.map(mask).sort());
+    expect(is).toEqual(was);
+  });
+
+describeRecipe('JobQueue', () => {
+  const PATH = '/r/jobs';
+  const LEFT = {
+    done: { state: 'done', result: { of: 'done' } },
+    failed: { state: 'failed', attempts: 1, error: { message: 'for good' } },
+    retried: { state: 'waiting', attempts: 0 },
+    pausing: { state: 'delayed', attempts: 1, error: { message: 'for now' } },
+    claimed: { state: 'running' },
+    delayed: { state: 'delayed', attempts: 0 },
+    late: { state: 'waiting', priority: 7 },
+    'ü/1': { state: 'waiting', key: 'a/b' },
+    'ü/2': { key: 'a/b' },
+    urgent: { state: 'waiting', priority: -7 },
+  };
+  const IDS = Object.keys(LEFT);
+  const jobsIn = async (queue) =>
+    Object.fromEntries(await Promise.all(IDS.map(async (id) => [id, await queue.getJob(id)])));
+
+  /** Leaves a paused queue with the jobs of `LEFT`. The data of each is its id. */
+  async function leaveJobs({ JobQueue, UnrecoverableError, connect, client }, server, partitions = 1) {
+    const queue = new JobQueue(client, PATH, { partitions });
+    const add = (id, options) => queue.add(id, { id, ...options });
+    for (const id of ['done', 'failed', 'retried', 'pausing']) await add(id);
+
+    const dying = await connect(server.connectString);
+    const worker = new JobQueue(dying, PATH);
+    // The failures are meant, and `LEFT` checks them.
+    worker.on('error', () => undefined);
+    const work = ({ id }) => {
+      if (id === 'done') return { of: id };
+      if (id === 'claimed') return forEver();
+      throw Object.assign(id === 'pausing' ? new Error('for now') : new UnrecoverableError('for good'), { stack: id });
+    };
+    worker.work(work, { retryPauseMs: HOUR_MS });
+    await expect.poll(() => queue.counts()).toMatchObject({ done: 1, failed: 2, delayed: 1, running: 0 });
+    await add('claimed');
+    await expect.poll(() => queue.counts()).toMatchObject({ running: 1 });
+    await dying.close();
+
+    await queue.retry('retried');
+    await add('delayed', { delayMs: HOUR_MS });
+    for (const id of ['late', 'ü/1', 'ü/2', 'urgent'])
+      await add(id, { priority: LEFT[id].priority, key: LEFT[id].key });
+    await queue.pause();
+    expect(await jobsIn(queue)).toMatchObject(LEFT);
+    return queue;
+  }
+
+  writesWhatItWrote(leaveJobs, (line) =>
+    line
+      .replace(/\w{9}-\w{20}-/g, '<time>-<serial>-')
+      .replace(/(?<=\/0\/)\w{9}-/, '<time>-')
+      .replace(/(?<=running\/)\w{12}-/, '<worker>-')
+      .replace(/\d{13}/g, '<time>'),
+  );
+
+  // Only one partition has a certain order. With twenty, both versions must agree on the folder of each job.
+  for (const partitions of [1, 20]) {
+    inBothOrders(
+      `jobs in every state are read alike, and finished (partitions: ${partitions})`,
+      async (one, other, server) => {
+        const left = await leaveJobs(one, server, partitions);
+        await using queue = new other.JobQueue(other.client, PATH);
+        const [was, is] = one.JobQueue === versions.released.JobQueue ? [left, queue] : [queue, left];
+        expect(await jobsIn(is)).toMatchObject(await jobsIn(was));
+        expect(await queue.isPaused()).toBe(true);
+        await expect(queue.result('failed')).rejects.toThrow('for good');
+        // A known id adds nothing.
+        await queue.add('again', { id: 'done' });
+
+        const ran = [];
+        await queue.resume();
+        queue.work(({ data }) => {
+          ran.push(data);
+          return { of: data };
+        });
+        await expect.poll(() => left.counts()).toMatchObject({ done: 7, delayed: 2, failed: 1 });
+        const order = partitions === 1 ? ['urgent', 'ü/1', 'late'] : ['ü/1', 'ü/2'];
+        expect(ran.filter((id) => order.includes(id))).toEqual(order);
+
+        expect([
+          await queue.promote('delayed'),
+          await queue.promote('pausing'),
+          await queue.retry('failed'),
+        ]).not.toContain(false);
+        for (const id of IDS) expect(await left.result(id)).toEqual({ of: id });
+        expect(['done', ...ran].sort()).toEqual(IDS.toSorted());
+        expect(await jobsIn(left)).toMatchObject({ claimed: { crashes: 1 }, pausing: { attempts: 2 } });
+      },
+    );
+  }
+
+  inBothOrders('workers of both run each job once, and the jobs of a key in their order', async (one, other) => {
+    const queues = [one, other].map(({ JobQueue, client }) => new JobQueue(client, PATH, { partitions: 4 }));
+    const numbers = Array.from({ length: 40 }, (_, number) => number);
+    const keyOf = (number) => (number % 3 === 0 ? 'line' : undefined);
+    const jobs = [];
+    for (const number of numbers) jobs.push(await queues[number % 2].add(number, { key: keyOf(number) }));
+    const ran = [];
+    const working = new Set();
+    for (const queue of queues) {
+      queue.work(async ({ data }) => {
+        ran.push(data);
+        working.add(queue);
+        // Otherwise the faster one could do them all.
+        await expect.poll(() => working.size).toBe(2);
+        return data;
+      });
+    }
+    expect(await Promise.all(jobs.map((job) => job.result()))).toEqual(numbers);
+    await Promise.all(queues.map((queue) => queue.close()));
+    expect(ran.toSorted((a, b) => a - b)).toEqual(numbers);
+    expect(ran.filter(keyOf)).toEqual(numbers.filter(keyOf));
+  });
+});
+
+/** Starts an instance of each version, and stops first the leader, then its heir. @returns the ticks that ran, in ms */
+async function handOver(one, other, start) {
+  const [before, after] = [[], []];
+  const stopLeader = start(one, (_, tick) => before.push(tick.getTime()));
+  await expect.poll(() => before.length).toBeGreaterThan(0);
+  const stopHeir = start(other, (_, tick) => after.push(tick.getTime()));
+  await expect.poll(() => other.client.getChildren('/s')).toHaveLength(2);
+  await expect.poll(() => before.length).toBeGreaterThan(before.length + 1);
+  expect(after).toEqual([]);
+  await stopLeader();
+  await expect.poll(() => after.length).toBeGreaterThan(1);
+  await stopHeir();
+  return [...before, ...after];
+}
+
+describeRecipe('oncePerPeriod', () => {
+  inBothOrders('one instance runs at a time, and no period runs twice', async (one, other) => {
+    const ticks = await handOver(one, other, (v, work) => v.oncePerPeriod(v.client, '/s', 100, work));
+    expect(ticks).toEqual([...new Set(ticks)].sort());
+    const { data } = await one.client.getData('/s-last-run');
+    expect(String(data)).toBe(new Date(ticks.at(-1)).toISOString());
+  });
+});
+
+describeRecipe('schedule', () => {
+  const YEARLY = { cron: '0 0 1 1 *', timeZone: 'Europe/Berlin', catchUp: 'all', id: 'me' };
+
+  /** Leaves all that a schedule stores: one missed tick is done, and the next has failed once and is running again. */
+  async function leaveSchedule({ schedule, readSchedule, client }) {
+    client.on('error', () => undefined);
+    await client.create('/r/s-last-run', { data: '2000-06-01T00:00:00.000Z', parents: true });
+    const runs = [() => undefined, () => Promise.reject(new Error('not now')), forEver];
+    schedule(client, '/r/s', YEARLY, () => runs.shift()());
+    await expect.poll(() => runs).toEqual([]);
+    await expect.poll(() => readSchedule(client, '/r/s')).toMatchObject({ running: { tick: expect.any(Date) } });
+  }
+
+  writesWhatItWrote(leaveSchedule, (line) => line.replace(/("(?:startedAt|at|durationMs)":"?)[^,"}]+/g, '$1<time>'));
+
+  inBothOrders('the state is read, and the tick of a dead leader runs again', async (one, other) => {
+    await leaveSchedule(one);
+    const tick = new Date('2001-12-31T23:00Z');
+    expect(await other.readSchedule(other.client, '/r/s')).toMatchObject({
+      cron: YEARLY.cron,
+      timeZone: YEARLY.timeZone,
+      leader: 'me',
+      lastRun: { tick: new Date('2000-12-31T23:00Z'), by: 'me' },
+      lastError: { message: expect.stringContaining('not now') },
+      running: { tick },
+    });
+    await one.client.close();
+    expect(await new Promise((ran) => other.schedule(other.client, '/r/s', YEARLY, (_, due) => ran(due)))).toEqual(
+      tick,
+    );
+  });
+
+  inBothOrders('one instance runs at a time, and each tick runs once', async (one, other) => {
+    const ticks = await handOver(one, other, (v, work) =>
+      v.schedule(v.client, '/s', { everyMs: 100, catchUp: 'all' }, work),
+    );
+    expect(ticks).toEqual(ticks.map((_, index) => ticks[0] + index * 100));
+  });
+
+  inBothOrders("a tick's job has the same id, so a new leader does not add it twice", async (one, other) => {
+    const ids = [];
+    for (const { schedule, client } of [one, other]) {
+      await client.create('/s-last-run', { data: '2000-06-01T00:00:00.000Z', orSetData: true });
+      const added = [];
+      const stop = schedule(client, '/s', YEARLY, { queue: { add: (_, { id }) => added.push(id) }, data: 0 });
+      await expect.poll(() => added.length).toBeGreaterThan(0);
+      await stop();
+      ids.push(added[0]);
+    }
+    expect(ids[1]).toBe(ids[0]);
+  });
+});
+
+describeRecipe('model', () => {
+  const Tenant = z.object({ seats: z.number(), since: z.coerce.date() });
+  const since = new Date(1e12);
+  const tenantOf = ({ model, client }) => model('/r/{name}', Tenant).at(client, { name: 'ü 1' });
+  const addSeat = (tenant) => ({ ...tenant, seats: tenant.seats + 1 });
+
+  writesWhatItWrote(async (version) => {
+    await tenantOf(version).set({ seats: 1, since });
+    await tenantOf(version).update(addSeat);
+  });
+
+  inBothOrders('a value is read, and no update of either is lost', async (one, other) => {
+    const tenants = [one, other].map(tenantOf);
+    await tenants[0].set({ seats: 0, since });
+    expect(await tenants[1].get()).toEqual({ seats: 0, since });
+    await Promise.all(Array.from({ length: 10 }, (_, index) => tenants[index % 2].update(addSeat)));
+    expect(await tenants[0].get()).toEqual({ seats: 10, since });
+  });
+});
+
+describeRecipe('migrate', () => {
+  // A step that ran twice would fail, because its znode exists.
+  const migrateTo = ({ migrate, client }, ...names) =>
+    migrate(
+      client,
+      '/r',
+      names.map((name) => ({ name, run: () => [client.op.create(`/${name}`)] })),
+    );
+
+  writesWhatItWrote(
+    (version) => migrateTo(version, 'a', 'b'),
+    (line) => line.replace(/"token":"\d+"/g, '<token>'),
+  );
+
+  inBothOrders('each step is applied once', async (one, other) => {
+    await migrateTo(one, 'a');
+    await migrateTo(other, 'a', 'b');
+    await Promise.all([one, other].map((version) => migrateTo(version, 'a', 'b', 'c')));
+    expect(await one.client.getChildren('/')).toEqual(expect.arrayContaining(['a', 'b', 'c']));
+  });
+});
+
+describeRecipe('lockManager', () => {
+  const NAME = 'cart/ü 100%';
+  const request = ({ lockManager, client }, ...rest) => lockManager(client, '/r').request(...rest);
+
+  writesWhatItWrote(async (version) => {
+    for (const [name, mode] of [
+      [NAME, 'exclusive'],
+      ['..', 'shared'],
+      ['', 'shared'],
+    ]) {
+      await new Promise((held, failed) => request(version, name, { mode }, () => new Promise(held)).catch(failed));
+    }
+  });
+
+  inBothOrders('only readers share a lock, and a waiter gets it with a higher token', async (one, other) => {
+    const isFree = (mode) => request(other, NAME, { mode, ifAvailable: true }, (lock) => lock !== null);
+    for (const mode of ['shared', 'exclusive']) {
+      const { token, next } = await request(one, NAME, { mode }, async ({ token }) => {
+        expect([await isFree('shared'), await isFree('exclusive')]).toEqual([mode === 'shared', false]);
+        const next = request(other, NAME, (lock) => lock.token);
+        await expect.poll(() => one.lockManager(one.client, '/r').query()).toMatchObject({ pending: [{ name: NAME }] });
+        return { token, next };
+      });
+      expect(await next).toBeGreaterThan(token);
+    }
+  });
+});
