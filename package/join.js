@@ -1,18 +1,21 @@
 /** Joins the compiler's output, because Node loads a few large files much faster than hundreds of small ones. */
 import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { build } from 'rolldown';
 import { toFile } from './files.js';
 
 /** Passes each file on unchanged, with the compiler's source map. So the joined maps lead to the TypeScript sources. */
 const withSourceMaps = {
   name: 'with-source-maps',
-  load: (file) =>
-    existsSync(`${file}.map`)
-      ? { code: readFileSync(file, 'utf8'), map: readFileSync(`${file}.map`, 'utf8'), moduleSideEffects: true }
-      : null,
+  load(file) {
+    if (!existsSync(`${file}.map`)) return null;
+    const map = JSON.parse(readFileSync(`${file}.map`, 'utf8'));
+    map.sourcesContent = map.sources.map((source) => readFileSync(resolve(file, '..', source), 'utf8'));
+    return { code: readFileSync(file, 'utf8'), map, moduleSideEffects: true };
+  },
 };
 
-/** Takes rolldown's options. The maps only name the sources, which each package ships once. */
+/** Takes rolldown's options. By default the maps only name the sources, which the package ships once. */
 export const join = ({ output, ...options }) =>
   build({
     cwd: toFile(''),
