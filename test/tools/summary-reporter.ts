@@ -35,7 +35,7 @@ export default class SummaryReporter extends DefaultReporter {
   }
 
   override onUserConsoleLog(...args: Parameters<DefaultReporter['onUserConsoleLog']>): void {
-    for (const [line] of args[0].content.matchAll(/^skipped\b.*/gm)) this.#reasons.add(line);
+    for (const [line] of args[0].content.matchAll(/^(interop\b.*)?\bskipped\b.*/gm)) this.#reasons.add(line);
     super.onUserConsoleLog(...args);
   }
 
