@@ -160,7 +160,7 @@ const DRIVERS = {
         const program = start();
         await program.prints('/greeter/config');
         if (!isOfB727a63) return program;
-        // A correction: without a default, `values$` fails if its first value is unreadable. It emitted nothing.
+        // The releases contradict each other (corrections.md): programs of fe3923a expect this error of `values$`.
         expect(await program.exited).toBe(1);
         expect(program.stderr).toContain('DeserializationError');
         await client.delete('/greeter/config');
