@@ -1,7 +1,7 @@
 /** The declarations, with each compiler and each kind of module. */
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
-import { IMPORTS, inFunction, JOB, PRINT, RIGHT, run, write } from './user.fixture.ts';
+import { IMPORTS, inFunction, JOB, PRINT, RIGHT, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 const KINDS = {

@@ -10,8 +10,8 @@ import type * as Recipes from 'zookeeper-recipes-ts';
 import type * as Testing from 'zookeeper-server-ts/testing';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
-import { eventually, type Program, startProgram } from './program.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
+import { eventually, type Program, startProgram } from '../support/process/program.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 const project = join(folder, 'guides');

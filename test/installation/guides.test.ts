@@ -5,9 +5,9 @@ import { beforeAll, expect, it } from 'vitest';
 import { programsOf } from '../support/manual/blocks.fixture.ts';
 import { USER_PAGES } from '../support/manual/pages.fixture.ts';
 import { freePorts } from '../support/process/free-ports.fixture.ts';
+import { eventually, type Program } from '../support/process/program.fixture.ts';
+import { root } from '../support/process/user.fixture.ts';
 import { InterProcessReadWriteLock, play, programsOfGuide, type Reader, saveAndCheck } from './guides.fixture.ts';
-import { eventually, type Program } from './program.fixture.ts';
-import { root } from './user.fixture.ts';
 
 interface Scenario {
   readonly shows: string;

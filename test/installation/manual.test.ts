@@ -8,9 +8,9 @@ import { card, hasNoBrowser, openPage, shows } from '../support/console/browser.
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { brokenLinks } from '../support/manual/links.fixture.ts';
 import { freePorts } from '../support/process/free-ports.fixture.ts';
+import { startProgram } from '../support/process/program.fixture.ts';
+import { run, write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
-import { startProgram } from './program.fixture.ts';
-import { run, write } from './user.fixture.ts';
 
 const installed = join(inject('folder'), 'node_modules/curator-ts');
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { root, run, write } from './user.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 const ESBUILD = [join(folder, 'node_modules/.bin/esbuild'), 'main.js', '--bundle', '--minify', '--platform=node'];

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { run } from './user.fixture.ts';
+import { run } from '../support/process/user.fixture.ts';
 
 const VERSIONS = [16, 18, 20, 22, 24, 26];
 

@@ -2,7 +2,7 @@
 import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
-import { root, run, write } from './user.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 
 const OLD = 'prom-client';
 const NEW = '@prometheus-io/client';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { blocksOf } from '../support/manual/blocks.fixture.ts';
 import { freePorts } from '../support/process/free-ports.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 const page = await readFile(join(root, 'docs/operate/security.md'), 'utf8');

@@ -9,10 +9,10 @@ import type * as Client from 'zookeeper-client-ts';
 import type * as Testing from 'zookeeper-server-ts/testing';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
-import { eventually, type Program } from './program.fixture.ts';
+import { READERS_FILES } from '../support/manual/service-page.fixture.ts';
+import { eventually, type Program } from '../support/process/program.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 import * as processes from './service.fixture.ts';
-import { READERS_FILES } from './service-page.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
 
 const page = await readFile(join(root, 'docs/guides/in-a-service.md'), 'utf8');
 const folder = inject('folder');

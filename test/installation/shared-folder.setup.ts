@@ -6,8 +6,8 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
+import { root, run, write } from '../support/process/user.fixture.ts';
 import { findNodes, type Nodes } from './nodes.setup.ts';
-import { root, run, write } from './user.fixture.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
 import { BUDGET, LOADING, MODULES, SURROUNDINGS_COUNT, surroundings } from './simulate.fixture.ts';
 import { runTests, TEST_RUNNERS, writeTests } from './test-runners.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
 
 const SEEDS = Number(process.env.SIM_SEEDS ?? 5);
 const page = await readFile(join(root, 'docs/guides/simulate.md'), 'utf8');

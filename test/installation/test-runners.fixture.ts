@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, inject, vi } from 'vitest';
-import { environment, run, write } from './user.fixture.ts';
+import { environment, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 const binary = (name: string): string => join(folder, 'node_modules/.bin', name);

@@ -1,9 +1,9 @@
 /** Test runs with servers: what `curator-ts/testing/setup` gives them, and that nothing is left of them. */
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
 import { runTests, TEST_RUNNERS, type TestRunner, writeTests } from './test-runners.fixture.ts';
-import { write } from './user.fixture.ts';
 
 /** `TEST_FILES=200` tries a large project. */
 const FILES = Number(process.env.TEST_FILES ?? 20);

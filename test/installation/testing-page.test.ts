@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
 import { runTests, TEST_RUNNERS, writeTests } from './test-runners.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
 
 const page = await readFile(join(root, 'docs/guides/testing.md'), 'utf8');
 const code = await readFile(join(root, 'examples/ten-tests.ts'), 'utf8');

@@ -3,8 +3,18 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
+import {
+  IMPORTS,
+  inFunction,
+  JOB,
+  PRINT,
+  REQUIRES,
+  RIGHT,
+  run,
+  withClose,
+  write,
+} from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
-import { IMPORTS, inFunction, JOB, PRINT, REQUIRES, RIGHT, run, withClose, write } from './user.fixture.ts';
 
 const folder = inject('folder');
 const binary = (name: string): string => join(folder, 'node_modules/.bin', name);

@@ -1,7 +1,7 @@
 /** The types of models and serializers, with each schema library, on the oldest and the newest TypeScript. */
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
-import { run, write } from './user.fixture.ts';
+import { run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 

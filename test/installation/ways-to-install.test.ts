@@ -5,8 +5,8 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
+import { root, run, write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
-import { root, run, write } from './user.fixture.ts';
 
 const folder = inject('folder');
 const ORDINARY = 65534;

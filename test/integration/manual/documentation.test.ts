@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { fileOf } from '../../support/manual/blocks.fixture.ts';
+import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { pagesIn, USER_PAGES } from '../../support/manual/pages.fixture.ts';
-import { blocksOf, isMissing, withImports } from './document-blocks.fixture.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const documents = [...USER_PAGES, ...pagesIn('client', 'recipes', 'server', 'protocol')];

@@ -11,7 +11,7 @@ import { format } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { blocksOf, withImports } from './document-blocks.fixture.ts';
+import { blocksOf, withImports } from '../../support/manual/document-blocks.fixture.ts';
 
 /** What a block finds, beside what the packages export. */
 interface Surroundings {

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { format } from 'node:util';
 import { expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { blocksOf, withImports } from '../../integration/manual/document-blocks.fixture.ts';
+import { blocksOf, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { pagesOf } from './manual.ts';
 
 /** Corrections: what a block prints after the lines that its page promised. */

@@ -1,10 +1,10 @@
 /** The code in a release's manual, as files in the folder `manual` of its project. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { READERS_FILES } from '../../installation/service-page.fixture.ts';
-import { root, run, write } from '../../installation/user.fixture.ts';
-import { blocksOf, isMissing, withImports } from '../../integration/manual/document-blocks.fixture.ts';
+import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../../support/manual/pages.fixture.ts';
+import { READERS_FILES } from '../../support/manual/service-page.fixture.ts';
+import { root, run, write } from '../../support/process/user.fixture.ts';
 
 /** The text of each page for users, by its path. */
 export function pagesOf(project: string): [path: string, text: string][] {

@@ -5,8 +5,8 @@ import { beforeAll, expect, inject, it } from 'vitest';
 import { connect, RetryForever } from 'zookeeper-client-ts';
 import { DistributedQueue, JobQueue, json, ServiceDiscovery } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { eventually, startProgram } from '../../installation/program.fixture.ts';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
+import { eventually, startProgram } from '../../support/process/program.fixture.ts';
 import { codeOf, compileManual } from './manual.ts';
 
 const project = inject('project');
