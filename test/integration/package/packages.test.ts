@@ -21,13 +21,11 @@ let folder: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'packages-'));
   const modules = join(folder, 'node_modules');
-  await run('npm', ['pack', '--silent', '--pack-destination', folder, ...packages.map((name) => `./${name}`)], {
-    cwd: root,
-  });
-  for (const tarball of (await readdir(folder)).filter((file) => file.endsWith('.tgz'))) {
-    const target = join(modules, tarball.replace(/-\d+\.\d+\.\d+.*$/, ''));
+  const { stdout } = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder, ...packages]);
+  for (const [index, tarball] of stdout.trim().split('\n').entries()) {
+    const target = join(modules, `zookeeper-${packages[index]}-ts`);
     await mkdir(target, { recursive: true });
-    await run('tar', ['-xzf', join(folder, tarball), '-C', target, '--strip-components=1']);
+    await run('tar', ['-xzf', tarball, '-C', target, '--strip-components=1']);
   }
   for (const dependency of ['croner', 'debug', 'ms', 'retry', 'undici-types', '@types/node']) await install(dependency);
 });

@@ -25,14 +25,8 @@ export function installExamples(others: readonly string[] = []): (file: string) 
     const manifest = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
     const installed = join(folder, 'node_modules/curator-ts');
     await mkdir(installed, { recursive: true });
-    await run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: root });
-    await run('tar', [
-      '-xzf',
-      join(folder, `curator-ts-${manifest.version}.tgz`),
-      '-C',
-      installed,
-      '--strip-components=1',
-    ]);
+    const { stdout } = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder, '.']);
+    await run('tar', ['-xzf', stdout.trim(), '-C', installed, '--strip-components=1']);
     for (const name of [...Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies }), ...others]) {
       const link = join(folder, 'node_modules', name);
       await mkdir(dirname(link), { recursive: true });
