@@ -114,7 +114,12 @@ const DRIVERS = {
     'alice still reads: true; bob could write: false',
     'from reading to writing: refused',
   ),
-  'examples/queue.ts': prints('alpha was killed with jobs in hand: SIGKILL', /^200 jobs were put, 200 were done, /),
+  'examples/queue.ts': (stage) => {
+    // Before fe3923a it chose its victim in advance, and spared one that started too late to do ten jobs.
+    const signal = stage.code.includes('const [alpha] = workers') ? '(SIGKILL|null)' : 'SIGKILL';
+    const killed = new RegExp(`^alpha was killed with jobs in hand: ${signal}$`);
+    return prints(killed, /^200 jobs were put, 200 were done, /)(stage);
+  },
   'examples/service-discovery.ts': prints(
     'services: greeter',
     'hello from one, hello from two, hello from one',
