@@ -30,14 +30,17 @@ export const isConnectedState = (state: ConnectionState | undefined): boolean =>
   state === 'CONNECTED' || state === 'RECONNECTED' || state === 'READ_ONLY';
 
 /**
- * When recipes give up what they hold. `standard`: on SUSPENDED and on LOST. `session`: on LOST alone, so that short
- * outages are tolerated. This is safe because LOST comes no later than the server can end the session.
+ * When recipes give up what they hold, after the connection is lost:
+ * - `standard`: at once.
+ * - `lease`: when a third of the session's lease is left, which gives the work time to stop. The servers must have stated
+ *   that all members keep leases. With any other server, it is the same as `standard`.
+ * - `session`: on LOST, which leaves the work no time to stop. With Apache's servers, that can be too late.
  */
-export type ConnectionStateErrorPolicy = 'standard' | 'session';
+export type ConnectionStateErrorPolicy = 'standard' | 'lease' | 'session';
 
-/** LOST is an error under every policy. */
+/** LOST is an error under every policy. Under `lease`, SUSPENDED counts only when the session's grace has ended. */
 export const isErrorState = (policy: ConnectionStateErrorPolicy, state: ConnectionState): boolean =>
-  state === 'LOST' || (state === 'SUSPENDED' && policy === 'standard');
+  state === 'LOST' || (state === 'SUSPENDED' && policy !== 'session');
 
 /** What can happen to a connection. */
 export type ConnectionStateInput =

@@ -102,6 +102,7 @@ export {
   type Ensemble,
   type FrameworkOptions,
 } from './framework/options.ts';
+export { recommended } from './framework/recommended.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
 // Released by accident. They stay for the programs that use them.
 export {
