@@ -132,7 +132,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   server: [
     'byte-range ensemble fifo invariant ports',
-    'membership',
+    'membership present-time',
     'election session tree zab',
     'txn-record',
     'apply-report',
@@ -172,7 +172,7 @@ const pure = {
     'observer',
     'quorum-peer',
     'ensemble',
-    'membership',
+    'membership present-time',
     'byte-range',
     'fifo',
     'invariant',
