@@ -6,7 +6,7 @@ import type { Batch } from './batch.ts';
 import { type EpochKind, type LinkId, type Output, send, type ZabState } from './contract.ts';
 import type { History } from './history.ts';
 import type { Epochs, ZabTiming } from './leader.ts';
-import { LearnerLease } from './lease.ts';
+import { LEASE_TICKS, LearnerLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import { runOf } from './packet-runs.ts';
 import { memoryOf } from './proposal.ts';
@@ -57,6 +57,13 @@ type Phase =
 const DIAL_EVERY_MS = 100;
 const DIAL_MS_MAX = 600;
 
+/** An operator who has set a higher `syncLimit` than this usual one expects long pauses, and wants no election for them. */
+const SYNC_LIMIT_USUAL = 5;
+/** However short the tick is, a shorter silence may be a pause of the garbage collector. */
+const SILENCE_MS_MIN = 1000;
+/** The last part of the time in which a leader may be silent, as a share of a tick. */
+const LAST_CHANCE_TICKS = 0.25;
+
 /** So much of a backlog is applied in one turn: a few milliseconds of work. */
 const SLICE_BYTES = 256 * 1024;
 /** So much may wait for UPTODATE: twice what a leader of ours leaves uncommitted. */
@@ -99,6 +106,8 @@ export class Learner {
   /** The last proposal that was acknowledged. */
   #acked: Zxid;
   #heardAt: Millis;
+  /** When it last found that only {@link LAST_CHANCE_TICKS} were left. Counts if nothing was heard since. */
+  #doubtedAt = Number.NEGATIVE_INFINITY;
   readonly #dialUntil: Millis;
   readonly #backlogBytesMax: number;
   #nextDial = Number.POSITIVE_INFINITY;
@@ -184,7 +193,7 @@ export class Learner {
   nextDeadline(): Millis {
     if (this.#phase.kind === 'ended') return Number.POSITIVE_INFINITY;
     if (this.#phase.kind === 'applying') return this.#phase.sliceAt;
-    return Math.min(this.#nextDial, this.#heardAt + this.#limit());
+    return Math.min(this.#nextDial, this.#heardAt + this.#limit(), this.#leaseDeadline());
   }
 
   start(): Output[] {
@@ -195,6 +204,11 @@ export class Learner {
   onTick(now: Millis, nextLink: () => LinkId): Output[] {
     if (this.#phase.kind === 'ended') return [];
     if (now >= this.#heardAt + this.#limit()) return this.abandon(`the leader was silent for ${this.#limit()} ms`);
+    if (now >= this.#leaseDeadline()) {
+      if (this.#doubtedAt > this.#heardAt)
+        return this.abandon(`the leader was silent for ${Math.round(now - this.#heardAt)} ms, and the lease has ended`);
+      this.#doubtedAt = now;
+    }
     if (this.#phase.kind === 'applying') return this.#applySlice(this.#phase.sliceBytes, now);
     if (now < this.#nextDial) return [];
     this.#nextDial = Number.POSITIVE_INFINITY;
@@ -459,6 +473,19 @@ export class Learner {
     if (this.#phase.kind === 'changing') return Number.POSITIVE_INFINITY;
     const { tickTimeMs, initLimit, syncLimit } = this.#timing;
     return tickTimeMs * (this.#isSynced() ? syncLimit : initLimit);
+  }
+
+  /**
+   * A learner serves nobody once its lease has ended, so it doesn't wait for `syncLimit`. It leaves in two steps: after a
+   * stall of its own, the leader's bytes may still be unread at the first.
+   */
+  #leaseDeadline(): Millis {
+    const { tickTimeMs, syncLimit } = this.#timing;
+    const hasLease = this.#phase.kind === 'broadcast' && Number.isFinite(this.leaseEnd);
+    if (!hasLease || syncLimit > SYNC_LIMIT_USUAL) return Number.POSITIVE_INFINITY;
+    const lastChanceMs = LAST_CHANCE_TICKS * tickTimeMs;
+    if (this.#doubtedAt > this.#heardAt) return this.#doubtedAt + lastChanceMs;
+    return this.#heardAt + Math.max(LEASE_TICKS * tickTimeMs, SILENCE_MS_MIN) - lastChanceMs;
   }
 
   /** Whether NEWLEADER is acknowledged. An Apache ZooKeeper leader drops a learner that answers a ping before that. */

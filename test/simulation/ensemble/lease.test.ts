@@ -104,7 +104,8 @@ describe('leases', () => {
   });
 
   it('let a follower answer right after an election, and after a short cut on the same connection', async () => {
-    const { world, connect } = await started();
+    // With the usual limit, the follower would leave its silent leader.
+    const { world, connect } = await started(undefined, TICK_MS, ['syncLimit=6']);
     const start = world.nowMs;
     const { process, client } = await connect('s1');
     expect(world.nowMs - start).toBeLessThan(TICK_MS / 5);
@@ -169,7 +170,7 @@ describe('sync', () => {
 });
 
 /** Three servers, of which s3 leads. */
-async function started(program?: ServerProgram, tickMs = TICK_MS) {
+async function started(program?: ServerProgram, tickMs = TICK_MS, zooCfg: string[] = []) {
   const packets: string[] = [];
   const wire = new QuorumWire();
   const world = new World({
@@ -181,9 +182,9 @@ async function started(program?: ServerProgram, tickMs = TICK_MS) {
     },
   });
   const ensemble = new MixedEnsemble(world, { tickMs });
-  ensemble.start('s3', { program });
+  ensemble.start('s3', { program, zooCfg });
   await world.runFor(50);
-  for (const name of ['s2', 's1']) ensemble.start(name, { program });
+  for (const name of ['s2', 's1']) ensemble.start(name, { program, zooCfg });
   await ensemble.settle();
   expect(ensemble.leader).toBe('s3');
   const connect = async (server: string, sessionTimeoutMs = 10_000) => {

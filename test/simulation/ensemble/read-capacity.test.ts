@@ -155,7 +155,8 @@ describe('observerMasterPort', () => {
   });
 
   it('lets an observer wait for a follower that lags behind it', async () => {
-    const stage = await new Stage().start([MASTERS]);
+    // With the usual limit, the follower would leave its silent leader first.
+    const stage = await new Stage().start([MASTERS, 'syncLimit=6']);
     const { world, ensemble } = stage;
     const call = await stage.connect('s4');
     world.network.block('s3', 's2');
