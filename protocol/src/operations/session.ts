@@ -1,5 +1,6 @@
 import type { Codec } from '../codec.ts';
 import { type SessionId, toSessionId, toZxid, type Zxid } from '../ids.ts';
+import { IN_GRACE } from '../lease-promise.ts';
 import { MarshallingError } from '../marshalling-error.ts';
 
 /** Bytes of a session's password. */
@@ -20,6 +21,8 @@ export interface ConnectRequest {
   readonly password: Uint8Array | null;
   /** Whether a read-only server will do; undefined where an old client doesn't send the byte. */
   readonly readOnly: boolean | undefined;
+  /** @internal The client goes on using its locks. Ours: one byte after `readOnly`. */
+  readonly isInGrace?: boolean;
 }
 
 export const connectRequest: Codec<ConnectRequest> = {
@@ -30,6 +33,7 @@ export const connectRequest: Codec<ConnectRequest> = {
     sessionId: toSessionId(reader.readLong()),
     password: reader.readBuffer(),
     readOnly: reader.remaining > 0 ? reader.readBool() : undefined,
+    ...(reader.remaining === 1 && reader.readByte() === IN_GRACE && { isInGrace: true }),
   }),
   write: (writer, value) => {
     writer.writeInt(value.protocolVersion);
@@ -38,6 +42,7 @@ export const connectRequest: Codec<ConnectRequest> = {
     writer.writeLong(value.sessionId);
     writer.writeBuffer(value.password);
     if (value.readOnly !== undefined) writer.writeBool(value.readOnly);
+    if (value.readOnly !== undefined && value.isInGrace) writer.writeByte(IN_GRACE);
   },
 };
 

@@ -20,6 +20,7 @@ import {
   type Xid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { HISTORY_LOST } from 'zookeeper-protocol-ts/internal';
 import { ConnectionStatistics } from '../admin/connection-statistics.ts';
 import {
   FOUR_LETTER_WORD_BYTES,
@@ -70,6 +71,8 @@ interface Grant {
   readonly password: Uint8Array;
   /** The server has no quorum. Default: false. */
   readonly isReadOnly?: boolean;
+  /** Default: 0. */
+  readonly protocolVersion?: number;
 }
 
 type Phase =
@@ -120,6 +123,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   #phase: Phase = { kind: 'opening' };
   /** Whether it has only asked a four-letter word, or has left before its first byte, as health checks do. */
   isProbe = false;
+  /** Whether its client wants to know that all members keep leases. See `pipeline/lease-promise.ts`. */
+  asksForPromise = false;
 
   /** The client reads too slowly. Cleared when the stream drains. */
   #slow = false;
@@ -274,16 +279,17 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#read();
   }
 
-  /** Replies that the requested session has expired, and closes the connection. */
-  refuse({ isReadOnly = false } = {}): void {
+  /** Replies that the requested session has expired, or that this server has lost it, and closes the connection. */
+  refuse({ isReadOnly = false, isHistoryLost = false } = {}): void {
     if (this.#phase.kind !== 'joining') return;
     this.#writeConnectResponse(this.#phase.request.readOnly !== undefined, {
       sessionId: NO_SESSION,
       timeoutMs: 0,
       password: Buffer.alloc(PASSWORD_BYTES),
       isReadOnly,
+      protocolVersion: isHistoryLost ? HISTORY_LOST : 0,
     });
-    this.close('its session is gone');
+    this.close(isHistoryLost ? 'it has seen transactions that this server lacks' : 'its session is gone');
   }
 
   /** Starts a reply on an open connection. Write the body to the returned writer, then call {@link endReply}. */
@@ -548,11 +554,12 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     if (!fits && more > 0) this.close('too many bytes of unfinished requests are kept already');
   }
 
-  #writeConnectResponse(withReadOnly: boolean, { sessionId, timeoutMs, password, isReadOnly = false }: Grant): void {
+  #writeConnectResponse(withReadOnly: boolean, grant: Grant): void {
+    const { sessionId, timeoutMs, password, isReadOnly = false, protocolVersion = 0 } = grant;
     const writer = this.#borrowedWriter();
     const frame = writer.startFrame();
     connectResponse.write(writer, {
-      protocolVersion: 0,
+      protocolVersion,
       timeoutMs,
       sessionId,
       password,

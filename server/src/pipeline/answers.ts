@@ -26,6 +26,7 @@ import type { ClientRequest, Request } from '../request/request.ts';
 import { setWatches } from '../request/set-watches.ts';
 import type { TxnFields } from '../txn-record.ts';
 import type { WatchRefusal, WatchTable } from '../watch/watch-table.ts';
+import type { LeasePromise } from './lease-promise.ts';
 
 export interface AnswersOptions {
   readonly clock: Clock;
@@ -36,13 +37,15 @@ export interface AnswersOptions {
   readonly metrics: ServerMetrics;
   readonly database: Database;
   readonly watches: WatchTable<ClientConnection>;
+  readonly promise: LeasePromise;
 }
 
 /**
  * Writes the replies to clients (Apache ZooKeeper's `FinalRequestProcessor`). It executes reads and connection-level
  * requests, and reports the results of writes. `pipeline.ts` decides when each request runs.
  *
- * Invariant: each request gets one reply, in session order (REQ-2). Earlier watch events precede the reply.
+ * Invariant: each request gets one reply, in session order (REQ-2). Earlier watch events precede the reply. Only
+ * credentials, and the pings of a client that has asked for the promise of leases, overtake earlier requests.
  */
 export class Answers {
   readonly #clock: Clock;
@@ -54,6 +57,7 @@ export class Answers {
   readonly #metrics: ServerMetrics;
   readonly #database: Database;
   readonly #watches: WatchTable<ClientConnection>;
+  readonly #promise: LeasePromise;
   #now: Millis = 0;
   #sinceClockRead = CLOCK_INTERVAL;
 
@@ -67,6 +71,7 @@ export class Answers {
     this.#metrics = options.metrics;
     this.#database = options.database;
     this.#watches = options.watches;
+    this.#promise = options.promise;
   }
 
   /** Call this before a run of replies. Their latencies share readings, because the clock costs a tenth of a read. */
@@ -100,6 +105,7 @@ export class Answers {
         return this.#setWatches(request);
     }
     if (requestKindOf(type) === undefined) return this.#refuse(request);
+    this.#promise.onRead(request);
     const writer = connection.startReply(xid, this.#database.last);
     const traffic = this.#metrics.summarySets.read_per_namespace;
     connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic));

@@ -32,6 +32,7 @@ import { TouchedSessions } from '../session/touched-sessions.ts';
 import { WatchTable } from '../watch/watch-table.ts';
 import { Answers } from './answers.ts';
 import { ClientSessions } from './client-sessions.ts';
+import { LeasePromise } from './lease-promise.ts';
 
 /** A clock that the test sets. */
 export class FakeClock implements Clock {
@@ -88,6 +89,7 @@ export class SessionsStage {
       leaseEnd: () => Number.POSITIVE_INFINITY,
       refusals: new RateLimitedLog(runLog),
       answers: new Answers({
+        promise: new LeasePromise([]),
         ...{ clock, runLog, metrics, database, statistics, watches: new WatchTable<ClientConnection>() },
         ...{ hash: { sha1: () => new Uint8Array(20) }, config: {} },
       }),

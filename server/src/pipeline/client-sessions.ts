@@ -218,6 +218,7 @@ export class ClientSessions {
     const lastZxid = this.#options.servedZxid();
     if (request.lastZxidSeen > lastZxid) {
       if (!isNew && config.endsSessionsAhead) return this.#refuse(connection, request.sessionId);
+      if (request.isInGrace && this.#hasLostHistoryOf(request)) return connection.refuse({ isHistoryLost: true });
       connection.close(`it has seen zxid ${toHex(request.lastZxidSeen)}, and this server is at ${toHex(lastZxid)}`);
       return;
     }
@@ -225,6 +226,12 @@ export class ClientSessions {
     const timeoutMs = Math.min(Math.max(request.timeoutMs, minSessionTimeoutMs), maxSessionTimeoutMs);
     if (isNew) this.#create(connection, timeoutMs);
     else this.#reattach(connection, request, timeoutMs);
+  }
+
+  /** For a client that is ahead. A learner may only lag; but it would know the secret of the client's ensemble. */
+  #hasLostHistoryOf({ sessionId, password }: ConnectRequest): boolean {
+    if (this.#isReadOnly) return false;
+    return this.#options.revalidate === undefined || !isPasswordOf(sessionId, password, this.#key);
   }
 
   /**

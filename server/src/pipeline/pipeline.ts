@@ -310,6 +310,8 @@ export class Pipeline implements BatchConsumer {
       request.origin.close(`its session ${toHex(sessionId)} is over`);
       return;
     }
+    // Such a client leaves a silent server. A slow disk must not look like silence.
+    if (type === OpCode.ping && request.origin.asksForPromise) return this.#execute(request);
     if (this.#throttle.isTooLate(request, now)) return this.#refuseLate(request);
     const route = localRouteOf(request, this.#sessions.local, this.#localRules);
     if (route === 'upgrade') this.#upgrade(sessionId);

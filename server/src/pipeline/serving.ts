@@ -36,6 +36,7 @@ import { ClientAuthentication } from './client-authentication.ts';
 import { ClientSessions, type ClientSessionsOptions } from './client-sessions.ts';
 import type { Cxids } from './cxids.ts';
 import { Forwarding } from './forwarding.ts';
+import { LeasePromise } from './lease-promise.ts';
 import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
@@ -82,6 +83,7 @@ export class Serving {
   readonly maintenance: Maintenance;
   readonly secrets: SecretExchange;
   readonly #agreement: QuorumDriver;
+  readonly #promise: LeasePromise;
   readonly #hasObserverMasters: boolean;
   readonly #writes: Proposals<PipelineRequest> | Forwarding<PipelineRequest>;
   readonly #sessionClock: SessionTracker | TouchedSessions;
@@ -98,7 +100,9 @@ export class Serving {
       this.pipeline.ask(type, sessionId, writeBody);
       askForTurn();
     };
-    const answers = new Answers({ clock, runLog, hash, config, statistics, metrics, database, watches });
+    const promise = new LeasePromise(connections);
+    this.#promise = promise;
+    const answers = new Answers({ clock, runLog, hash, config, statistics, metrics, database, watches, promise });
     // The answers of a read-only server promise nothing about a session, so they need no lease.
     const leaseEnd = isReadOnly ? () => Number.POSITIVE_INFINITY : () => agreement.peer.leaseEnd;
     this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
@@ -156,8 +160,16 @@ export class Serving {
 
   /** Handles what has arrived since the last turn. */
   turn(): void {
+    this.#promise.update(this.#allKeepLeases);
     this.sessions.releaseHeld();
     this.pipeline.turn();
+  }
+
+  /** Any member may be the next leader, which decides when sessions expire. */
+  get #allKeepLeases(): boolean {
+    const { role } = this;
+    if (role === 'standalone' || role === 'read-only') return role === 'standalone';
+    return (role === 'leader' || this.#agreement.peer.leaderVersion !== undefined) && this.secrets.isConfirmedByAll;
   }
 
   /** Finishes closing a session whose ephemerals an earlier leader has partly deleted. */

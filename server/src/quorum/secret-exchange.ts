@@ -60,7 +60,11 @@ export class SecretExchange {
 
   /** Whether every listed member ran this program when it was seen last. */
   get isConfirmedByAll(): boolean {
-    return this.#members.every((id) => this.#options.file.secret.confirmedBy.includes(id));
+    const { agreement, file } = this.#options;
+    // Each turn asks, so this makes no list.
+    for (const { id } of agreement.peer.membership.committed.members)
+      if (!file.secret.confirmedBy.includes(id)) return false;
+    return true;
   }
 
   start(): void {
