@@ -13,9 +13,9 @@ import { NO_SESSION, type SessionId } from 'zookeeper-protocol-ts';
 
 /**
  * - `CONNECTED`: the first connection of this client. Delivered once. Start working.
- * - `SUSPENDED`: the connection is gone, the session may live on. Stop acting as a lock holder or leader: the session
- *   may expire unnoticed, and another client may take over. Ephemeral znodes and watches may still be there. It may
- *   come before any CONNECTED, when no server could be reached.
+ * - `SUSPENDED`: the connection is gone, the session may live on. It may expire unnoticed, so holders and leaders
+ *   must stop when their signals fire. Ephemeral znodes and watches may still be there. It may come before any
+ *   CONNECTED, when no server could be reached.
  * - `RECONNECTED`: the connection is back. Without a LOST before it, the session is the same, with all its ephemeral
  *   znodes and watches; carry on. After LOST it is a new session: create the ephemeral znodes and set the watches
  *   again.

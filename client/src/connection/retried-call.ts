@@ -57,6 +57,8 @@ export interface CallHost {
 interface CallSettings {
   readonly retryPolicy: RetryPolicy;
   readonly operationTimeoutMs: number | undefined;
+  /** Whether a call's first pause ends as soon as the client has a connection again. False by default. */
+  readonly retriesOnReconnect?: boolean;
   readonly logRetry: (line: string) => void;
 }
 
@@ -182,10 +184,15 @@ class RetriedCall<T> implements Caller, PendingCall {
     } else if (this.#hasOutlivedSession()) {
       return;
     } else if (this.#isReady()) {
-      if (this.#phase === 'connecting') this.#resume?.(true);
+      if (this.#phase === 'connecting' || this.#pausesUntilReconnect()) this.#resume?.(true);
     } else if (this.#options[ONE_ATTEMPT]) {
       this.#giveUp(host.connectionLoss(0));
     }
+  }
+
+  /** Later pauses stay whole: the request itself may be what makes the server hang up. */
+  #pausesUntilReconnect(): boolean {
+    return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
   }
 
   #attemptOrWait(): void {

@@ -4,8 +4,8 @@ import type { FrameworkOptions } from './options.ts';
  * The options that suit a service: `connect(hosts, recommended)`, or `connect(hosts, { ...recommended, logger })`.
  *
  * - Locks, leaderships and jobs outlast a restart of the bundled servers, and a short loss of the connection.
- * - A killed process is replaced after 16 s. Apache's servers need more than 1.5 × `syncLimit` × `tickTime` to keep a
- *   lock safe, which is 15 s in their sample zoo.cfg.
+ * - A killed process is replaced after 16 s. Apache's servers need more than 1.5 × `syncLimit` × `tickTime`, which is
+ *   15 s in their sample zoo.cfg.
  * - Code inside a lock's `using` re-enters that lock only if it passes the handle.
  */
 export const recommended: {

@@ -379,7 +379,8 @@ describe('create with protection', () => {
     server.fate = ({ operation }) => (operation === 'create2' ? 'lose reply' : 'lose request');
     expect(await failureOf(server, client.create('/n-', options))).toBeInstanceOf(ConnectionLossError);
     void client.close();
-    await server.clock.settle();
+    // The session may own the znode, so it dials for so long to be closed.
+    await server.clock.advance(2000);
     const before = server.received.length;
     await server.clock.advance(60_000);
     expect(server.received).toHaveLength(before);

@@ -32,6 +32,6 @@ export const toCloseRequest = (onClosed: () => void): SessionRequest => ({
   settled: false,
   write: () => undefined,
   onReply: onClosed,
-  // A lost connection completes the close. See Session.#drop.
+  // Session.#drop sends another, or completes the close.
   onFailure: () => undefined,
 });

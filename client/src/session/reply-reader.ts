@@ -2,7 +2,7 @@
  * Splits the bytes from a server into replies. An oversized reply is skipped as it arrives. Only its header is
  * returned, so that the session can identify the request. Later replies are read as usual.
  */
-import { FrameReader, JuteReader, MarshallingError } from 'zookeeper-protocol-ts';
+import { FrameReader, JuteReader, MarshallingError, SpecialXid } from 'zookeeper-protocol-ts';
 
 /** The size of a ReplyHeader: xid, zxid, error code. */
 const HEADER_BYTES = 16;
@@ -26,6 +26,11 @@ export class ReplyReader {
   /** The length of the last reply if it was oversized and only its header was returned. Otherwise 0. */
   get oversizedBytes(): number {
     return this.#oversizedBytes;
+  }
+
+  /** Whether a reply has arrived in part. An event doesn't count. */
+  get isWithinReply(): boolean {
+    return this.#skipping > 0 || (this.#frames.peekInt(4) ?? SpecialXid.notification) !== SpecialXid.notification;
   }
 
   push(bytes: Uint8Array): void {

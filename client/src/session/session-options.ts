@@ -2,7 +2,7 @@
 import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
 import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
-import type { Backoff } from './reconnect-and-ping-timing.ts';
+import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
 import type { HostAddress, Ports } from './transport.ts';
 
 /** Callbacks to the owner of the session. */
@@ -20,6 +20,10 @@ export interface SessionHandler {
   onState(state: KeeperState): void;
   /** Every connection, and every attempt to make one, that has failed. */
   onConnectionFailure(address: HostAddress, error: Error): void;
+  /** A server has not promised that all members keep leases, or has ceased to. */
+  onNoPromise?(server: string | undefined): void;
+  /** A server has lost its data, so the grace has ended before its time. */
+  onGraceCancelled?(): void;
   onEvent(event: WatcherEvent): void;
   /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
@@ -56,6 +60,8 @@ export interface SessionOptions {
   readonly replyBytesMax?: number | undefined;
   /** A server without a quorum will do, until one with a quorum is found. False by default. */
   readonly canBeReadOnly?: boolean | undefined;
+  /** Asks each server whether all members keep leases. False by default. */
+  readonly wantsGrace?: boolean | undefined;
   readonly ports: Ports;
   /** Authenticates each connection before it is used. */
   readonly login?: Readonly<Login> | undefined;

@@ -30,12 +30,16 @@ export interface Connected {
   /** `host:port`. */
   readonly server: string;
   readonly readOnly: boolean;
+  readonly since: number;
+  /** When a reply, or a part of one, arrived last. Kept only in a session that wants a grace. */
+  lastAnswered: number | undefined;
   /** When the last bytes arrived. */
   lastHeard: number;
   /** Until then silence is no reason to drop the connection: the process has stalled, and has sent a ping. */
-  graceUntil: number;
+  excusedUntil: number;
   /** When the last bytes were sent. */
   lastSent: number;
+  lastPinged: number;
   /** Requests without an answer, in the order in which they were sent. */
   readonly inFlight: ByteQueue<InFlight>;
   /** Whether reading has stopped, because too much waits for its delivery. */
@@ -59,6 +63,16 @@ export type Phase =
   | { readonly kind: 'authenticating'; readonly link: Link; readonly until: number; readonly login: ConnectionLogin }
   | Connected
   | { readonly kind: 'over'; readonly reason: EndReason };
+
+/** From `close` on. Nothing new is accepted. */
+export interface Closing {
+  readonly since: number;
+  /** How long the servers may be silent. */
+  readonly silenceMs: number;
+  /** When to stop dialling. Set once, when there is no connection. */
+  dialUntil: number | undefined;
+  readonly onClosed: () => void;
+}
 
 /** A server does not say why it closes a connection. The likely reason depends on the phase. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {

@@ -90,7 +90,11 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
   /** Acquires all, runs `work`, and releases; settles as `work` does. */
   async using<T>(work: (held: OwnershipGroup) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
-    return runAndRelease(held, { work: () => this.#runHolding([held], () => work(held)), report: this.#report });
+    return runAndRelease(held, {
+      work: () => this.#runHolding([held], () => work(held)),
+      report: this.#report,
+      call: { client: this.#client, limit: options },
+    });
   }
 
   static #singleLocks(this: void, lock: InterProcessLock): readonly InterProcessLock[] {

@@ -63,9 +63,9 @@ const OPTIONS = optionNames<keyof SemaphoreOptions>({ data: true });
  * Grants at most a given number of leases, across all processes. The limit is not stored: give all processes the same
  * one, or the same `SharedCount`. A higher count wakes the waiters, and a lower one revokes no lease.
  *
- * When the connection breaks, the signals of all leases fire, and the leases stay taken until they are released or the
- * session ends. If a lease is free for each earlier waiter, several calls of one client get theirs together. They may
- * then overtake a request for many leases.
+ * In an outage, the signals of all leases fire as the client's error policy says. The leases stay taken until they are
+ * released or the session ends. If a lease is free for each earlier waiter, several calls of one client get theirs
+ * together. They may then overtake a request for many leases.
  *
  * ```ts
  * const workers = new InterProcessSemaphoreV2(client, '/limits/workers', 10);
@@ -154,7 +154,11 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   async using<T>(work: (lease: Ownership) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     const lease = await this.acquire(options);
     const scopes = scopesOf(lease);
-    return runAndRelease(lease, { work: () => runHolding(scopes, () => work(lease)), report: this.#report });
+    return runAndRelease(lease, {
+      work: () => runHolding(scopes, () => work(lease)),
+      report: this.#report,
+      call: { client: this.#client, limit: options },
+    });
   }
 
   /** Lists the lease znodes of all processes, including those that are not granted yet. */

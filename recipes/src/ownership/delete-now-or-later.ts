@@ -7,13 +7,15 @@ const NOW_OR_LATER = { guaranteed: true, quietly: true, [ONE_ATTEMPT]: true };
 
 /**
  * Deletes an ephemeral znode whose name only we use. While disconnected, resolves at once and deletes it after the
- * reconnect. Rejects only with server errors.
+ * reconnect. It waits for a silent server no longer than the client's `operationTimeoutMs`. Rejects only with server
+ * errors.
  */
 export async function deleteNowOrLater(client: CuratorFramework, path: string): Promise<void> {
   // A closed client has closed its session, and the server has deleted its ephemerals with it.
   if (client.lifecycle === 'STOPPED') return;
   try {
-    await bookkeeping(client).delete(path, NOW_OR_LATER);
+    const { operationTimeoutMs: timeoutMs } = client;
+    await bookkeeping(client).delete(path, timeoutMs === undefined ? NOW_OR_LATER : { ...NOW_OR_LATER, timeoutMs });
   } catch (error) {
     if (!isOutage(error) && !hasCode(error, 'THROTTLED_OP', 'CLIENT_CLOSED', 'SESSION_FAILED')) throw error;
   }

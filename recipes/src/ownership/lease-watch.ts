@@ -1,16 +1,26 @@
 /**
  * Notifies a client's ownerships when they may have ended: at each change of the client's state, and when its lease
- * ends. They share one timer and one pair of listeners, which exist only while something is held.
+ * or its grace ends. They share one timer and one set of listeners, which exist only while something is held.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
 import { EventSource, getOrCreate } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 
+/** Timers stand still while the machine sleeps. The client notices the end of its lease by itself, but not that of a grace. */
+const GRACE_POLL_MS = 1000;
+
+/** Whether the client's ownerships last only until its `graceEnd`. */
+export const needsGrace = (client: CuratorFramework): boolean =>
+  client.state === undefined || client.state === 'READ_ONLY' || client.isErrorState(client.state);
+
+/** A client of an earlier version, in another copy of the package, knows no grace. */
+export const graceEndOf = (client: CuratorFramework): number => client.graceEnd ?? Number.NEGATIVE_INFINITY;
+
 export class LeaseWatch {
   readonly #client: CuratorFramework;
   readonly #events: EventSource<{ doubt: [] }>;
-  #subscriptions: readonly (() => void)[] = [];
+  #subscriptions: readonly ((() => void) | undefined)[] = [];
   #timer: Timer | undefined;
   /** When the timer fires. Infinite without one. */
   #dueAt = Number.POSITIVE_INFINITY;
@@ -28,7 +38,11 @@ export class LeaseWatch {
   add(check: () => void): () => void {
     const client = this.#client;
     if (!this.#events.has('doubt')) {
-      this.#subscriptions = [client.on('state', this.#checkAll), client.on('lifecycle', this.#checkAll)];
+      this.#subscriptions = [
+        client.on('state', this.#checkAll),
+        client.on('lifecycle', this.#checkAll),
+        client.onGraceCancelled?.(this.#checkAll),
+      ];
     }
     const remove = this.#events.on('doubt', check);
     this.#startTimer();
@@ -36,7 +50,7 @@ export class LeaseWatch {
       remove();
       if (this.#events.has('doubt')) return;
       this.#stopTimer();
-      for (const unsubscribe of this.#subscriptions) unsubscribe();
+      for (const unsubscribe of this.#subscriptions) unsubscribe?.();
     };
   }
 
@@ -48,11 +62,13 @@ export class LeaseWatch {
 
   /** Every reply extends the lease, so the timer usually finds nothing due. A new session may have a shorter lease. */
   #startTimer(): void {
-    const { leaseEnd, clock } = this.#client;
-    if (this.#dueAt <= leaseEnd) return;
+    const client = this.#client;
+    const { clock } = client;
+    const dueAt = needsGrace(client) ? Math.min(graceEndOf(client), clock.now() + GRACE_POLL_MS) : client.leaseEnd;
+    if (this.#dueAt <= dueAt) return;
     this.#timer?.cancel();
-    this.#dueAt = leaseEnd;
-    this.#timer = clock.after(Math.max(leaseEnd - clock.now(), 0), this.#checkAll);
+    this.#dueAt = dueAt;
+    this.#timer = clock.after(Math.max(dueAt - clock.now(), 0), this.#checkAll);
   }
 
   #stopTimer(): void {

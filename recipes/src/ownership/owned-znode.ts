@@ -18,6 +18,7 @@ import {
   type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
+import { bookkeeping } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 import type { SiblingWatch } from './sibling-watch.ts';
@@ -113,14 +114,19 @@ export class OwnedZnode {
   /** Watches the znode itself, unless it is watched. False if it is gone. */
   async confirm({ signal }: { signal?: AbortSignal | undefined } = {}): Promise<boolean> {
     // The watch may fire before we have processed the reply, which is then outdated.
-    while (this.#watch !== 'set') if (!(await this.#readAndWatch(signal))) return false;
+    while (this.#watch !== 'set') if (!(await this.#readAndWatch(this.#client, signal))) return false;
     return true;
   }
 
   /** Makes sure that `onData` receives the present data, and each change while the znode is held. */
   followData(): void {
-    if (!this.isWatched) this.#lookAgain();
+    this.#watchItself();
   }
+
+  /** Servers that were restored from a backup may lack the znode. They fire its own watch then, but not its parent's. */
+  readonly #watchItself = (): void => {
+    if (!this.isWatched) this.#lookAgain();
+  };
 
   /**
    * Returns a new handle, and ends earlier ones. The server must have just shown the znode. A missing watch is
@@ -163,6 +169,7 @@ export class OwnedZnode {
       sessionId: this.sessionId,
       id: this.#id,
       release: () => this.#release(handle),
+      onOutage: this.#watchItself,
     });
     this.#handles.add(handle);
     return handle;
@@ -197,11 +204,11 @@ export class OwnedZnode {
   }
 
   /** False if there is no such znode. */
-  async #readAndWatch(signal?: AbortSignal): Promise<boolean> {
+  async #readAndWatch(client: CuratorFramework, signal?: AbortSignal): Promise<boolean> {
     // Record the watch before the request: its event may arrive before this function resumes.
     this.#watch = 'requested';
     try {
-      const { data } = await this.#client.getData(this.path, { signal, watcher: this.#onEvent });
+      const { data } = await client.getData(this.path, { signal, watcher: this.#onEvent });
       if (this.#watch === 'requested') this.#watch = 'set';
       this.#onData?.(data);
       return true;
@@ -225,9 +232,9 @@ export class OwnedZnode {
     if (!this.isWatched && !this.isConfirmed && this.#isHeld()) this.#lookAgain();
   };
 
-  /** Reads a held znode and renews its watch in the background. */
+  /** Reads a held znode and renews its watch in the background. An outage that the session outlasts only delays it. */
   #lookAgain(): void {
-    this.#readAndWatch().then(
+    this.#readAndWatch(bookkeeping(this.#client)).then(
       (isThere) => {
         if (!isThere) this.#end('NODE_DELETED');
       },

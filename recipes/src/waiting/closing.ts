@@ -1,5 +1,6 @@
 /** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { canWrite } from './outage.ts';
 
 /** Resolves when `work` is done or the client can't write; the work then continues. `work` must not reject. */
@@ -30,5 +31,45 @@ export function doneUnlessSlow({ clock }: CuratorFramework, cleanUp: Promise<voi
       timer.cancel();
       resolve();
     });
+  });
+}
+
+interface Limit {
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Node's timers can't wait longer. */
+const TIMER_MS_MAX = 0x7fff_ffff;
+
+/**
+ * For a call whose work is done: settles as its clean-up does, or resolves once its limit, or the client's, has passed
+ * anew. The clean-up then goes on in the background. A healthy server always gets its moment, even from a limit of 0.
+ */
+export function doneWithinLimit(
+  client: CuratorFramework,
+  { timeoutMs: ownMs = Number.POSITIVE_INFINITY, signal }: Limit,
+  cleanUp: Promise<void>,
+): Promise<void> {
+  const timeoutMs = Math.min(ownMs, client.operationTimeoutMs ?? ownMs);
+  if (timeoutMs > TIMER_MS_MAX && signal === undefined) return cleanUp;
+  return new Promise((resolve, reject) => {
+    let onFailure = reject;
+    const stops: (() => void)[] = [];
+    const stopWaiting = (): void => {
+      for (const stop of stops.splice(0)) stop();
+    };
+    const giveUpAfter = (ms: number): void => {
+      const timer = client.clock.after(Math.max(ms, CLEAN_UP_WAIT_MS), () => {
+        stopWaiting();
+        onFailure = (error) => client.reportError(error);
+        resolve();
+      });
+      stops.push(() => timer.cancel());
+    };
+    if (timeoutMs <= TIMER_MS_MAX) giveUpAfter(timeoutMs);
+    if (signal?.aborted) giveUpAfter(0);
+    else if (signal !== undefined) stops.push(onAbort(signal, () => giveUpAfter(0)));
+    cleanUp.finally(stopWaiting).then(resolve, (error: unknown) => onFailure(error));
   });
 }

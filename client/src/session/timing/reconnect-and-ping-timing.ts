@@ -17,6 +17,13 @@ const PING_INTERVAL_MS_MAX = 10_000;
 /** How long a closing session waits for a silent server. */
 export const CLOSING_SILENCE_MS_MAX = 2000;
 
+/** The longest pause of a session in a hurry: its grace runs, or it is closing. Half of it is random. */
+const HURRIED_PAUSE_MS_MAX = 250;
+
+/** Shortens a pause for such a session. */
+export const toHurriedPauseMs = (pauseMs: number, random: () => number): number =>
+  Math.min(pauseMs, Math.floor((HURRIED_PAUSE_MS_MAX * (1 + random())) / 2));
+
 /** The pauses double this often until they have their full length. So the first one is at most 66 ms. */
 const STEPS_MAX = 6;
 /** So many connections may be lost in quick succession before the client stops dialling at once. */

@@ -1,0 +1,58 @@
+/**
+ * How soon a session with the promise of leases looks for another server, when its own is silent.
+ *
+ * What must always hold: a server that is only slow drives no client to and fro. Each long wait makes the client more
+ * patient, and only a time of prompt answers undoes that.
+ */
+
+/** The longest time without a ping or an answered request. */
+const PING_MS = 1000;
+const SILENCE_MS_MIN = 3000;
+/** The longest recent wait counts half after this time. */
+const HALF_LIFE_MS = 5000;
+/** The limit for each step of an attempt to connect. It doubles whenever so many attempts as addresses have exceeded it. */
+const ATTEMPT_MS_MIN = 1000;
+
+export class Patience {
+  #longestWaitMs = 0;
+  #measuredAt = 0;
+  /** Since the last connection. */
+  #overdueAttempts = 0;
+
+  pingAfterMs(sessionTimeoutMs: number): number {
+    return Math.min(PING_MS, sessionTimeoutMs / 6);
+  }
+
+  /** At most half of the timeout: the grace must leave time to reach another server. */
+  silenceMs(sessionTimeoutMs: number): number {
+    // A short session needs the time for a second move.
+    const leastMs = Math.min(SILENCE_MS_MIN, sessionTimeoutMs / 4);
+    return Math.min(Math.max(leastMs, 2 * this.#longestWaitMs), sessionTimeoutMs / 2);
+  }
+
+  /** Under overload, the last answered request may be old. Without time to move, a late answer is the better hope. */
+  mayMove(graceLeftMs: number, sessionTimeoutMs: number): boolean {
+    return graceLeftMs >= sessionTimeoutMs / 8;
+  }
+
+  attemptMs(addressCount: number): number {
+    return ATTEMPT_MS_MIN * 2 ** Math.floor(this.#overdueAttempts / addressCount);
+  }
+
+  /** A silence has ended: by an answer, or because the client has left. */
+  onWaited(waitMs: number, now: number): void {
+    // The wait itself was no time of prompt answers.
+    const promptMs = Math.max(0, now - this.#measuredAt - Math.max(0, waitMs - PING_MS));
+    this.#longestWaitMs = Math.max(waitMs, this.#longestWaitMs / 2 ** (promptMs / HALF_LIFE_MS));
+    this.#measuredAt = now;
+  }
+
+  onAttemptOverdue(): void {
+    this.#overdueAttempts++;
+  }
+
+  onConnected(now: number): void {
+    this.#overdueAttempts = 0;
+    this.#measuredAt = now;
+  }
+}
