@@ -17,7 +17,7 @@ const PORTS = { first: 12_000, last: 32_000 };
 const PATIENCE_MS = 60_000;
 
 /** One server, over all its restarts. */
-class Member {
+export class Member {
   readonly id: number;
   readonly clientPort: number;
   readonly #make: Make;
@@ -49,6 +49,15 @@ class Member {
     const exited = once(child, 'exit');
     child.kill(signal);
     await exited;
+  }
+
+  /** Its sockets stay open, and the kernel still accepts connections for it. */
+  freeze(): void {
+    this.#process?.kill('SIGSTOP');
+  }
+
+  thaw(): void {
+    this.#process?.kill('SIGCONT');
   }
 
   /** The mode that `srvr` reports; undefined while the server is not serving. */
@@ -107,6 +116,11 @@ export class MeasuredEnsemble implements AsyncDisposable {
     return ensemble;
   }
 
+  /** In the order of their ids. */
+  get members(): readonly Member[] {
+    return this.#members;
+  }
+
   /** All servers, with a follower first, because a single connection uses the first. */
   async target(): Promise<LoadTarget> {
     const leader = await this.leader();
@@ -159,7 +173,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
 }
 
 /** Ports of the loopback that nobody listened on just now. */
-async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
   const found = new Set<number>();
   while (found.size < count) {
     const port = PORTS.first + Math.floor(Math.random() * (PORTS.last - PORTS.first));

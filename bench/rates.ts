@@ -182,18 +182,29 @@ export class ClientProcesses implements AsyncDisposable {
   }
 }
 
+export const PEER_COMMANDS = { Redis: 'redis-server', etcd: 'etcd' } as const;
+
+/** Prints the reason if the peer is not installed. */
+export function hasPeer(system: keyof typeof PEER_COMMANDS): boolean {
+  const command = PEER_COMMANDS[system];
+  if (process.env.PEERS !== undefined && spawnSync(command, ['--version']).error === undefined) return true;
+  console.log(`without ${system}: it needs PEERS and ${command}`);
+  return false;
+}
+
+/** Redis syncs each write to disk, as our server does. */
+export const redisFlags = (port: number): string =>
+  `--bind 127.0.0.1 --port ${port} --appendonly yes --appendfsync always`;
+
 /** Undefined, with a printed reason, if the peer is not installed. */
-export async function startPeer(system: 'Redis' | 'etcd'): Promise<Server | undefined> {
-  const command = system === 'Redis' ? 'redis-server' : 'etcd';
-  if (process.env.PEERS === undefined || spawnSync(command, ['--version']).error !== undefined) {
-    console.log(`without ${system}: it needs PEERS and ${command}`);
-    return undefined;
-  }
+export async function startPeer(system: keyof typeof PEER_COMMANDS): Promise<Server | undefined> {
+  if (!hasPeer(system)) return undefined;
+  const command = PEER_COMMANDS[system];
   const port = await freePort();
   const [clients, members] = [port, await freePort()].map((each) => `http://127.0.0.1:${each}`);
   const flags =
     system === 'Redis'
-      ? `--bind 127.0.0.1 --port ${port} --appendonly yes --appendfsync always`
+      ? redisFlags(port)
       : `--listen-client-urls ${clients} --advertise-client-urls ${clients} --listen-peer-urls ${members} ` +
         `--initial-advertise-peer-urls ${members} --initial-cluster default=${members}`;
   const cwd = await mkdtemp(join(tmpdir(), 'bench-peer-'));

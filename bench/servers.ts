@@ -50,7 +50,11 @@ process.on('exit', () => {
 
 /** Runs a server on its zoo.cfg. It ends with this process at the latest. */
 export function launch(make: Make, zooCfg: string, { heapMax = '2g' } = {}): ChildProcess {
-  const child = spawnServer(make, zooCfg, heapMax);
+  return killAtExit(spawnServer(make, zooCfg, heapMax));
+}
+
+/** Kills a child when this process exits, even if the child is frozen. */
+export function killAtExit(child: ChildProcess): ChildProcess {
   running.add(child);
   return child.once('exit', () => running.delete(child));
 }
