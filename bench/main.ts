@@ -3,9 +3,12 @@
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
+ *
+ * `npm run bench -- day [options]` runs last, because the arguments after it are its own.
  */
 import { chart } from './chart.ts';
 import { clients } from './client.ts';
+import { day } from './day/day.ts';
 import { ensembles, failovers, parallelStarts } from './ensembles.ts';
 import { GoalTable, NO_GOAL } from './goal-table.ts';
 import { GROUPS, goals } from './goals.ts';
@@ -41,6 +44,9 @@ async function tls(): Promise<void> {
   table.printRows();
 }
 
+const given = process.argv.slice(2);
+const asked = given.includes('day') ? given.slice(0, given.indexOf('day') + 1) : given;
+
 const measurements: Record<string, () => Promise<void>> = {
   ...Object.fromEntries(Object.entries(GROUPS).map(([name, group]) => [name, () => goals(ROUNDS, [group])])),
   tls,
@@ -49,6 +55,7 @@ const measurements: Record<string, () => Promise<void>> = {
   mutex: () => mutex(ROUNDS),
   locks: () => locks(ROUNDS),
   rates: () => rates(ROUNDS),
+  day: () => day(given.slice(asked.length)),
   chart,
   growth,
   waiters,
@@ -64,7 +71,6 @@ const measurements: Record<string, () => Promise<void>> = {
   },
 };
 
-const asked = process.argv.slice(2);
 for (const name of asked.length > 0 ? asked : ['goals']) {
   const measurement = measurements[name];
   if (measurement === undefined) {

@@ -1,0 +1,51 @@
+/**
+ * `npm run bench -- day`: what restarts, lost connections and frozen servers cost a running service. Three instances
+ * run `service.ts`, on our servers or on Redis. Each event of `events.ts` gets new servers and instances, so that it
+ * inherits no harm from the one before. `--overload` measures slow servers instead: see `overload.ts`.
+ *
+ * The exit code is 1 if our system misses a goal.
+ */
+import { loadavg } from 'node:os';
+import { watchNoise } from '../machine.ts';
+import { hasPeer } from '../rates.ts';
+import { cleanUpAtExit } from './clean-up.ts';
+import { EVENTS } from './events.ts';
+import { type Options, readOptions, USAGE } from './options.ts';
+import { overload } from './overload.ts';
+import { missesOf, printResults, type Result } from './table.ts';
+import { runTrial } from './trial.ts';
+
+export async function day(args: string[]): Promise<void> {
+  let options: Options;
+  try {
+    options = readOptions(args);
+  } catch (error) {
+    console.error(`${error instanceof Error ? error.message : error}\n\n${USAGE}`);
+    process.exitCode = 2;
+    return;
+  }
+  if (options.help) return console.log(USAGE);
+  cleanUpAtExit();
+  const noise = watchNoise();
+  console.log(`Load average at the start: ${loadavg()[0]?.toFixed(1)}.`);
+  await (options.overload ? overload(options) : ordinaryDay(options));
+  console.log(`\n${noise()}`);
+}
+
+async function ordinaryDay(options: Options): Promise<void> {
+  const systems = options.systems.filter((system) => system !== 'redis' || hasPeer('Redis'));
+  const results = options.events.flatMap((name) =>
+    systems.map((system): Result => ({ name, event: EVENTS[name], system, trials: [] })),
+  );
+  for (let run = 1; run <= options.runs; run++) {
+    for (const { name, event, system, trials } of results) {
+      if (system === 'redis' && event.redis.kind === 'none') continue;
+      console.error(`run ${run} of ${options.runs}: ${name}, ${system}`);
+      const trial = await runTrial(event, system, options);
+      if (options.verbose) for (const line of trial.story) console.error(`  ${line}`);
+      trials.push(trial);
+    }
+  }
+  printResults(results);
+  if (results.some((result) => missesOf(result).length > 0)) process.exitCode = 1;
+}

@@ -1,0 +1,115 @@
+/** What happens on an ordinary day, and what it may cost. No event may cost a leadership, a lock or a job. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Member } from '../measured-ensemble.ts';
+
+export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'>;
+
+/** What an event acts on. */
+export interface Scene {
+  /** In the order of their ids. */
+  readonly servers: readonly Server[];
+  /** The server of the instance that leads the service. */
+  readonly target: Server;
+  readonly leaseMs: number;
+  /** Of the instance that leads the service. */
+  dropConnections(): Promise<void>;
+}
+
+export type Act = (scene: Scene) => Promise<void>;
+
+export interface DayEvent {
+  readonly title: string;
+  /** The role of the target among our servers. An ensemble has three servers, and each has one instance. */
+  readonly target: 'leader' | 'follower' | 'standalone';
+  readonly act: Act;
+  /** The goal for the longest pause of calls and watches. */
+  readonly pauseMsMax: number;
+  /** Whether to measure how soon the target follows a new leader, from the end of `act`. */
+  readonly measuresRejoin?: true;
+  /** Redis runs as one server, without replicas. */
+  readonly redis:
+    | { readonly kind: 'same'; readonly act: Act }
+    | { readonly kind: 'similar'; readonly act: Act; readonly note: string }
+    | { readonly kind: 'none'; readonly note: string };
+}
+
+async function restart(server: Server, signal: NodeJS.Signals, awayMs = 0): Promise<void> {
+  await server.kill(signal);
+  await sleep(awayMs);
+  server.start();
+  await server.untilServing();
+}
+
+/** Highest id first, as Kubernetes does it. Elections favour high ids, so the leader often restarts twice. */
+const restartAll: Act = async ({ servers }) => {
+  for (const server of servers.toReversed()) await restart(server, 'SIGTERM');
+};
+
+const drop: Act = (scene) => scene.dropConnections();
+
+/** The start of the server comes on top of the 2 s. */
+const stayAway: Act = ({ target }) => restart(target, 'SIGTERM', 2_000);
+
+/** So long that every session ends which does not move to another server. */
+const freeze: Act = async ({ target, leaseMs }) => {
+  target.freeze();
+  await sleep(1.5 * leaseMs);
+  target.thaw();
+};
+
+export const EVENT_NAMES = ['restart', 'kill', 'drop', 'away', 'freeze-follower', 'freeze-leader'] as const;
+export type EventName = (typeof EVENT_NAMES)[number];
+
+export const EVENTS: Record<EventName, DayEvent> = {
+  restart: {
+    title: 'rolling restart',
+    target: 'leader',
+    act: restartAll,
+    pauseMsMax: 1_000,
+    redis: { kind: 'similar', act: restartAll, note: 'its only server restarts once' },
+  },
+  kill: {
+    title: 'leader server killed',
+    target: 'leader',
+    act: ({ target }) => target.kill('SIGKILL'),
+    pauseMsMax: 1_000,
+    redis: {
+      kind: 'similar',
+      act: ({ target }) => restart(target, 'SIGKILL'),
+      note: 'its only server is killed and started again at once, while ours stays down',
+    },
+  },
+  drop: {
+    title: 'one connection dropped',
+    target: 'follower',
+    act: drop,
+    pauseMsMax: 1_000,
+    redis: { kind: 'similar', act: drop, note: 'an instance has several connections, and loses them all' },
+  },
+  away: {
+    title: 'single server away for 2 s',
+    target: 'standalone',
+    act: stayAway,
+    pauseMsMax: 3_500,
+    redis: { kind: 'same', act: stayAway },
+  },
+  'freeze-follower': {
+    title: 'follower frozen',
+    target: 'follower',
+    act: freeze,
+    pauseMsMax: 6_000,
+    redis: { kind: 'none', note: 'no counterpart, because it has no replica that serves clients' },
+  },
+  'freeze-leader': {
+    title: 'leader server frozen',
+    target: 'leader',
+    act: freeze,
+    pauseMsMax: 6_000,
+    measuresRejoin: true,
+    redis: {
+      kind: 'similar',
+      act: freeze,
+      note: 'its only server freezes, so nothing can take over; Sentinel is not measured',
+    },
+  },
+};

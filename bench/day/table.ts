@@ -1,0 +1,83 @@
+/** Judges and prints the results of the events. */
+import { printTable } from '../rates.ts';
+import type { DayEvent, EventName } from './events.ts';
+import { type Harm, sum } from './harm.ts';
+import type { SystemName } from './system.ts';
+import type { Trial } from './trial.ts';
+
+export interface Result {
+  readonly name: EventName;
+  readonly event: DayEvent;
+  readonly system: SystemName;
+  /** One for each run; none if the event has no counterpart on the system. */
+  readonly trials: Trial[];
+}
+
+const SYSTEM_TITLES: Record<SystemName, string> = {
+  recommended: 'ours, recommended',
+  defaults: 'ours, defaults',
+  redis: 'BullMQ, redlock',
+};
+
+/** Missed ticks follow from the pause, which has its own goal. A program must expect failed calls in any case. */
+const COUNTS: readonly { key: keyof Harm; title: string; isLoss: boolean }[] = [
+  { key: 'lostLeaderships', title: 'lost leaderships', isLoss: true },
+  { key: 'abortedLocks', title: 'aborted locks', isLoss: true },
+  { key: 'repeatedJobs', title: 'repeated jobs', isLoss: true },
+  { key: 'unfinishedJobs', title: 'unfinished jobs', isLoss: true },
+  { key: 'repeatedTicks', title: 'repeated ticks', isLoss: true },
+  { key: 'missedTicks', title: 'missed ticks', isLoss: false },
+  { key: 'secondHolders', title: 'second holders', isLoss: true },
+  { key: 'failedCalls', title: 'failed calls', isLoss: false },
+];
+
+/** The goals that any run has missed. The peers have no goals. */
+export function missesOf({ event, system, trials }: Result): string[] {
+  if (system === 'redis') return [];
+  const misses = {
+    losses: trials.some((trial) => COUNTS.some(({ key, isLoss }) => isLoss && trial[key] > 0)),
+    pause: trials.some(({ callPauseMs, watchPauseMs }) => Math.max(callPauseMs, watchPauseMs) > event.pauseMsMax),
+    recovery: trials.some(({ hasRecovered }) => !hasRecovered),
+    rejoin: trials.some(({ rejoinMs }) => rejoinMs === Number.POSITIVE_INFINITY),
+  };
+  return Object.entries(misses).flatMap(([goal, isMissed]) => (isMissed ? [goal] : []));
+}
+
+export function printResults(results: readonly Result[]): void {
+  console.log('\nCounts are sums over all runs. Pauses are the longest of each run, in seconds.\n');
+  const titles = ['event', 'system', ...COUNTS.map(({ title }) => title), 'pause of calls', 'of watches', 'goal', ''];
+  printTable(titles, results.map(toRow));
+  const notes = results.flatMap(notesOf);
+  if (notes.length > 0) console.log(`\n${notes.join('\n')}`);
+}
+
+function toRow(result: Result): (string | number)[] {
+  const { event, system, trials } = result;
+  const names = [event.title, SYSTEM_TITLES[system]];
+  if (trials.length === 0) return [...names, ...COUNTS.map(() => '–'), '–', '–', '', 'no counterpart'];
+  const misses = missesOf(result);
+  const verdict = [
+    `0 lost, ${event.pauseMsMax / 1000} s`,
+    misses.length === 0 ? 'met' : `missed: ${misses.join(', ')}`,
+  ];
+  return [
+    ...names,
+    ...COUNTS.map(({ key }) => sum(trials.map((trial) => trial[key]))),
+    toSeconds(trials.map(({ callPauseMs }) => callPauseMs)),
+    toSeconds(trials.map(({ watchPauseMs }) => watchPauseMs)),
+    ...(system === 'redis' ? ['', ''] : verdict),
+  ];
+}
+
+function notesOf({ event, system, trials }: Result): string[] {
+  const notes = [];
+  if (system === 'redis' && event.redis.kind !== 'same') notes.push(event.redis.note);
+  const rejoinsMs = trials.flatMap(({ rejoinMs }) => rejoinMs ?? []);
+  if (rejoinsMs.length > 0) notes.push(`seconds from the thaw until the server follows: ${toSeconds(rejoinsMs)}`);
+  const failures = trials.filter(({ hasRecovered }) => !hasRecovered).length;
+  if (failures > 0) notes.push(`the service did not recover in ${failures} of ${trials.length} runs`);
+  return notes.map((note) => `- ${event.title}, ${system === 'redis' ? 'Redis' : SYSTEM_TITLES[system]}: ${note}.`);
+}
+
+const toSeconds = (valuesMs: readonly number[]): string =>
+  valuesMs.map((ms) => (Number.isFinite(ms) ? (ms / 1000).toFixed(2) : 'never')).join('; ');
