@@ -1,6 +1,7 @@
 /** What happens on an ordinary day, and what it may cost. No event may cost a leadership, a lock or a job. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../measured-ensemble.ts';
+import type { Remark } from './system.ts';
 
 export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'>;
 
@@ -13,6 +14,7 @@ export interface Scene {
   readonly leaseMs: number;
   /** Of the instance that leads the service. */
   dropConnections(): Promise<void>;
+  readonly remark: Remark;
 }
 
 export type Act = (scene: Scene) => Promise<void>;
@@ -33,28 +35,32 @@ export interface DayEvent {
     | { readonly kind: 'none'; readonly note: string };
 }
 
-async function restart(server: Server, signal: NodeJS.Signals, awayMs = 0): Promise<void> {
+async function restart({ target: server, remark }: Scene, signal: NodeJS.Signals, awayMs = 0): Promise<void> {
+  remark(`${server.host} gets ${signal}`);
   await server.kill(signal);
+  remark(`${server.host} has exited`);
   await sleep(awayMs);
   server.start();
   await server.untilServing();
+  remark(`${server.host} serves`);
 }
 
 /** Highest id first, as Kubernetes does it. Elections favour high ids, so the leader often restarts twice. */
-const restartAll: Act = async ({ servers }) => {
-  for (const server of servers.toReversed()) await restart(server, 'SIGTERM');
+const restartAll: Act = async (scene) => {
+  for (const target of scene.servers.toReversed()) await restart({ ...scene, target }, 'SIGTERM');
 };
 
 const drop: Act = (scene) => scene.dropConnections();
 
 /** The start of the server comes on top of the 2 s. */
-const stayAway: Act = ({ target }) => restart(target, 'SIGTERM', 2_000);
+const stayAway: Act = (scene) => restart(scene, 'SIGTERM', 2_000);
 
 /** So long that every session ends which does not move to another server. */
-const freeze: Act = async ({ target, leaseMs }) => {
+const freeze: Act = async ({ target, leaseMs, remark }) => {
   target.freeze();
   await sleep(1.5 * leaseMs);
   target.thaw();
+  remark(`${target.host} is thawed`);
 };
 
 export const EVENT_NAMES = ['restart', 'kill', 'drop', 'away', 'freeze-follower', 'freeze-leader'] as const;
@@ -75,7 +81,7 @@ export const EVENTS: Record<EventName, DayEvent> = {
     pauseMsMax: 1_000,
     redis: {
       kind: 'similar',
-      act: ({ target }) => restart(target, 'SIGKILL'),
+      act: (scene) => restart(scene, 'SIGKILL'),
       note: 'its only server is killed and started again at once, while ours stays down',
     },
   },

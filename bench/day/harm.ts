@@ -1,5 +1,5 @@
 /** Counts what an event has cost, from the journals of all instances. */
-import type { Journal, Run, WorkKind } from './journal.ts';
+import type { Entry, Journal, Run, WorkKind } from './journal.ts';
 import { TICK_MS } from './service.ts';
 
 /** From the start of the event until some time after the service has recovered. */
@@ -46,8 +46,8 @@ export function countHarm(journals: readonly Journal[], window: Window, backlog:
   };
 }
 
-/** Aborts, remarks and long pauses in their order, with the seconds since the start of the event. */
-export function tellStory(journals: readonly Journal[], window: Window): string[] {
+/** The event's steps, aborts, remarks and long pauses in their order, with the seconds since the event began. */
+export function tellStory(journals: readonly Journal[], window: Window, steps: readonly Entry[]): string[] {
   const entries = journals.flatMap(({ runs, remarks, callsAt, changesAt }, index) => {
     const aborts = runs.flatMap(({ kind, name, end }) =>
       end?.kind === 'aborted' ? [{ at: end.at, text: `aborted: ${kind} ${name}` }] : [],
@@ -63,7 +63,9 @@ export function tellStory(journals: readonly Journal[], window: Window): string[
   for (const { at, ms } of gapsOf(tickTimes, window)) {
     if (ms > 2 * TICK_MS) entries.push({ at, text: `end of a pause of the schedule: ${ms.toFixed(0)} ms` });
   }
-  return entries.sort((a, b) => a.at - b.at).map(({ at, text }) => `${((at - window.from) / 1000).toFixed(2)} ${text}`);
+  return [...steps, ...entries]
+    .sort((a, b) => a.at - b.at)
+    .map(({ at, text }) => `${((at - window.from) / 1000).toFixed(2)} ${text}`);
 }
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

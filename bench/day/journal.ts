@@ -13,6 +13,12 @@ export interface Run {
   end?: { readonly at: number; readonly kind: 'done' | 'aborted' };
 }
 
+/** A line for `--verbose`. */
+export interface Entry {
+  readonly at: number;
+  readonly text: string;
+}
+
 export interface Journal {
   readonly runs: Run[];
   /** The jobs whose `add` has resolved. */
@@ -23,7 +29,7 @@ export interface Journal {
   readonly changesAt: number[];
   /** When a plain call, an `add` or a request for a lock rejected. An aborted hold is not among them. */
   readonly failuresAt: number[];
-  readonly remarks: { readonly at: number; readonly text: string }[];
+  readonly remarks: Entry[];
 }
 
 export const newJournal = (): Journal => ({

@@ -8,7 +8,8 @@ const VALUE = '/value';
 export async function onZooKeeper(placement: Placement, options: FrameworkOptions, remark: Remark): Promise<System> {
   const client = await connectAt(placement, { ...options, logger: toLogger(remark) });
   client.on('error', remark);
-  client.on('state', (state) => remark(`${state} ${client.zookeeper.server ?? ''}`));
+  // The logger reports the other states.
+  client.on('state', (state) => state === 'RECONNECTED' && remark(`${state} to ${client.zookeeper.server}`));
   await client.create(VALUE, { orSetData: true });
   const locks = lockManager(client, '/locks');
   return {

@@ -6,11 +6,12 @@ import { MeasuredEnsemble, type Member } from '../measured-ensemble.ts';
 import type { Act, DayEvent, Server } from './events.ts';
 import { countHarm, type Harm, tellStory } from './harm.ts';
 import type { Instance } from './instance-process.ts';
+import type { Entry } from './journal.ts';
 import type { Options } from './options.ts';
 import { RedisServer } from './redis-server.ts';
 import { forkAll, type Remote } from './remote.ts';
 import { INSTANCES, LONG_RUNS } from './service.ts';
-import type { SystemName } from './system.ts';
+import type { Remark, SystemName } from './system.ts';
 import { until } from './until.ts';
 
 /** For the service to start or recover, and for a server to rejoin. Above the longest session that a server grants. */
@@ -56,8 +57,10 @@ async function measure(plan: Plan, tailMs: number): Promise<Trial> {
   await using instances = forkAll<Instance>(new URL('instance-process.js', import.meta.url), INSTANCES);
   const { leader, leaseMs } = await startService(instances, plan);
 
+  const steps: Entry[] = [];
+  const remark: Remark = (text) => steps.push({ at: sharedNow(), text: `${text}` });
   const from = sharedNow();
-  await act({ servers, target, leaseMs, dropConnections: () => leader.call('dropConnections') });
+  await act({ servers, target, leaseMs, remark, dropConnections: () => leader.call('dropConnections') });
   const [hasRecovered, rejoinMs] = await Promise.all([untilWorking(instances), rejoining && msToFollow(rejoining)]);
   await sleep(tailMs);
   const window = { from, to: sharedNow() };
@@ -74,7 +77,7 @@ async function measure(plan: Plan, tailMs: number): Promise<Trial> {
     }, DRAIN_MS);
   }
   const journals = await Promise.all(instances.map((instance) => instance.call('journal')));
-  return { ...countHarm(journals, window, backlog), hasRecovered, rejoinMs, story: tellStory(journals, window) };
+  return { ...countHarm(journals, window, backlog), hasRecovered, rejoinMs, story: tellStory(journals, window, steps) };
 }
 
 /** The first instance connects to the target, and leads before the others start. So an event hits where it hurts most. */
