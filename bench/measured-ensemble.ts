@@ -65,13 +65,13 @@ export class Member {
     return /Mode: (\w+)/.exec((await ask(this.clientPort, 'srvr')) ?? '')?.[1];
   }
 
-  /** @returns when it serves */
-  async untilServing(): Promise<void> {
+  /** @param pollMs raise it if clients are measured meanwhile, because each question costs the server a connection */
+  async untilServing(pollMs = 5): Promise<void> {
     const deadline = performance.now() + PATIENCE_MS;
     while ((await this.mode()) === undefined) {
       if (this.#process?.exitCode !== null) throw new Error(`server ${this.id} of ${this.#make} has ended`);
       if (performance.now() > deadline) throw new Error(`server ${this.id} of ${this.#make} does not serve`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
   }
 }

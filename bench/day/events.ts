@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../measured-ensemble.ts';
 import type { Remark } from './system.ts';
+import { POLL_MS } from './until.ts';
 
 export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'>;
 
@@ -41,14 +42,17 @@ async function restart({ target: server, remark }: Scene, signal: NodeJS.Signals
   remark(`${server.host} has exited`);
   await sleep(awayMs);
   server.start();
-  await server.untilServing();
+  await server.untilServing(POLL_MS);
   remark(`${server.host} serves`);
 }
 
-/** Highest id first, as Kubernetes does it. Elections favour high ids, so the leader often restarts twice. */
+/** Highest id first, as Kubernetes does it. */
 const restartAll: Act = async (scene) => {
   for (const target of scene.servers.toReversed()) await restart({ ...scene, target }, 'SIGTERM');
 };
+
+/** Shows the pauses that the machine alone causes. */
+const stayCalm: Act = () => sleep(1_000);
 
 const drop: Act = (scene) => scene.dropConnections();
 
@@ -63,10 +67,17 @@ const freeze: Act = async ({ target, leaseMs, remark }) => {
   remark(`${target.host} is thawed`);
 };
 
-export const EVENT_NAMES = ['restart', 'kill', 'drop', 'away', 'freeze-follower', 'freeze-leader'] as const;
+export const EVENT_NAMES = ['calm', 'restart', 'kill', 'drop', 'away', 'freeze-follower', 'freeze-leader'] as const;
 export type EventName = (typeof EVENT_NAMES)[number];
 
 export const EVENTS: Record<EventName, DayEvent> = {
+  calm: {
+    title: 'nothing happens',
+    target: 'leader',
+    act: stayCalm,
+    pauseMsMax: 1_000,
+    redis: { kind: 'same', act: stayCalm },
+  },
   restart: {
     title: 'rolling restart',
     target: 'leader',

@@ -44,6 +44,7 @@ const instance = {
   status: () => ({
     longRuns: journal.runs.filter(({ isLong, end }) => isLong && end === undefined).map(({ kind }) => kind),
     ticks: journal.runs.filter(({ kind }) => kind === 'tick').length,
+    hasLostConnection: started().hasLostConnection(),
     servedAt: Math.min(journal.callsAt.at(-1) ?? 0, journal.changesAt.at(-1) ?? 0),
   }),
 

@@ -74,11 +74,16 @@ export async function onRedis({ firstHost }: Placement, remark: Remark): Promise
   }
 
   const redis = open();
-  for (const event of ['close', 'ready'] as const) redis.on(event, () => remark(event));
+  let hasClosed = false;
+  redis.on('close', () => {
+    hasClosed = true;
+  });
+  redis.on('ready', () => hasClosed && remark('reconnected'));
   const locks = new redlock.default([redis]);
   const lock = (name: string, work: Work) => locks.using([name], LOCK_MS, LOCK_SETTINGS, work);
   return {
     leaseMs: LOCK_MS,
+    hasLostConnection: () => hasClosed,
     async lead(work) {
       for (;;) {
         await lock('leader', work).catch(remark);

@@ -7,6 +7,7 @@ const VALUE = '/value';
 
 export async function onZooKeeper(placement: Placement, options: FrameworkOptions, remark: Remark): Promise<System> {
   const client = await connectAt(placement, { ...options, logger: toLogger(remark) });
+  const { stateChanges } = client;
   client.on('error', remark);
   // The logger reports the other states.
   client.on('state', (state) => state === 'RECONNECTED' && remark(`${state} to ${client.zookeeper.server}`));
@@ -14,6 +15,7 @@ export async function onZooKeeper(placement: Placement, options: FrameworkOption
   const locks = lockManager(client, '/locks');
   return {
     leaseMs: client.zookeeper.sessionTimeoutMs,
+    hasLostConnection: () => client.stateChanges > stateChanges,
     lead(work) {
       const latch = new LeaderLatch(client, '/leader');
       latch.on('leader', ({ signal }) => void work(signal).catch(remark));

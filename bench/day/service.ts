@@ -20,7 +20,7 @@ const TICK_WORK_MS = 600;
 const SHORT_WORK_MS = 250;
 const ADD_PAUSE_MS = 200;
 /** A measured pause is too long by at most this. */
-const CALL_PAUSE_MS = 25;
+const CALL_PAUSE_MS = 50;
 
 export class Service {
   readonly #system: System;
@@ -58,6 +58,10 @@ export class Service {
   /** Long work returns, and no more jobs are added. The workers continue. */
   finish(): void {
     this.#finishing.abort();
+  }
+
+  hasLostConnection(): boolean {
+    return this.#system.hasLostConnection();
   }
 
   async backlog(): Promise<number> {

@@ -10,6 +10,8 @@ export type Work = (signal: AbortSignal) => Promise<void>;
 export interface System {
   /** How long a lock outlasts a silent holder. */
   readonly leaseMs: number;
+  /** At any time since the start. */
+  hasLostConnection(): boolean;
   /** Takes part in the election for good, and runs `work` in each term. */
   lead(work: Work): void;
   /** Waits for a lock, and holds it during `work`. */

@@ -38,6 +38,16 @@ interface Plan {
 type Instances = readonly Remote<Instance>[];
 
 export async function runTrial(event: DayEvent, system: SystemName, { tailMs }: Options): Promise<Trial> {
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const trial = await tryTrial(event, system, tailMs);
+    if (trial !== undefined) return trial;
+    console.error('a connection was lost before the event, so the trial does not count');
+  }
+  throw new Error('connections are lost without an event: is the machine overloaded?');
+}
+
+/** Undefined if an instance has moved before the event, which might then hit nobody. */
+async function tryTrial(event: DayEvent, system: SystemName, tailMs: number): Promise<Trial | undefined> {
   if (system === 'redis') {
     assert(event.redis.kind !== 'none');
     await using redis = await RedisServer.create();
@@ -52,10 +62,11 @@ export async function runTrial(event: DayEvent, system: SystemName, { tailMs }: 
   return await measure({ system, servers, target, act: event.act, rejoining: event.measuresRejoin && target }, tailMs);
 }
 
-async function measure(plan: Plan, tailMs: number): Promise<Trial> {
+async function measure(plan: Plan, tailMs: number): Promise<Trial | undefined> {
   const { servers, target, act, rejoining } = plan;
   await using instances = forkAll<Instance>(new URL('instance-process.js', import.meta.url), INSTANCES);
   const { leader, leaseMs } = await startService(instances, plan);
+  if ((await statusesOf(instances)).some(({ hasLostConnection }) => hasLostConnection)) return undefined;
 
   const steps: Entry[] = [];
   const remark: Remark = (text) => steps.push({ at: sharedNow(), text: `${text}` });
