@@ -51,7 +51,7 @@ export async function onZooKeeper(placement: Placement, options: FrameworkOption
 }
 
 /** A client picks its server at random. An event must hit the same clients in each run, so this tries until it fits. */
-export async function connectAt({ hosts, firstHost }: Placement, options: FrameworkOptions): Promise<CuratorFramework> {
+async function connectAt({ hosts, firstHost }: Placement, options: FrameworkOptions): Promise<CuratorFramework> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const client = await connect(hosts, options);
     if (client.zookeeper.server === firstHost) return client;

@@ -1,11 +1,10 @@
 /** A process of `overload.ts` with many clients. Each holds a lock, and keeps many writes in flight. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConnectionStateErrorPolicy, type CuratorFramework, recommended } from 'zookeeper-client-ts';
+import { type ConnectionStateErrorPolicy, type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
 import { lockManager } from 'zookeeper-recipes-ts';
-import { connectAt, toLogger } from './on-zookeeper.ts';
+import { toLogger } from './on-zookeeper.ts';
 import { serve } from './remote.ts';
-import type { Placement } from './system.ts';
 
 const DATA = Buffer.alloc(1_000);
 const RETRY_PAUSE_MS = 100;
@@ -46,19 +45,20 @@ async function writeForever({ client, path, counts }: (typeof writers)[number]):
   }
 }
 
+async function addWriter(hosts: string, policy: ConnectionStateErrorPolicy, name: string): Promise<void> {
+  const client = await connect(hosts, { ...recommended, connectionStateErrorPolicy: policy, logger });
+  const counts = newCounts();
+  client.on('state', (state) => {
+    if (state === 'SUSPENDED') counts.moves++;
+    if (state === 'LOST') counts.lostSessions++;
+  });
+  await holdLock(client, name, counts);
+  writers.push({ client, path: await client.create(`/${name}`), counts });
+}
+
 const clients = {
-  async connect(policy: ConnectionStateErrorPolicy, placements: readonly Placement[]): Promise<void> {
-    for (const placement of placements) {
-      const client = await connectAt(placement, { ...recommended, connectionStateErrorPolicy: policy, logger });
-      const name = `${process.pid}-${writers.length}`;
-      const counts = newCounts();
-      client.on('state', (state) => {
-        if (state === 'SUSPENDED') counts.moves++;
-        if (state === 'LOST') counts.lostSessions++;
-      });
-      await holdLock(client, name, counts);
-      writers.push({ client, path: await client.create(`/${name}`), counts });
-    }
+  async connect(hosts: string, policy: ConnectionStateErrorPolicy, names: readonly string[]): Promise<void> {
+    await Promise.all(names.map((name) => addWriter(hosts, policy, name)));
   },
   write(depth: number): void {
     for (const writer of writers) for (let count = 0; count < depth; count++) void writeForever(writer);

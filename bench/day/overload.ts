@@ -40,8 +40,10 @@ export async function overload(options: Options): Promise<void> {
   for (const each of cases) {
     const title = each.stallMs === 0 ? 'only the load' : `${each.slow}, for ${each.stallMs / 1000} s`;
     for (let run = 1; run <= options.runs; run++) {
-      console.error(`run ${run} of ${options.runs}: ${title}, ${each.policy}`);
-      rows.push([title, each.policy, ...(await measure(each, options))]);
+      const row = [title, each.policy, ...(await measure(each, options))];
+      // The table comes last. These lines keep the figures if the user stops the run.
+      console.error(`run ${run} of ${options.runs}: ${row.join(' | ')}`);
+      rows.push(row);
     }
   }
   console.log(`\n${options.clients} clients, each with a lock and ${options.depth} writes of 1 KB in flight.\n`);
@@ -50,14 +52,11 @@ export async function overload(options: Options): Promise<void> {
 
 async function measure({ slow, stallMs, policy }: Case, options: Options): Promise<(string | number)[]> {
   await using ensemble = await MeasuredEnsemble.start('ours');
-  const hosts = ensemble.members.map(({ host }) => host);
+  const hosts = ensemble.members.map(({ host }) => host).join();
   await using processes = forkAll<Clients>(new URL('overload-process.js', import.meta.url), PROCESSES);
-  const placements = Array.from({ length: options.clients }, (_, at) => ({
-    hosts: hosts.join(),
-    firstHost: hosts[at % hosts.length] ?? '',
-  }));
-  const shareOf = (index: number) => placements.filter((_, at) => at % PROCESSES === index);
-  await Promise.all(processes.map((each, index) => each.call('connect', policy, shareOf(index))));
+  const names = Array.from({ length: options.clients }, (_, at) => `client-${at}`);
+  const shareOf = (index: number) => names.filter((_, at) => at % PROCESSES === index);
+  await Promise.all(processes.map((each, index) => each.call('connect', hosts, policy, shareOf(index))));
   const stalling = slow === 'all' ? ensemble.members : [await ensemble[slow]()];
   const firstEpoch = await epochOf(ensemble);
 
@@ -83,7 +82,7 @@ async function measure({ slow, stallMs, policy }: Case, options: Options): Promi
     Math.max(...all('moves')),
     sum(all('lostLocks')),
     sum(all('lostSessions')),
-    sum(all('writes')) / seconds,
+    Math.round(sum(all('writes')) / seconds),
     sum(all('failedWrites')),
     (Math.max(...all('longestWriteMs')) / 1000).toFixed(1),
   ];
