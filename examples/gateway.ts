@@ -29,6 +29,7 @@ import {
   type Ownership,
   oncePerPeriod,
   PathChildrenCache,
+  recommended,
   ServiceDiscovery,
   SharedCount,
   SharedValue,
@@ -41,7 +42,7 @@ const stopped = new Promise((resolve) => {
 /** How long an order may wait. After that, the gateway asks its client to retry. */
 const timeoutMs = 5_000;
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
-  sessionTimeoutMs: 4_000,
+  ...recommended,
   operationTimeoutMs: timeoutMs,
 });
 client.on('state', (state) => console.log(state));

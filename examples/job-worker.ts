@@ -9,7 +9,7 @@
  * CONNECT is a ZooKeeper connect string.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeOnSignals, connect, type Job, JobQueue, UnrecoverableError } from 'curator-ts';
+import { closeOnSignals, connect, type Job, JobQueue, recommended, UnrecoverableError } from 'curator-ts';
 
 async function send({ id, data: to, attempt, signal }: Job<string>): Promise<string> {
   console.log(`begins ${id}, attempt ${attempt}`);
@@ -19,7 +19,7 @@ async function send({ id, data: to, attempt, signal }: Job<string>): Promise<str
 }
 
 const [command, delayMs = '0'] = process.argv.slice(2);
-const client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
+const client = await connect(process.env.CONNECT ?? 'localhost:2181', recommended);
 const mails = new JobQueue<string, string>(client, '/jobs/mail');
 if (command === undefined) {
   mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });

@@ -13,12 +13,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, model } from 'curator-ts';
+import { connect, model, recommended } from 'curator-ts';
 import { values$ } from 'curator-ts/rx';
 import { firstValueFrom, share, tap } from 'rxjs';
 import { z } from 'zod';
 
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', { sessionTimeoutMs: 4_000 });
+await using client = await connect(process.env.CONNECT ?? 'localhost:2181', recommended);
 
 const Configuration = model('/greeter/config', z.object({ greeting: z.string() }));
 let configuration = { greeting: 'hello' };

@@ -11,6 +11,7 @@ import {
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessSemaphoreV2,
+  recommended,
 } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
 
@@ -30,14 +31,14 @@ const given = process.env.CONNECT;
 await using server =
   given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
 const connectString = given ?? server?.connectString ?? '';
-await using alice = await connect(connectString);
-await using bob = await connect(connectString);
+await using alice = await connect(connectString, recommended);
+await using bob = await connect(connectString, recommended);
 
 // One at a time, in the order in which they came.
 const report = new Report();
 await Promise.all(
   [alice, bob].map(async (client, worker) => {
-    const mutex = new InterProcessMutex(client, '/example/report', { reentrant: false });
+    const mutex = new InterProcessMutex(client, '/example/report');
     for (let line = 1; line <= 3; line++) {
       await mutex.using(async (held) => {
         report.append(`worker ${worker}, line ${line}`, held);
@@ -65,7 +66,7 @@ const mutex = new InterProcessMutex(alice, '/example/report');
 
 // A worker whose session is over has lost the lock. Its signal fires. If the worker ignores that, the report refuses
 // its token.
-const carol = await connect(connectString);
+const carol = await connect(connectString, recommended);
 const lost = await new InterProcessMutex(carol, '/example/report').acquire();
 await carol.close();
 console.log(`carol holds the lock: ${lost.isHeld()}`);

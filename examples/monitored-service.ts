@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { hostname } from 'node:os';
 import { NodeTracerProvider, SimpleSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-node';
-import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, string } from 'curator-ts';
+import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, recommended, string } from 'curator-ts';
 import { collectSpans, tracedSerializer } from 'curator-ts/opentelemetry';
 import { collectMetrics } from 'curator-ts/prom-client';
 import { pino } from 'pino';
@@ -40,6 +40,7 @@ await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 collectSpans({ requireParentSpan: true });
 collectMetrics({ registry: register });
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
+  ...recommended,
   logger: pinoLogger(log),
   operationTimeoutMs: 10_000,
 });

@@ -9,7 +9,7 @@
  * `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, DistributedQueue, json } from 'curator-ts';
+import { connect, DistributedQueue, json, recommended } from 'curator-ts';
 
 interface Job {
   readonly id: string;
@@ -29,7 +29,7 @@ async function work({ id, workMs }: Job, signal: AbortSignal | undefined): Promi
 }
 
 await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
-  sessionTimeoutMs: 4_000,
+  ...recommended,
   operationTimeoutMs: 10_000,
 });
 const stopped = new Promise((resolve) => {

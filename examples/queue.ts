@@ -10,7 +10,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { connect, DistributedQueue, json } from 'curator-ts';
+import { connect, DistributedQueue, json, recommended } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
 
 const JOBS_EACH = 100;
@@ -19,13 +19,11 @@ interface Job {
   readonly id: string;
 }
 
-/** The server notices a crashed worker after this time. */
-const SESSION_TIMEOUT_MS = 4_000;
-const openClient = (connectString: string) =>
-  connect(connectString, { sessionTimeoutMs: SESSION_TIMEOUT_MS, connectionTimeoutMs: SESSION_TIMEOUT_MS });
+/** The session is short, so that this demonstration soon gets the killed worker's jobs. */
+const OPTIONS = { ...recommended, sessionTimeoutMs: 4_000, connectionTimeoutMs: 4_000 };
 
 async function produce(name: string, connectString: string): Promise<void> {
-  await using client = await openClient(connectString);
+  await using client = await connect(connectString, OPTIONS);
   await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), maxItems: 50 });
   // Puts that are not awaited one by one are sent together. `flushPuts` waits for all of them.
   for (let count = 1; count <= JOBS_EACH; count++) {
@@ -37,7 +35,7 @@ async function produce(name: string, connectString: string): Promise<void> {
 async function work(connectString: string): Promise<void> {
   const stopping = new AbortController();
   process.once('SIGTERM', () => stopping.abort());
-  await using client = await openClient(connectString);
+  await using client = await connect(connectString, OPTIONS);
   await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>() });
   try {
     for await (const message of jobs.consume({ signal: stopping.signal, prefetch: 8 })) {

@@ -1,10 +1,9 @@
-import { closeOnSignals, connect, LeaderLatch } from 'curator-ts';
+import { closeOnSignals, connect, LeaderLatch, recommended } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
 
 // With a ZooKeeper of your own, leave the server out and connect to 'zk1:2181,zk2:2181'.
 const server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
-// If this process is killed, its successor takes over when the session times out.
-const client = await connect(server.connectString, { sessionTimeoutMs: 10_000 });
+const client = await connect(server.connectString, recommended);
 
 const latch = new LeaderLatch(client, '/master', { id: `process ${process.pid}` });
 latch.on('leader', ({ token }) => console.log(`leading, with fencing token ${token}; Ctrl-C ends it`));

@@ -6,15 +6,15 @@
  *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with yours
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, InterProcessReadWriteLock, LockUpgradeError } from 'curator-ts';
+import { connect, InterProcessReadWriteLock, LockUpgradeError, recommended } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
 
 const given = process.env.CONNECT;
 await using server =
   given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
 const connectString = given ?? server?.connectString ?? '';
-await using alice = await connect(connectString);
-await using bob = await connect(connectString);
+await using alice = await connect(connectString, recommended);
+await using bob = await connect(connectString, recommended);
 
 const catalogs = [alice, bob].map((client) => new InterProcessReadWriteLock(client, '/example/catalog'));
 const [ofAlice, ofBob] = catalogs as [InterProcessReadWriteLock, InterProcessReadWriteLock];

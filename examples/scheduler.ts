@@ -7,7 +7,7 @@
  * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; CRON says when the job runs (every
  * minute), in the zone TIME_ZONE (UTC).
  */
-import { connect, hasCode, schedule } from 'curator-ts';
+import { connect, hasCode, recommended, schedule } from 'curator-ts';
 
 const { CONNECT = 'localhost:2181', NAME = `process ${process.pid}`, CRON = '* * * * *', TIME_ZONE } = process.env;
 
@@ -22,7 +22,7 @@ async function runJob(due: Date, token: bigint): Promise<string> {
   return JSON.stringify({ due, by: NAME, token: String(token) });
 }
 
-await using client = await connect(CONNECT, { sessionTimeoutMs: 4_000 });
+await using client = await connect(CONNECT, recommended);
 const stopRequested = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
 
 const options = { cron: CRON, timeZone: TIME_ZONE, catchUp: 'all', id: NAME } as const;

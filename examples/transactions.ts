@@ -2,7 +2,7 @@
  * Several writes that happen together or not at all: money moves from one znode to another. Two tellers work on the
  * same accounts at the same time; the versions ensure that neither overwrites what the other has done.
  */
-import { BadVersionError, type CuratorFramework, connect } from 'curator-ts';
+import { BadVersionError, type CuratorFramework, connect, recommended } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
 
 /** Reads both accounts, and writes both only if neither has changed since: else it starts over. */
@@ -24,8 +24,8 @@ async function transfer(client: CuratorFramework, { from, to, amount }: { from: 
 }
 
 await using server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
-await using alice = await connect(server.connectString);
-await using bob = await connect(server.connectString);
+await using alice = await connect(server.connectString, recommended);
+await using bob = await connect(server.connectString, recommended);
 
 // The same in Curator's builder style.
 await alice

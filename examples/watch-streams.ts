@@ -6,14 +6,14 @@
  * node examples/dist/watch-streams.js
  */
 
-import { connect } from 'curator-ts';
+import { connect, recommended } from 'curator-ts';
 import { states, watch } from 'curator-ts/rx';
 import { TestingServer } from 'curator-ts/testing';
 import { distinctUntilChanged, filter, firstValueFrom, map } from 'rxjs';
 
 await using server = await TestingServer.start();
-await using client = await connect(server.connectString, { sessionTimeoutMs: 10_000 });
-await using other = await connect(server.connectString);
+await using client = await connect(server.connectString, recommended);
+await using other = await connect(server.connectString, recommended);
 
 /** The present configuration, then each change: undefined while there is none. */
 const limit$ = watch(client, '/config').data$.pipe(

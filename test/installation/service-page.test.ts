@@ -60,7 +60,17 @@ it('the Express program checks a cart out, as it stands on the page', async () =
   expect(server.sessions).toEqual([]);
 });
 
-it('the Express program stops a checkout when the connection breaks', async () => {
+it('the Express program finishes a checkout although the server restarts', async () => {
+  const service = await startService(['dist/express-app.js']);
+  const checkout = service.call('/carts/17/checkout', 'POST');
+  await service.prints('checking out');
+  await server.restart();
+  await service.prints('RECONNECTED');
+  finishWork(service);
+  expect(await checkout).toMatchObject({ status: 200 });
+});
+
+it('the Express program stops a checkout in a long outage', async () => {
   const service = await startService(['dist/express-app.js']);
   const checkout = service.call('/carts/17/checkout', 'POST');
   await service.prints('checking out');

@@ -36,8 +36,9 @@ let folder: string;
 const started: Service[] = [];
 
 beforeEach(async () => {
-  server = await TestingServer.start();
-  client = await connect(server.connectString, { sessionTimeoutMs: 60_000 });
+  // The tests wait for many sessions to expire, so the server grants shorter ones than the examples ask for.
+  server = await TestingServer.start({ maxSessionTimeoutMs: 4_000 });
+  client = await connect(server.connectString);
   folder = await mkdtemp(join(tmpdir(), 'example-services-'));
 });
 afterEach(async () => {

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type CuratorFramework, connect, hasCode, RetryForever } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, hasCode, RetryForever, recommended } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { type SimulatedProcess, type SimulatedWorld, simulate } from 'zookeeper-simulator-ts';
 import { seeded, seedRange } from '../../support/simulator/seeds.fixture.ts';
@@ -14,9 +14,9 @@ const SERVERS = Number(process.env.SIM_SERVERS ?? 3);
 const NAMES = ['a', 'b', 'c'];
 const FAULTS_MS = 30_000;
 /** Of the examples. */
-const SESSION_TIMEOUT_MS = 4_000;
+const SESSION_TIMEOUT_MS = recommended.sessionTimeoutMs;
 /** By then every process has started, and has a session again. */
-const RECOVERY_MS = 20_000;
+const RECOVERY_MS = 16_000 + SESSION_TIMEOUT_MS;
 /** By then no client still hangs on a connection that a fault has silenced. */
 const SETTLE_MS = 2 * SESSION_TIMEOUT_MS;
 /** For what needs only a few requests to healthy servers. */
@@ -104,6 +104,12 @@ it('the scheduler stores one result for each tick, and each instance can take ov
     };
 
     await storm(world);
+    await runsNextTick(RECOVERY_MS);
+    // Random faults rarely strike between a stored result and the record of its tick.
+    await sleep(SETTLE_MS);
+    const leader = instances.find(({ output }) => output.includes(`ran ${ranTicks().toSorted().at(-1)}`));
+    await new Promise((watcher, reject) => client.getChildren(RUNS, { watcher }).catch(reject));
+    await leader?.cutOff(1.5 * SESSION_TIMEOUT_MS);
     await runsNextTick(RECOVERY_MS);
     await world.eventually(
       'all instances stand in line',
@@ -196,10 +202,6 @@ it('the mail service ends every job, and its producers print the results', seede
         expect(printed).toMatch(to.includes('@') ? /^JobFailedError: .*(died|crash)/ : /^JobFailedError/);
     }
     sometimes('a job outlives its worker', () => jobs.some((job) => job?.state === 'done' && job.crashes > 0));
-    const isGivenBack = addresses.some(
-      (to, index) => to.includes('@') && jobs[index]?.crashes === 0 && attemptsOf(to).length > 1,
-    );
-    sometimes('a job is interrupted without a crash', () => isGivenBack);
     sometimes('a producer is stopped, and repeats its command', () => hasStoppedProducer);
     const isRetried = addresses.some((to) => !to.includes('@') && attemptsOf(to).length > 1);
     sometimes('a failed job runs again', () => isRetried);
@@ -218,6 +220,17 @@ it('the mail service ends every job, and its producers print the results', seede
     await client.sync('/');
     expect(await mails.getJob(idOf(last))).toMatchObject({ state: 'done' });
     expect(await client.getChildren('/jobs/mail/workers')).toEqual([]);
+
+    // An outage that ends after the grace, but before the session, interrupts a long job. That counts no crash.
+    const slow = start('slow', { env: { WORK_MS: String(SESSION_TIMEOUT_MS) } });
+    await add('slow@example.org', 0);
+    await world.eventually('the long job begins', () => slow.output.length > 0, RECOVERY_MS);
+    await slow.cutOff(0.7 * SESSION_TIMEOUT_MS);
+    await mails.result(idOf('slow@example.org'));
+    expect(slow.output.filter((line) => line.startsWith('begins '))).toHaveLength(2);
+    await shutDown(world, slow, /^begins /);
+    expect(await mails.getJob(idOf('slow@example.org'))).toMatchObject({ attempts: 1, crashes: 0 });
+
     await add('late@example.org', 0);
     await shutDownInOutage(world, start('d', { env }));
   }),
