@@ -29,7 +29,7 @@ const suite: { run: string[] } = JSON.parse(readFileSync(join(here, 'suite.json'
 
 const FILES = {
   promises: ['*.test.ts', '{types,recipes,data}/**/*.test.ts'],
-  programs: ['{commands,programs}/**/*.test.ts'],
+  programs: ['{commands,programs,ensemble}/**/*.test.ts'],
   suite: suite.run.map((name) => `test/integration/${name}.test.ts`),
 };
 
