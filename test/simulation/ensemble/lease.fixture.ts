@@ -3,12 +3,18 @@
  *
  * - L1 when a client is granted the mutex, no other client believes that it holds it;
  * - L2 a read after `sync` shows every write that was acknowledged before the `sync` was sent.
+ *
+ * The contenders' ownerships also pass the checks of {@link Harm}.
  */
 import { CuratorFramework, ExponentialBackoffRetry, ZooKeeperError } from 'zookeeper-client-ts';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
+import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
+import { Harm } from '../../support/simulator/harm/harm.ts';
+import type { Party } from '../../support/simulator/harm/party.ts';
+import type { Life } from '../../support/simulator/policies.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 import { MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
 
@@ -43,18 +49,23 @@ export class LeaseRun {
   readonly #ensemble: MixedEnsemble;
   readonly #tickMs: number;
   readonly #timeoutMs: number;
-  readonly #policy: 'standard' | 'session';
+  readonly #policy: 'standard' | 'lease' | 'session';
+  readonly #harm: Harm;
   readonly #grants: Ownership[] = [];
   #acknowledgedVersion = 0;
+  /** The servers that are cut off: undefined before the cut, and empty after the heal. */
+  #cutOff: readonly string[] | undefined;
 
-  constructor(seed: number, options: LeaseRunOptions = {}) {
+  constructor({ seed, policy }: Life, options: LeaseRunOptions = {}) {
     this.#options = options;
     this.#random = new SeededRandom(seed, 'lease');
     this.#tickMs = this.#pick([500, 2000]);
     const shortestMs = 2 * this.#tickMs;
     this.#timeoutMs = this.#pick([shortestMs, 10_000, Math.round(this.#between(shortestMs, 10_000))]);
-    this.#policy = this.#pick(['standard', 'session'] as const);
+    const drawn = this.#pick(['standard', 'session'] as const);
+    this.#policy = policy ?? drawn;
     this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#pick([2, 20])] } });
+    this.#harm = new Harm(this.#world, (what) => this.#mark(what));
     const size = options.hasObserverMaster
       ? { voters: 3, observers: 1 }
       : { voters: this.#pick([3, 3, 5]), observers: this.#pick([0, 0, 1]) };
@@ -73,27 +84,55 @@ export class LeaseRun {
     this.#mark(`policy ${this.#policy}`);
     this.#mark(`held through the ${ensemble.server(home).view().mode}`);
     this.#contend('holder', minority.length > 1 && this.#random.next() < 0.5 ? minority : [home]);
-    await world.runUntil(() => this.#grants.length === 1);
+    await this.#runUntil(() => this.#grants.length === 1);
     this.#contend('rival', majority);
     this.#writeAndRead(majority, home);
-    await world.runFor(this.#between(1, 4) * this.#tickMs);
+    await this.#runFor(this.#between(1, 4) * this.#tickMs);
     if (cut === undefined) {
-      await world.runFor(3 * this.#timeoutMs);
+      await this.#runFor(3 * this.#timeoutMs);
       return this.marks;
     }
     this.#cut(cut, minority, majority);
     const limitMs = 2 * this.#timeoutMs + 6 * SYNC_LIMIT * this.#tickMs;
     if (this.#random.next() < 0.25) {
       // Old pings, answers and grants arrive now.
-      await world.runFor(this.#between(0, this.#timeoutMs + 3 * this.#tickMs));
+      await this.#runFor(this.#between(0, this.#timeoutMs + 3 * this.#tickMs));
       world.network.heal();
+      this.#cutOff = [];
       this.#mark('healed');
-      await world.runFor(2 * this.#timeoutMs);
+      await this.#runFor(2 * this.#timeoutMs);
     } else {
-      await world.runUntil(() => this.#grants.length === 2, { withinMs: limitMs });
+      await this.#runUntil(() => this.#grants.length === 2, { withinMs: limitMs });
       this.#mark('handed over');
     }
     return this.marks;
+  }
+
+  #runUntil(condition: () => boolean, limit: { readonly withinMs?: number } = {}): Promise<void> {
+    return this.#world.runUntil(() => this.#checkHarm() || condition(), limit);
+  }
+
+  #runFor(ms: number): Promise<void> {
+    let isOver = false;
+    this.#world.at(this.#world.nowMs + ms, () => (isOver = true));
+    return this.#runUntil(() => isOver);
+  }
+
+  #checkHarm(): false {
+    const violation = this.#harm.check();
+    if (violation !== undefined) throw new Error(`at ${this.#world.nowMs} ms: ${violation}`);
+    return false;
+  }
+
+  /** Whether one of these servers runs, and serves under a leader that has a quorum. */
+  #hasQuorumAt(servers: readonly string[]): boolean {
+    const cutOff = this.#cutOff;
+    if (cutOff === undefined) return true;
+    const modeOf = (name: string) =>
+      cutOff.includes(name) || this.#world.running(name)?.state !== 'running'
+        ? undefined
+        : this.#ensemble.server(name).view().mode;
+    return servers.some(modeOf) && this.#ensemble.names.some((name) => modeOf(name) === 'leader');
   }
 
   #start(names: readonly string[]): void {
@@ -116,6 +155,7 @@ export class LeaseRun {
   #cut(cut: (typeof CUTS)[number], minority: readonly string[], majority: readonly string[]): void {
     const world = this.#world;
     this.#mark(cut);
+    this.#cutOff = minority;
     // They elect a leader without waiting for `syncLimit`.
     if (cut.endsWith('restart')) world.at(world.nowMs, () => this.#start(majority));
     for (const inside of minority) {
@@ -134,11 +174,14 @@ export class LeaseRun {
   #contend(name: string, servers: readonly string[]): void {
     const isBusy = this.#random.next() < 0.5;
     let held: Ownership | undefined;
-    this.#repeat(name, servers, this.#timeoutMs, this.#tickMs / 5, async (client) => {
+    this.#repeat(name, servers, this.#timeoutMs, this.#tickMs / 5, async (client, party) => {
       if (held === undefined) {
         held = await new InterProcessMutex(client, '/lock').acquire();
         if (this.#grants.some((other) => other.isHeld())) this.#mark(TWO_HOLDERS);
         this.#grants.push(held);
+        // Whether the rival gets the promise depends on the members that are left.
+        if (name === 'holder' || this.#options.programOf === undefined)
+          this.#harm.owns(party, 'the mutex', held.signal);
       } else if (isBusy) await client.checkExists('/lock');
     });
   }
@@ -163,9 +206,13 @@ export class LeaseRun {
     servers: readonly string[],
     timeoutMs: number,
     pauseMs: number,
-    step: (client: CuratorFramework) => Promise<void>,
+    step: (client: CuratorFramework, party: Party) => Promise<void>,
   ): void {
     const process: Process = this.#world.spawn(name, { usesPromises: true, clock: this.#clock() });
+    const tap = new AnswerTap(process.clock, process.network);
+    const isPromised = this.#options.programOf === undefined;
+    const isCutOff = () => !this.#hasQuorumAt(servers);
+    const party = this.#harm.join({ process, tap, policy: this.#policy, isPromised, isCutOff });
     const client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(timeoutMs)
@@ -173,13 +220,13 @@ export class LeaseRun {
       .connectionStateErrorPolicy(this.#policy)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
-      .ports(process.clientPorts)
+      .ports({ ...process.clientPorts, transport: tap })
       .build();
     client.on('state', () => this.#mark(client.connected ? 'connected' : 'disconnected'));
     void process.act(async () => {
       client.start();
       for (;;) {
-        await step(client).catch((error: unknown) => {
+        await step(client, party).catch((error: unknown) => {
           if (!(error instanceof ZooKeeperError)) throw error;
         });
         await new Promise<void>((resolve) => process.clock.after(pauseMs, resolve));

@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
 import { CreateMode } from 'zookeeper-protocol-ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
+import { isLeaseForced, type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { QUORUM_PORT, QuorumWire } from '../../support/simulator/quorum-wire.ts';
-import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
 import { likeApache, loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';
@@ -20,13 +21,13 @@ interface LeaseProfile extends LeaseRunOptions {
 }
 
 function profile(name: string, { seeds, covers, forbids, ...options }: LeaseProfile): void {
-  const run = async (seed: number) => {
-    const marks = await new LeaseRun(seed, options).run();
+  const run = async (life: Life) => {
+    const marks = await new LeaseRun(life, options).run();
     const violations = forbids.filter((mark) => marks.has(mark));
     if (violations.length > 0) throw new Error(`${violations} in a run with: ${[...marks.keys()].join('; ')}`);
     return marks;
   };
-  it(name, seeded(seeds), () => runSeeds({ name, file: 'test/simulation/ensemble/lease.test.ts', seeds, covers, run }));
+  it(name, seeded(seeds), () => runLives({ name, file: 'test/simulation/ensemble/lease.test.ts', seeds, covers, run }));
 }
 
 describe('leases', () => {
@@ -34,7 +35,8 @@ describe('leases', () => {
     seeds: 50,
     forbids: VIOLATIONS,
     covers: [
-      ...[...CUTS, 'healed', 'handed over', 'read after sync', 'policy standard', 'policy session'],
+      ...[...CUTS, 'healed', 'handed over', 'read after sync', 'policy lease', 'aborted with a cause'],
+      ...(isLeaseForced ? [] : ['policy standard', 'policy session']),
       ...['leader', 'follower', 'observer'].map((role) => `held through the ${role}`),
     ],
   });
@@ -89,7 +91,7 @@ describe('leases', () => {
   });
 
   it('end in a hand-over when a bare majority elects, and one voter has missed the vote of another', async () => {
-    expect((await new LeaseRun(305).run()).has('handed over')).toBe(true);
+    expect((await new LeaseRun({ seed: 305 }).run()).has('handed over')).toBe(true);
   });
 
   it('cost an idle ensemble no packets', async () => {

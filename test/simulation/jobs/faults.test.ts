@@ -5,12 +5,15 @@
 import { it } from 'vitest';
 import { hasCode, isRetryable } from 'zookeeper-client-ts';
 import { type Job, type JobOptions, JobQueue, UnrecoverableError } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import type { Wait } from '../../support/simulator/harm/harm.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from '../recipe-faults/recipe-world.fixture.ts';
 import { followUpOf, JobChecker, LOG, QUEUE, type Task } from './job-checker.fixture.ts';
 
 const file = 'test/simulation/jobs/faults.test.ts';
 const SEEDS = 40;
+const DELAY_MS_MAX = 1_500;
 const POLICY = { attempts: 3, retryPauseMs: 150, timeoutMs: 6_000, maxCrashes: 2 };
 
 const hasFollowUp = (value: string) => /[05]$/.test(value);
@@ -25,14 +28,16 @@ class Service {
   readonly named = new Set<string>();
   readonly producing: Set<Actor>;
   readonly #seed: number;
+  readonly #wait: Wait;
   readonly #notBefore = new Map<string, number>();
   readonly #attempts = new Set<{ actor: Actor; job: Job<Task> }>();
   readonly #tokens = new Map<string, bigint>();
 
-  constructor(seed: number) {
-    this.#seed = seed;
-    this.run = new RecipeWorld({ seed, actors: 5, workMs: 10_000, hasOldClients: seed % 4 === 0 });
+  constructor(life: Life) {
+    this.#seed = life.seed;
+    this.run = new RecipeWorld({ ...life, actors: 5, workMs: 10_000, hasOldClients: life.seed % 4 === 0 });
     this.checker = new JobChecker(this.run);
+    this.#wait = this.run.awaits('the start of a job', () => !this.checker.isDrained, DELAY_MS_MAX);
     // The first actor never dies, so it works.
     this.producing = new Set(this.run.actors.slice(3));
   }
@@ -60,7 +65,7 @@ class Service {
       const value = `${actor.name}.${++count}`;
       const number = actor.between([0, 9]);
       const id = actor.chance(0.35) ? `id${number}` : undefined;
-      const delayMs = actor.chance(0.2) ? actor.between([1, 1500]) : 0;
+      const delayMs = actor.chance(0.2) ? actor.between([1, DELAY_MS_MAX]) : 0;
       if (id !== undefined) this.named.add(value);
       // Somebody may promote a job that has an id.
       else this.#notBefore.set(value, run.world.nowMs + delayMs);
@@ -102,6 +107,8 @@ class Service {
     if (!job.signal.aborted) this.#checkAlone(job);
     const attempt = { actor, job };
     this.#attempts.add(attempt);
+    const activity = run.harm.attempts(actor.party, `the job ${value}`, job.signal);
+    this.#wait.served();
     try {
       run.perhapsFreeze(actor);
       await actor.pause([0, 150]);
@@ -113,7 +120,11 @@ class Service {
       if (hasFollowUp(value)) job.followUp(queue, { value: followUpOf(value), key: 'K0' }, { key: 'K0' });
       if (actor.chance(0.15)) throw actor.chance(0.4) ? new UnrecoverableError('planned') : new Error('planned');
       return value;
+    } catch (error) {
+      activity.giveUp();
+      throw error;
     } finally {
+      activity.finish();
       this.#attempts.delete(attempt);
     }
   }
@@ -145,8 +156,8 @@ class Service {
   }
 }
 
-async function runJobs(seed: number): Promise<Marks> {
-  const service = new Service(seed);
+async function runJobs(life: Life): Promise<Marks> {
+  const service = new Service(life);
   const { run, checker } = service;
   await run.play(async (actor) => {
     // Nothing may depend on a client's wall clock.
@@ -177,6 +188,6 @@ it(
       ...['added', 'ignored', 'replaced', 'replaced while running', 'remove', 'retry', 'promote'],
       ...['completed', 'completed before others of its key', 'failed', 'gone', 'crashed too often'],
     ];
-    await runSeeds({ name: 'a job queue loses no job', file, covers, seeds: SEEDS, run: runJobs });
+    await runLives({ name: 'a job queue loses no job', file, covers, seeds: SEEDS, run: runJobs });
   },
 );

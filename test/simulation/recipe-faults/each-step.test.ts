@@ -19,7 +19,8 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import type { FaultKind } from '../../support/simulator/message-faults.ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, type HoldingRules, Holdings, inLine } from './holdings.fixture.ts';
 import { onlyRetryable } from './recipe-turns.fixture.ts';
 import { type Actor, RecipeWorld, type Strike } from './recipe-world.fixture.ts';
@@ -152,8 +153,9 @@ const STORIES: Readonly<Record<string, Story>> = {
       await queue.put(actor.name).catch(onlyRetryable);
       const stop = new AbortController();
       const consuming = async () => {
-        for await (const { held, ack } of queue.consume({ signal: stop.signal })) {
+        for await (const { value, held, ack } of queue.consume({ signal: stop.signal })) {
           if (held === undefined) throw new Error('there is a lock');
+          run.harm.attempts(actor.party, `the message ${value}`, undefined);
           await hold(actor, holdings, held);
           await ack().catch(() => run.mark('delivered again'));
         }
@@ -169,8 +171,8 @@ const STORIES: Readonly<Record<string, Story>> = {
   },
 };
 
-async function tell({ rules, others = [], program }: Story, seed: number, strike?: Strike): Promise<RecipeWorld> {
-  const run = new RecipeWorld({ seed, actors: ACTORS, isCalm: true, strike, workMs: WORK_MS });
+async function tell({ rules, others = [], program }: Story, life: Life, strike?: Strike): Promise<RecipeWorld> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS, isCalm: true, strike, workMs: WORK_MS });
   const holdings = new Holdings(run, rules);
   await run.play((actor) => program(run, actor, holdings));
   await holdings.checkOrphans(...others);
@@ -182,11 +184,11 @@ async function tell({ rules, others = [], program }: Story, seed: number, strike
 const strikesKnown = new Map<string, readonly Strike[]>();
 
 /** All strikes at the steps of a run that was seen without. */
-async function strikesOf(name: string, story: Story, worldSeed: number): Promise<readonly Strike[]> {
-  const key = `${name} ${worldSeed}`;
+async function strikesOf(name: string, story: Story, life: Life): Promise<readonly Strike[]> {
+  const key = `${name} ${life.seed} ${life.policy}`;
   const known = strikesKnown.get(key);
   if (known !== undefined) return known;
-  const run = await tell(story, worldSeed);
+  const run = await tell(story, life);
   const [actor] = run.actors;
   if (actor === undefined) throw new Error('there are actors');
   const { request, reply } = actor.wire.messages;
@@ -215,19 +217,20 @@ const described = (strike: Strike): string =>
     ? `frozen for ${strike.ms} ms after event ${strike.afterEvent}`
     : `${strike.fault.kind} at ${strike.fault.direction} ${strike.fault.message}`;
 
-async function runStrike(seed: number): Promise<Marks> {
+async function runStrike({ seed, policy }: Life): Promise<Marks> {
   const stories = Object.entries(STORIES);
   const [name, story] = stories[seed % stories.length] ?? [];
   if (name === undefined || story === undefined) throw new Error('there are stories');
   let step = Math.floor((seed - 1) / stories.length);
   for (let worldSeed = 1; ; worldSeed++) {
-    const strikes = await strikesOf(name, story, worldSeed);
+    const life = { seed: worldSeed, policy };
+    const strikes = await strikesOf(name, story, life);
     const strike = strikes[(step * STRIDE) % strikes.length];
     if (step >= strikes.length || strike === undefined) {
       step -= strikes.length;
       continue;
     }
-    const run = await tell(story, worldSeed, strike).catch((cause: unknown) => {
+    const run = await tell(story, life, strike).catch((cause: unknown) => {
       throw new Error(`${name}, ${described(strike)}: ${cause}`, { cause });
     });
     run.mark(name);
@@ -248,6 +251,6 @@ describe('in every seed', seeded(SEEDS), () => {
       ],
       ...Object.keys(STORIES),
     ];
-    await runSeeds({ name: 'who is struck', file, covers, seeds: SEEDS, run: runStrike });
+    await runLives({ name: 'who is struck', file, covers, seeds: SEEDS, run: runStrike });
   });
 });

@@ -4,8 +4,9 @@
  */
 import { describe, it } from 'vitest';
 import { LeaderLatch, LeaderSelector, type Ownership } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import { Holdings, inLine } from './holdings.fixture.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { type Holding, Holdings, inLine } from './holdings.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/elections.test.ts';
@@ -48,8 +49,8 @@ class Changes {
   }
 }
 
-async function runLatch(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runLatch(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = newHoldings(run);
   const changes = new Changes(run);
   await run.play(async (actor) => {
@@ -84,8 +85,8 @@ async function runLatch(seed: number): Promise<Marks> {
   return run.marks;
 }
 
-async function runSelector(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runSelector(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = newHoldings(run);
   await run.play(async (actor) => {
     let isLeading = false;
@@ -113,22 +114,23 @@ async function runSelector(seed: number): Promise<Marks> {
 }
 
 /** Without faults leadership changes when it is given up, and not otherwise. */
-async function runSteady(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS, isCalm: true, workMs: 10_000 });
+async function runSteady(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS, isCalm: true, workMs: 10_000 });
   const holdings = newHoldings(run);
   await run.play(async (actor) => {
     const latch = new LeaderLatch(actor.client, '/master', { id: actor.name });
     let isGivenUp = false;
+    let holding: Holding | undefined;
     latch.on('leader', (leadership) => {
-      const holding = holdings.granted(actor, leadership);
+      holding = holdings.granted(actor, leadership);
       leadership.signal.addEventListener('abort', () => {
-        holdings.releasing(holding);
         if (!isGivenUp) run.violation(`R-LATCH: ${actor.name} lost it without a fault: ${leadership.signal.reason}`);
       });
     });
     latch.start();
     while (run.isWorking) await actor.pause([100, 500]);
     isGivenUp = true;
+    if (holding !== undefined) holdings.releasing(holding);
     await latch.close();
   });
   await holdings.checkOrphans();
@@ -138,14 +140,14 @@ async function runSteady(seed: number): Promise<Marks> {
 
 describe('in every seed', seeded(), () => {
   it('one latch leads at a time, hears of each leadership once, and everybody leads when the faults are over', async () => {
-    await runSeeds({ name: 'one latch leads', file, covers: [...MARKS, 'led in the end'], run: runLatch });
+    await runLives({ name: 'one latch leads', file, covers: [...MARKS, 'led in the end'], run: runLatch });
   });
 
   it('one selector leads at a time, in turns, and everybody leads when the faults are over', async () => {
-    await runSeeds({ name: 'one selector leads', file, covers: [...MARKS, 'led in the end'], run: runSelector });
+    await runLives({ name: 'one selector leads', file, covers: [...MARKS, 'led in the end'], run: runSelector });
   });
 
   it('a leader stays the leader while nothing goes wrong', async () => {
-    await runSeeds({ name: 'a leader stays', file, covers: ['granted'], run: runSteady });
+    await runLives({ name: 'a leader stays', file, covers: ['granted'], run: runSteady });
   });
 });

@@ -7,9 +7,11 @@
  * - R-FENCE: tokens rise by the order of the grants, and the store never refuses who holds.
  * - R-LOST: the signal fires no later than the lease ends, and who looks at it knows at once.
  * - R-ORPHAN: in the end, no znode is left.
+ * - H-ABORT, R-GRACE: each signal fires with a cause, and in time. H-WAIT: znodes don't stand in line while nobody holds.
  */
 
 import type { Ownership } from 'zookeeper-recipes-ts';
+import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
 
 export interface HoldingRules {
@@ -27,6 +29,8 @@ export interface HoldingRules {
   readonly isExclusive?: (mode: string) => boolean;
   /** How many may be held at once, of those that are not exclusive. */
   readonly limit?: number;
+  /** A grant may have to wait while somebody holds one of these. */
+  readonly waitsFor?: () => readonly Holdings[];
 }
 
 export interface Holding {
@@ -35,6 +39,7 @@ export interface Holding {
   readonly mode: string;
   readonly thing: string;
   readonly isExclusive: boolean;
+  readonly activity: Activity;
   hasFired: boolean;
   isReleased: boolean;
 }
@@ -60,10 +65,13 @@ export class Holdings {
   readonly #due = new Set<string>();
   /** By thing. */
   readonly #tokens = new Map<string, Tokens>();
+  readonly #wait: Wait;
 
   constructor(run: RecipeWorld, rules: HoldingRules) {
     this.#run = run;
     this.#rules = rules;
+    const isFree = () => [this, ...(rules.waitsFor?.() ?? [])].every((each) => each.#isFree);
+    this.#wait = run.awaits(`a grant at ${rules.folder}`, () => isFree() && this.#hasContenders);
     run.afterEachTransaction(() => this.#noteDue());
     run.afterEach((hasChanged) => {
       // Recovery changes the tree too.
@@ -76,7 +84,10 @@ export class Holdings {
   granted(actor: Actor, held: Ownership, mode = ''): Holding {
     const thing = this.#rules.thing?.(held) ?? '';
     const isExclusive = this.#rules.isExclusive?.(mode) ?? true;
-    const holding: Holding = { actor, held, mode, thing, isExclusive, hasFired: !held.isHeld(), isReleased: false };
+    const hasFired = !held.isHeld();
+    const activity = this.#run.harm.owns(actor.party, held.path, held.signal);
+    const holding: Holding = { actor, held, mode, thing, isExclusive, activity, hasFired, isReleased: false };
+    this.#wait.served();
     held.signal.addEventListener('abort', () => (holding.hasFired = true), { once: true });
     const name = held.path.slice(held.path.lastIndexOf('/') + 1);
     if (!this.#due.has(dueKey(name, held.sessionId)))
@@ -112,6 +123,8 @@ export class Holdings {
   /** To be called just before it is released. */
   releasing(holding: Holding): void {
     holding.isReleased = true;
+    holding.activity.finish();
+    this.#wait.served();
     this.#open.delete(holding);
   }
 
@@ -136,6 +149,15 @@ export class Holdings {
         { cause },
       );
     }
+  }
+
+  get #isFree(): boolean {
+    return [...this.#open].every(({ actor }) => isDead(actor));
+  }
+
+  get #hasContenders(): boolean {
+    const { folder } = this.#rules;
+    return this.#run.childrenOf(folder).some((name) => Boolean(this.#ownerOf(`${folder}/${name}`)));
   }
 
   #noteDue(): void {

@@ -12,7 +12,8 @@ import {
   InterProcessSemaphoreV2,
   type Ownership,
 } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
 import {
   acquired,
@@ -50,8 +51,8 @@ async function enterTwice(run: RecipeWorld, actor: Actor, holdings: Holdings, lo
   await released(holdings, outer);
 }
 
-async function runMutex(seed: number, callers = 1): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runMutex(life: Life, callers = 1): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = new Holdings(run, {
     folder: '/lock',
     due: (names) => inLine(names).slice(0, 1),
@@ -72,8 +73,8 @@ async function runMutex(seed: number, callers = 1): Promise<Marks> {
   return run.marks;
 }
 
-async function runReadWriteLock(seed: number, callers = 1): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runReadWriteLock(life: Life, callers = 1): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = new Holdings(run, {
     folder: '/catalog',
     due: dueOfReadWriteLock,
@@ -118,8 +119,8 @@ const ownedBy = (lock: FairLock, owner: Ownership): Lock<Ownership> => ({
 
 const LEASES = 2;
 
-async function runSemaphore(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runSemaphore(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = new Holdings(run, {
     folder: '/limit/leases',
     due: (names) => (names.length <= LEASES ? names : []),
@@ -146,9 +147,9 @@ async function runSemaphore(seed: number): Promise<Marks> {
 }
 
 /** Programs that make many calls at the same time: who has its turn takes others of its program with it. */
-async function runSemaphoreCallers(seed: number): Promise<Marks> {
+async function runSemaphoreCallers(life: Life): Promise<Marks> {
   const limit = 5;
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const holdings = new Holdings(run, {
     folder: '/calls/leases',
     due: (names) => (names.length <= limit ? names : []),
@@ -187,8 +188,8 @@ async function acquiredMany(
   return leases;
 }
 
-async function runSemaphoreMutex(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 3 });
+async function runSemaphoreMutex(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 3 });
   const holdings = new Holdings(run, {
     folder: '/mutex/leases',
     due: (names) => (names.length === 1 ? names : []),
@@ -208,8 +209,8 @@ async function runSemaphoreMutex(seed: number): Promise<Marks> {
 }
 
 /** Several kinds of locks at one path: they take turns. */
-async function runMixedLocks(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runMixedLocks(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const due = (names: readonly string[]) => inLine(names.filter((name) => name.startsWith('_c_'))).slice(0, 1);
   const holdings = new Holdings(run, { folder: '/mixed', leases: '/mixed/leases', due, isGrantedAgain: true });
   await run.play(async (actor) => {
@@ -231,10 +232,12 @@ async function runMixedLocks(seed: number): Promise<Marks> {
 }
 
 /** Some take two locks as one, some take one of them. */
-async function runMultiLock(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: ACTORS });
+async function runMultiLock(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
   const paths = ['/from', '/to'];
-  const books = paths.map((folder) => new Holdings(run, { folder, due: (names) => inLine(names).slice(0, 1) }));
+  const books: Holdings[] = paths.map(
+    (folder) => new Holdings(run, { folder, due: (names) => inLine(names).slice(0, 1), waitsFor: () => books }),
+  );
   const takeBoth = async (actor: Actor, lock: InterProcessMultiLock): Promise<void> => {
     const together = await acquired(run, actor, lock);
     if (together === undefined) return;
@@ -267,8 +270,8 @@ async function runMultiLock(seed: number): Promise<Marks> {
 }
 
 /** Nobody gives up and nothing goes wrong, so each watches the two before it, and a release wakes two. */
-async function runHerd(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 8, isCalm: true, workMs: 3000 });
+async function runHerd(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 8, isCalm: true, workMs: 3000 });
   const holdings = new Holdings(run, { folder: '/lock', due: (names) => inLine(names).slice(0, 1) });
   run.afterEach((hasChanged) => {
     if (!hasChanged) return;
@@ -296,22 +299,22 @@ async function runHerd(seed: number): Promise<Marks> {
 
 describe('in every seed', seeded(), () => {
   it('a mutex is held by one alone, in the order of the line, with tokens that rise, and leaves nothing behind', async () => {
-    await runSeeds({ name: 'a mutex is', file, covers: [...LOCK_MARKS, 'entered twice'], run: runMutex });
+    await runLives({ name: 'a mutex is', file, covers: [...LOCK_MARKS, 'entered twice'], run: runMutex });
   });
 
   it('a read-write lock is shared by readers, held by a writer alone, and kept by one who turns from writing to reading', async () => {
     const covers = [...LOCK_MARKS, 'held together', 'downgraded'];
-    await runSeeds({ name: 'a read-write lock is', file, covers, run: runReadWriteLock });
+    await runLives({ name: 'a read-write lock is', file, covers, run: runReadWriteLock });
   });
 
   it('a mutex is held by one alone also when programs make many calls at the same time', async () => {
-    const run = (seed: number) => runMutex(seed, CALLERS);
-    await runSeeds({ name: 'a mutex with callers', file, covers: [...LOCK_MARKS, 'entered twice'], run });
+    const run = (life: Life) => runMutex(life, CALLERS);
+    await runLives({ name: 'a mutex with callers', file, covers: [...LOCK_MARKS, 'entered twice'], run });
   });
 
   it('a read-write lock keeps its promise also when programs make many calls at the same time', async () => {
-    const run = (seed: number) => runReadWriteLock(seed, CALLERS);
-    await runSeeds({ name: 'a read-write lock with callers', file, covers: [...LOCK_MARKS, 'downgraded'], run });
+    const run = (life: Life) => runReadWriteLock(life, CALLERS);
+    await runLives({ name: 'a read-write lock with callers', file, covers: [...LOCK_MARKS, 'downgraded'], run });
   });
 
   it('a semaphore grants no more leases than there are, and gets all of them back', async () => {
@@ -324,34 +327,34 @@ describe('in every seed', seeded(), () => {
       'gave up',
       'lost while holding',
     ];
-    await runSeeds({ name: 'a semaphore grants', file, covers, run: runSemaphore });
+    await runLives({ name: 'a semaphore grants', file, covers, run: runSemaphore });
   });
 
   it('several locks are held as one, or not at all', async () => {
-    await runSeeds({ name: 'several locks', file, covers: [...LOCK_MARKS, 'held as one'], run: runMultiLock });
+    await runLives({ name: 'several locks', file, covers: [...LOCK_MARKS, 'held as one'], run: runMultiLock });
   });
 
   it('a semaphore keeps its limit also when programs make many calls at the same time', async () => {
-    await runSeeds({ name: 'a semaphore with callers', file, covers: LOCK_MARKS, run: runSemaphoreCallers });
+    await runLives({ name: 'a semaphore with callers', file, covers: LOCK_MARKS, run: runSemaphoreCallers });
   });
 
   it('a semaphore mutex is held by one alone', async () => {
-    await runSeeds({ name: 'a semaphore mutex is', file, covers: LOCK_MARKS, run: runSemaphoreMutex });
+    await runLives({ name: 'a semaphore mutex is', file, covers: LOCK_MARKS, run: runSemaphoreMutex });
   });
 
   it('tokens rise although a semaphore mutex loses its turn before the grant', async () => {
-    await runSemaphoreMutex(9400813);
+    await runSemaphoreMutex({ seed: 9400813 });
   });
 
   it('a semaphore mutex that has lost its turn does not wait for its own exclusion', async () => {
-    await runSemaphoreMutex(9400358);
+    await runSemaphoreMutex({ seed: 9400358 });
   });
 
   it('a mutex, a writer and a semaphore mutex at one path exclude each other', async () => {
-    await runSeeds({ name: 'a mutex, a writer and', file, covers: LOCK_MARKS, run: runMixedLocks });
+    await runLives({ name: 'a mutex, a writer and', file, covers: LOCK_MARKS, run: runMixedLocks });
   });
 
   it('a release of a mutex wakes one of those who wait', async () => {
-    await runSeeds({ name: 'a release of', file, covers: ['one waits behind one'], run: runHerd });
+    await runLives({ name: 'a release of', file, covers: ['one waits behind one'], run: runHerd });
   });
 });

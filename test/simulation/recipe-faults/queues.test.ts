@@ -17,9 +17,11 @@ import {
   SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import type { Activity } from '../../support/simulator/harm/harm.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { Holdings } from './holdings.fixture.ts';
-import { consumeAll, JOBS, Jobs, type Producer, produce } from './recipe-jobs.fixture.ts';
+import { consumeAll, DELAY_MS_MAX, JOBS, Jobs, type Producer, produce } from './recipe-jobs.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/queues.test.ts';
@@ -80,7 +82,7 @@ const newDelayQueue =
     const isDue = (value: string) => (keys.get(value) ?? 0) <= now();
     return {
       put: (value, options) => {
-        const dueAt = now() + actor.between([0, 3000]);
+        const dueAt = now() + actor.between([0, DELAY_MS_MAX]);
         keys.set(value, dueAt);
         return queue.put(value, dueAt, options);
       },
@@ -94,11 +96,11 @@ const newDelayQueue =
     };
   };
 
-async function runQueue(seed: number, delivery: Delivery, newQueueOf: NewQueue): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 4 });
+async function runQueue(life: Life, delivery: Delivery, newQueueOf: NewQueue): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 4 });
   const jobs = new Jobs(run);
   const holdings = new Holdings(run, { folder: `${JOBS}-locks`, due: (names) => names, thing: ({ path }) => path });
-  const settle = async (actor: Actor, message: QueueMessage<string>): Promise<void> => {
+  const settle = async (actor: Actor, message: QueueMessage<string>, activity: Activity): Promise<void> => {
     const holding = message.held && holdings.granted(actor, message.held);
     await actor.pause([0, 100]);
     const isOurs = holding === undefined || holdings.work(holding, 10);
@@ -106,7 +108,10 @@ async function runQueue(seed: number, delivery: Delivery, newQueueOf: NewQueue):
     try {
       if (!isOurs) return await message.held?.release();
       // It would be delivered again.
-      if (delivery === 'at-least-once' && actor.chance(0.1)) return await message.requeue();
+      if (delivery === 'at-least-once' && actor.chance(0.1)) {
+        activity.giveUp();
+        return await message.requeue();
+      }
       await message.ack();
       jobs.acknowledged.add(message.value);
     } catch (error) {
@@ -121,8 +126,7 @@ async function runQueue(seed: number, delivery: Delivery, newQueueOf: NewQueue):
     if (jobs.producing.has(actor)) return produce(jobs, actor, queue);
     const onMessages = async (signal: AbortSignal) => {
       for await (const message of queue.consume({ delivery, prefetch: actor.between([1, 4]), signal })) {
-        jobs.deliver(actor, message.value, delivery);
-        await settle(actor, message);
+        await settle(actor, message, jobs.deliver(actor, message.value, delivery));
       }
     };
     await consumeAll(jobs, actor, { onMessages, isOver: () => jobs.isDrained });
@@ -138,19 +142,22 @@ const LIMIT = { maxAttempts: 3, retryPauseMs: 300 };
 const ERRORS = '/errors';
 
 /** Some messages fail each time: they are tried as often as the limit says, with pauses, by whoever it is, and end at the error path. */
-async function runAttempts(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 4 });
+async function runAttempts(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 4 });
   const jobs = new Jobs(run);
   /** The attempts that are known to have been counted, and those that may have been. */
   const attempts = new Map<string, { counted: number; begun: number; readonly by: Set<Actor> }>();
   const isBad = (value: string) => value.endsWith('3');
-  const attempt = async (actor: Actor, message: QueueMessage<string>): Promise<void> => {
+  const attempt = async (actor: Actor, message: QueueMessage<string>, activity: Activity): Promise<void> => {
     const { value, held } = message;
     const known = attempts.get(value) ?? { counted: 0, begun: 0, by: new Set() };
     attempts.set(value, known);
     if (known.counted >= LIMIT.maxAttempts) run.violation(`R-QUEUE: ${value} is tried again after its last attempt`);
     await actor.pause([0, 100]);
-    if (held?.signal.aborted || actor.chance(0.1)) {
+    const isInterrupted = held?.signal.aborted || actor.chance(0.1);
+    if (isInterrupted || isBad(value)) activity.giveUp();
+    else activity.finish();
+    if (isInterrupted) {
       run.mark('interrupted');
       return await held?.release();
     }
@@ -177,8 +184,7 @@ async function runAttempts(seed: number): Promise<Marks> {
     if (jobs.producing.has(actor)) return produce(jobs, actor, queue);
     const onMessages = async (signal: AbortSignal) => {
       for await (const message of queue.consume({ ...LIMIT, prefetch: actor.between([1, 4]), signal })) {
-        jobs.deliver(actor, message.value, 'at-least-once');
-        await attempt(actor, message);
+        await attempt(actor, message, jobs.deliver(actor, message.value, 'at-least-once', message.held?.signal));
       }
     };
     await consumeAll(jobs, actor, { onMessages, isOver: () => jobs.isDrained });
@@ -205,11 +211,11 @@ async function runAttempts(seed: number): Promise<Marks> {
 
 /** One consumer and no faults. `check` is told each value in its turn. */
 async function runCalm(
-  seed: number,
+  life: Life,
   newQueueOf: NewQueue,
   check: (run: RecipeWorld, jobs: Jobs, message: QueueMessage<string>) => void,
 ): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 3, isCalm: true, workMs: 6000 });
+  const run = new RecipeWorld({ ...life, actors: 3, isCalm: true, workMs: 6000 });
   const jobs = new Jobs(run);
   jobs.produceBy(PRODUCERS);
   await run.play(async (actor) => {
@@ -232,9 +238,9 @@ async function runCalm(
   return run.marks;
 }
 
-function runOrder(seed: number): Promise<Marks> {
+function runOrder(life: Life): Promise<Marks> {
   let last = '';
-  return runCalm(seed, newQueue, (run, _jobs, { path }) => {
+  return runCalm(life, newQueue, (run, _jobs, { path }) => {
     if (path <= last) run.violation(`R-QUEUE: ${path} after ${last}`);
     last = path;
     run.mark('delivered in order');
@@ -252,11 +258,11 @@ const BY_PRIORITY: Ranked = { newQueueOf: newPriorityQueue, unnoticedMs: 1000 };
 const BY_DUE_TIME: Ranked = { newQueueOf: newDelayQueue, unnoticedMs: 2000 };
 
 /** Lower keys come first, of what the consumer must know of, and may have. */
-function runRanks(seed: number, { newQueueOf, unnoticedMs }: Ranked): Promise<Marks> {
+function runRanks(life: Life, { newQueueOf, unnoticedMs }: Ranked): Promise<Marks> {
   const keys = new Map<string, number>();
   /** When it was first seen to be stored, by the wall clock. */
   const since = new Map<string, number>();
-  return runCalm(seed, newQueueOf(keys), (run, jobs, { value }) => {
+  return runCalm(life, newQueueOf(keys), (run, jobs, { value }) => {
     const now = run.actors[0]?.process.clock.wallTime() ?? 0;
     for (const stored of jobs.stored) if (!since.has(stored)) since.set(stored, now);
     const keyOf = (each: string) => keys.get(each) ?? 0;
@@ -271,8 +277,8 @@ function runRanks(seed: number, { newQueueOf, unnoticedMs }: Ranked): Promise<Ma
 }
 
 /** Items of a queue without locks are handed to one taker, or to nobody that knows. */
-async function runSimpleQueue(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 4 });
+async function runSimpleQueue(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 4 });
   const jobs = new Jobs(run);
   jobs.produceBy(PRODUCERS);
   /** Takes of which nobody knows what became. */
@@ -314,39 +320,39 @@ describe('in every seed', seeded(), () => {
       'settled to no known end',
       'lost while holding',
     ];
-    const run = (seed: number) => runQueue(seed, 'at-least-once', newQueue);
-    await runSeeds({ name: 'a queue delivers everything at least once', file, covers, run });
+    const run = (life: Life) => runQueue(life, 'at-least-once', newQueue);
+    await runLives({ name: 'a queue delivers everything at least once', file, covers, run });
   });
 
   it('a queue delivers nothing twice where it shall be at most once', async () => {
     const covers = [...FAULTS, 'stored', 'taken along'];
-    const run = (seed: number) => runQueue(seed, 'at-most-once', newQueue);
-    await runSeeds({ name: 'a queue delivers nothing twice', file, covers, run });
+    const run = (life: Life) => runQueue(life, 'at-most-once', newQueue);
+    await runLives({ name: 'a queue delivers nothing twice', file, covers, run });
   });
 
   it('a queue with a limit of attempts tries each message as often as it may, and loses none', async () => {
     const covers = [...FAULTS, 'stored', 'delivered again', 'interrupted', 'tried by several', 'failed in the end'];
-    await runSeeds({ name: 'a queue with a limit of attempts', file, covers, run: runAttempts });
+    await runLives({ name: 'a queue with a limit of attempts', file, covers, run: runAttempts });
   });
 
   it('a queue keeps its order', async () => {
-    await runSeeds({ name: 'a queue keeps', file, covers: ['delivered in order'], run: runOrder });
+    await runLives({ name: 'a queue keeps', file, covers: ['delivered in order'], run: runOrder });
   });
 
   it('so does one with ids, from which items can be taken out, one with priorities, and one with due times', async () => {
     const kinds = [newIdQueue, newPriorityQueue(), newDelayQueue()];
     const covers = [...FAULTS, 'stored', 'delivered again', 'removed', 'ids', 'priorities', 'due times'];
-    const run = (seed: number) => runQueue(seed, 'at-least-once', kinds[seed % kinds.length] ?? newIdQueue);
-    await runSeeds({ name: 'so does one with ids', file, covers, run });
+    const run = (life: Life) => runQueue(life, 'at-least-once', kinds[life.seed % kinds.length] ?? newIdQueue);
+    await runLives({ name: 'so does one with ids', file, covers, run });
   });
 
   it('a queue with priorities or due times delivers in their order', async () => {
-    const run = (seed: number) => runRanks(seed, seed % 2 === 0 ? BY_PRIORITY : BY_DUE_TIME);
-    await runSeeds({ name: 'a queue with priorities', file, covers: ['first of several'], run });
+    const run = (life: Life) => runRanks(life, life.seed % 2 === 0 ? BY_PRIORITY : BY_DUE_TIME);
+    await runLives({ name: 'a queue with priorities', file, covers: ['first of several'], run });
   });
 
   it('a simple queue hands each item to one taker', async () => {
     const covers = [...FAULTS, 'stored', 'nothing there', 'nobody knows who has it'];
-    await runSeeds({ name: 'a simple queue', file, covers, run: runSimpleQueue });
+    await runLives({ name: 'a simple queue', file, covers, run: runSimpleQueue });
   });
 });

@@ -3,10 +3,14 @@
  */
 import { isRetryable } from 'zookeeper-client-ts';
 import type { Delivery, PutOptions } from 'zookeeper-recipes-ts';
+import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
 import { type Actor, GaveUp, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
 
 /** Where the queue is. */
 export const JOBS = '/jobs';
+
+/** No item is due later than this after its `put`. */
+export const DELAY_MS_MAX = 3000;
 
 /** What became of each value. */
 export class Jobs {
@@ -21,9 +25,11 @@ export class Jobs {
   readonly perhapsRemoved = new Set<string>();
   /** Producers that are not done. */
   readonly producing = new Set<Actor>();
+  readonly #wait: Wait;
 
   constructor(run: RecipeWorld) {
     this.run = run;
+    this.#wait = run.awaits('a delivery', () => run.childrenOf(JOBS).length > 0, DELAY_MS_MAX);
   }
 
   /** The last of the actors are the producers. */
@@ -31,13 +37,16 @@ export class Jobs {
     for (const actor of this.run.actors.slice(-count)) this.producing.add(actor);
   }
 
-  deliver(actor: Actor, value: string, delivery: Delivery): void {
+  /** @param signal that of the message's lock, unless `Holdings` follows it */
+  deliver(actor: Actor, value: string, delivery: Delivery, signal?: AbortSignal): Activity {
     const before = this.delivered.get(value) ?? 0;
     if (this.acknowledged.has(value)) this.run.violation(`R-QUEUE: ${value} goes to ${actor.name} after its ack`);
     if (delivery === 'at-most-once' && before > 0) this.run.violation(`R-QUEUE: ${value} is delivered twice`);
     if (this.removed.has(value)) this.run.violation(`R-QUEUE: ${value} goes to ${actor.name}, and was removed`);
     if (before > 0) this.run.mark('delivered again');
     this.delivered.set(value, before + 1);
+    this.#wait.served();
+    return this.run.harm.attempts(actor.party, `the message ${value}`, signal);
   }
 
   /** Nothing more is to come. */

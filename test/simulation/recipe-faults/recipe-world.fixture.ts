@@ -5,6 +5,7 @@
  *
  * What is checked after every event of the world, whoever runs it:
  * - R-CONN: the server ends no session that its client still believes in, and the states of each client follow from each other.
+ * - Every abort, repeat and wait that the program reports to {@link RecipeWorld.harm} has a cause.
  * - Whatever {@link RecipeWorld.afterEach} was given.
  *
  * And in the end, when the faults are over: everybody still alive gets done, and is connected.
@@ -16,8 +17,13 @@ import type { Process } from '../../../simulator/src/machine/process.ts';
 import { Draws, type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { ConnectionOrder } from '../../support/client/connection-order.fixture.ts';
+import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
+import { Harm, type Wait } from '../../support/simulator/harm/harm.ts';
+import type { Party } from '../../support/simulator/harm/party.ts';
 import { FAULT_KINDS, FaultyTransport, type MessageFault } from '../../support/simulator/message-faults.ts';
+import type { Life } from '../../support/simulator/policies.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
+import { WireStrikes } from './wire-strikes.fixture.ts';
 
 const TICK_MS = 500;
 const SESSION_TIMEOUTS_MS: Range = [2000, 5000];
@@ -31,6 +37,10 @@ const DONE_WITHIN_MS = 90_000;
 const QUIET_WITHIN_MS = 60_000;
 /** A server reads its few files in far less. */
 const RECOVERED_WITHIN_MS = 1000;
+/** A machine that had no power has missed a client's SYN, which comes again after this time. */
+const SYN_RETRY_MS = 1000;
+/** What a wait may take beyond a session timeout: a tick of the server, and the pauses of retries. */
+const WAIT_SLACK_MS = 3000;
 const MESSAGE_FAULTS_MAX = 8;
 /** Which of an actor's messages a fault may strike. */
 const MESSAGES: Range = [2, 120];
@@ -48,8 +58,7 @@ export const FAULTS = [
   'killed',
 ] as const;
 
-export interface RecipeWorldOptions {
-  readonly seed: number;
+export interface RecipeWorldOptions extends Life {
   readonly actors: number;
   /** Nothing goes wrong, but for the strike. Default: faults, drawn from the seed. */
   readonly isCalm?: boolean;
@@ -75,33 +84,48 @@ interface Faults {
   readonly deaths: boolean;
 }
 
+interface ActorOptions {
+  readonly faults: MessageFault[];
+  readonly sessionTimeoutMs: number;
+  readonly policy: 'standard' | 'lease';
+  readonly isOld: boolean;
+  /** Whether the server is down, or a partition hides it. */
+  readonly isCutOff: () => boolean;
+}
+
 /** A program on a machine of its own, with a client. */
 export class Actor {
   readonly name: string;
   readonly process: Process;
   readonly client: CuratorFramework;
   readonly wire: FaultyTransport;
+  readonly party: Party;
   /** When it last went on after a freeze, by the world's clock, ms. */
   thawedAt = Number.NEGATIVE_INFINITY;
   /** What is still to strike. */
   readonly #faults: MessageFault[];
   readonly #random: SeededRandom;
 
-  constructor(world: World, name: string, faults: MessageFault[], sessionTimeoutMs: number, isOld = false) {
+  constructor(world: World, harm: Harm, name: string, options: ActorOptions) {
+    const { faults, sessionTimeoutMs, policy, isOld, isCutOff } = options;
     this.name = name;
     this.#faults = faults;
     this.process = world.spawn(name, { usesPromises: true });
     this.#random = new SeededRandom(world.seed, `${name}/program`);
     const { clock, transport, random } = this.process.clientPorts;
     this.wire = new FaultyTransport({ clock, transport, faults, slowMs: SLOW_MS, lateMs: LATE_MS });
+    const tap = new AnswerTap(clock, this.wire);
+    const strikes = new WireStrikes(this.wire, tap, (ms) => this.party.hinder(ms));
+    this.party = harm.join({ process: this.process, tap, policy, isCutOff: () => strikes.look() || isCutOff() });
     this.client = CuratorFramework.builder()
       .connectString('s1:2181')
       .sessionTimeoutMs(sessionTimeoutMs)
       .connectionTimeoutMs(sessionTimeoutMs)
+      .connectionStateErrorPolicy(policy)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .zookeeperCompatibility(isOld ? 'ZOOKEEPER_3_5' : 'LATEST')
-      .ports({ clock, transport: this.wire, random })
+      .ports({ clock, transport: tap, random })
       .build();
   }
 
@@ -140,6 +164,10 @@ export class GaveUp extends Error {
 export class RecipeWorld {
   readonly world: World;
   readonly actors: readonly Actor[];
+  readonly harm: Harm;
+  readonly #sessionTimeoutMs: number;
+  /** The actors that a partition hides from the server. */
+  readonly #partitioned = new Set<string>();
   readonly #marks = new Map<string, number>();
   readonly #draws: Draws;
   readonly #faults: Faults;
@@ -154,12 +182,14 @@ export class RecipeWorld {
   #serverProcess: Process;
   #server: Server;
   #startedAt = 0;
+  #hadNoPower = false;
   #lastZxid: Zxid | undefined;
   #isWorking = true;
   /** The first. */
   #violation: Error | undefined;
 
-  constructor({ seed, actors, isCalm = false, strike, workMs = 15_000, hasOldClients = false }: RecipeWorldOptions) {
+  constructor(options: RecipeWorldOptions) {
+    const { seed, policy, actors, isCalm = false, strike, workMs = 15_000, hasOldClients = false } = options;
     this.#draws = new Draws(seed, 'recipe-world');
     const chop = CHOPS[this.#draws.between([0, CHOPS.length - 1], 0)] ?? 'whole';
     this.world = new World({ seed, trace: process.env.SIM_TRACE !== undefined, network: { chop } });
@@ -176,18 +206,18 @@ export class RecipeWorld {
     };
     this.#serverProcess = this.world.spawn('s1');
     this.#server = this.#startServer();
-    const sessionTimeoutMs = this.#draws.between(SESSION_TIMEOUTS_MS, 1);
-    this.actors = Array.from(
-      { length: actors },
-      (_, index) =>
-        new Actor(
-          this.world,
-          `c${index + 1}`,
-          this.#messageFaults(index),
-          sessionTimeoutMs,
-          hasOldClients && index % 2 === 0,
-        ),
-    );
+    this.#sessionTimeoutMs = this.#draws.between(SESSION_TIMEOUTS_MS, 1);
+    this.harm = new Harm(this.world, (what) => this.mark(what));
+    this.actors = Array.from({ length: actors }, (_, index) => {
+      const name = `c${index + 1}`;
+      return new Actor(this.world, this.harm, name, {
+        faults: this.#messageFaults(index),
+        sessionTimeoutMs: this.#sessionTimeoutMs,
+        policy: policy ?? 'standard',
+        isOld: hasOldClients && index % 2 === 0,
+        isCutOff: () => this.#isServerAway || this.#partitioned.has(name),
+      });
+    });
     for (const actor of this.actors) {
       const { client, name } = actor;
       client.on('state', () => {
@@ -224,6 +254,19 @@ export class RecipeWorld {
   /** The server has had the time to read what it had written. */
   get isServing(): boolean {
     return this.world.running('s1') !== undefined && this.world.nowMs >= this.#startedAt + RECOVERED_WITHIN_MS;
+  }
+
+  get #isServerAway(): boolean {
+    if (this.#serverProcess.state === 'dead') return true;
+    return this.#hadNoPower && this.world.nowMs < this.#startedAt + SYN_RETRY_MS;
+  }
+
+  /**
+   * H-WAIT: while something is due, it happens again and again. A dead or lost session may be in its way until it expires.
+   * @param pauseMs what the program itself adds, such as a delay
+   */
+  awaits(what: string, isDue: () => boolean, pauseMs = 0): Wait {
+    return this.harm.awaits(what, { isDue, withinMs: this.#sessionTimeoutMs + WAIT_SLACK_MS + pauseMs });
   }
 
   mark(what: string): void {
@@ -352,6 +395,8 @@ export class RecipeWorld {
         this.#checkSessions();
       }
       for (const each of this.#checks) each();
+      const harm = this.harm.check();
+      if (harm !== undefined) this.violation(harm);
       if (this.#violation !== undefined) throw this.#violation;
       return condition();
     };
@@ -463,9 +508,11 @@ export class RecipeWorld {
   #cutOff(actor: Actor, ms: number, direction: number): void {
     this.mark('partition');
     const { network } = this.world;
+    this.#partitioned.add(actor.name);
     if (direction !== 1) network.block(actor.name, 's1');
     if (direction !== 2) network.block('s1', actor.name);
     this.world.at(this.world.nowMs + ms, () => {
+      this.#partitioned.delete(actor.name);
       network.unblock(actor.name, 's1');
       network.unblock('s1', actor.name);
     });
@@ -481,6 +528,7 @@ export class RecipeWorld {
     if (this.world.running('s1') === undefined) return;
     this.mark(isPowerLoss ? 'power lost' : 'server killed');
     this.#disturbances++;
+    this.#hadNoPower = isPowerLoss;
     if (isPowerLoss) this.world.powerLoss(this.#serverProcess);
     else this.world.kill(this.#serverProcess);
     this.world.at(this.world.nowMs + ms, () => this.#reviveServer());
@@ -495,6 +543,7 @@ export class RecipeWorld {
   #heal(): void {
     this.#isWorking = false;
     this.world.network.heal();
+    this.#partitioned.clear();
     for (const actor of this.actors) {
       actor.heal();
       this.#thaw(actor);

@@ -5,12 +5,15 @@
 import { describe, it } from 'vitest';
 import type { SessionId } from 'zookeeper-client-ts';
 import { type Ownership, type ScheduleOptions, schedule } from 'zookeeper-recipes-ts';
-import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import type { Activity } from '../../support/simulator/harm/harm.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
+import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
 const file = 'test/simulation/recipe-faults/schedules.test.ts';
 const PATH = '/tick';
 const TICK_MS = 1_000;
+const WORK_MS_MAX = 1_200;
 const MARKS = [...FAULTS, 'frozen while holding', 'recorded', 'begun again', 'returned after the signal', 'threw'];
 
 class WorkFailed extends Error {}
@@ -82,27 +85,45 @@ class Ticks {
   }
 }
 
-async function runSchedule(seed: number, catchUp: ScheduleOptions['catchUp']): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 3 });
+async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 3 });
   const ticks = new Ticks(run, catchUp === 'all');
-  const timing = seed % 2 === 0 ? { everyMs: TICK_MS } : { cron: '* * * * * *', timeZone: 'Europe/Berlin' };
+  const timing = life.seed % 2 === 0 ? { everyMs: TICK_MS } : { cron: '* * * * * *', timeZone: 'Europe/Berlin' };
+  const working = new Map<Actor, Activity>();
+  const stopped = new Set<Actor>();
+  const isDue = () => run.actors.some((actor) => !isDead(actor) && !stopped.has(actor));
+  const wait = run.awaits('the next tick', isDue, TICK_MS + WORK_MS_MAX);
   await run.play(async (actor) => {
     const { client, process, name } = actor;
     client.on('error', (error) => error instanceof WorkFailed || run.violation(`R-TICK: ${name} reports ${error}`));
     const work = async (leadership: Ownership, tick: Date) => {
       ticks.onBegin(actor, leadership, tick.getTime());
+      const attempt = run.harm.attempts(actor.party, `the tick ${tick.getTime()}`, leadership.signal);
+      working.set(actor, attempt);
+      wait.served();
       run.perhapsFreeze(actor);
-      await actor.pause(run.isWorking ? [0, 1_200] : [0, 50]);
+      await actor.pause(run.isWorking ? [0, WORK_MS_MAX] : [0, 50]);
       const { aborted, reason } = leadership.signal;
+      working.delete(actor);
+      attempt.finish();
       if (run.isWorking && actor.chance(aborted ? 0.3 : 0.1)) {
         ticks.onThrow(leadership);
+        attempt.giveUp();
         run.mark('threw');
         throw aborted ? reason : new WorkFailed();
       }
       if (aborted) run.mark('returned after the signal');
       ticks.onReturn(actor, leadership, tick.getTime());
     };
-    const start = () => schedule(client, PATH, { ...timing, catchUp, id: name }, work);
+    const start = () => {
+      const stop = schedule(client, PATH, { ...timing, catchUp, id: name }, work);
+      stopped.delete(actor);
+      return () => {
+        working.get(actor)?.finish();
+        stopped.add(actor);
+        return stop();
+      };
+    };
     let stop = start();
     while (run.isWorking) {
       await actor.pause([200, 1_000]);
@@ -122,16 +143,16 @@ async function runSchedule(seed: number, catchUp: ScheduleOptions['catchUp']): P
 
 describe('in every seed', seeded(), () => {
   it("each tick is recorded once, and none is missed with catchUp 'all'", async () => {
-    await runSeeds({
+    await runLives({
       name: 'each tick is recorded once',
       file,
       covers: MARKS,
-      run: (seed) => runSchedule(seed, 'all'),
+      run: (life) => runSchedule(life, 'all'),
     });
   });
 
   it("no tick is recorded twice with catchUp 'once' or 'skip', and the schedule goes on", async () => {
-    const run = (seed: number) => runSchedule(seed, seed % 4 < 2 ? 'once' : 'skip');
-    await runSeeds({ name: 'no tick is recorded twice', file, covers: [...MARKS, 'missed'], run });
+    const run = (life: Life) => runSchedule(life, life.seed % 4 < 2 ? 'once' : 'skip');
+    await runLives({ name: 'no tick is recorded twice', file, covers: [...MARKS, 'missed'], run });
   });
 });
