@@ -212,7 +212,7 @@ export class LeaseRun {
     const tap = new AnswerTap(process.clock, process.network);
     const isPromised = this.#options.programOf === undefined;
     const isCutOff = () => !this.#hasQuorumAt(servers);
-    const party = this.#harm.join({ process, tap, policy: this.#policy, isPromised, isCutOff });
+    const party = this.#harm.join({ process, tap, policy: this.#policy, isPromised, isCutOff, drift: 0.05 });
     const client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(timeoutMs)

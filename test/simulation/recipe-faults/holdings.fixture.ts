@@ -10,6 +10,7 @@
  * - H-ABORT, R-GRACE: each signal fires with a cause, and in time. H-WAIT: znodes don't stand in line while nobody holds.
  */
 
+import { toSessionId } from 'zookeeper-protocol-ts';
 import type { Ownership } from 'zookeeper-recipes-ts';
 import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
@@ -157,7 +158,10 @@ export class Holdings {
 
   get #hasContenders(): boolean {
     const { folder } = this.#rules;
-    return this.#run.childrenOf(folder).some((name) => Boolean(this.#ownerOf(`${folder}/${name}`)));
+    const { sessions } = this.#run.server.database;
+    return this.#run
+      .childrenOf(folder)
+      .some((name) => sessions.has(toSessionId(this.#ownerOf(`${folder}/${name}`) ?? 0n)));
   }
 
   #noteDue(): void {

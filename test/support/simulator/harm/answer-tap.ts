@@ -32,6 +32,8 @@ export class AnswerTap implements Transport {
   }
 
   connect(address: HostAddress, handler: ConnectionHandler): Connection {
+    // A second connection is a probe for a feature, with a session of its own.
+    if (this.isConnected) return this.#transport.connect(address, handler);
     const number = ++this.dialled;
     const [requests, replies] = [new Frames(), new Frames()];
     /** Oldest first. The handshake has no xid. */

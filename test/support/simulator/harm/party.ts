@@ -14,6 +14,8 @@ export interface PartyOptions {
   readonly isPromised?: boolean;
   /** Whether a fault keeps it from every server with a quorum at this moment. Its own freezes count without this. */
   readonly isCutOff?: () => boolean;
+  /** By how much its clock may be slow, as a fraction. A client counts the wall clock's lead as sleep. 0 by default. */
+  readonly drift?: number;
 }
 
 /** The part of the session timeout for which an ownership outlasts a lost connection. */
@@ -25,6 +27,7 @@ export class Party {
   readonly process: Process;
   readonly #tap: AnswerTap;
   readonly #graceShare: number;
+  readonly #drift: number;
   readonly #isCutOff: () => boolean;
   /** When it had no quorum within reach, or was frozen. In order, without overlaps. */
   readonly #hindrances: { readonly from: number; until: number }[] = [];
@@ -34,11 +37,12 @@ export class Party {
   #causeAt = Number.NEGATIVE_INFINITY;
   #diedAt: number | undefined;
 
-  constructor({ process, tap, policy, isPromised = true, isCutOff = () => false }: PartyOptions) {
+  constructor({ process, tap, policy, isPromised = true, isCutOff = () => false, drift = 0 }: PartyOptions) {
     this.process = process;
     this.#tap = tap;
     this.#graceShare = policy === 'lease' && !isPromised ? 0 : GRACE_SHARES[policy];
     this.#isCutOff = isCutOff;
+    this.#drift = drift;
   }
 
   get name(): string {
@@ -105,7 +109,7 @@ export class Party {
     const { isConnected, answeredAt, sessionTimeoutMs } = this.#tap;
     if (this.process.state === 'dead' || (this.#graceShare === 0 && !isConnected)) return true;
     const silentMs = this.now - answeredAt;
-    const patienceMs = (isConnected ? 1 : this.#graceShare) * sessionTimeoutMs;
+    const patienceMs = (isConnected ? 1 : this.#graceShare) * sessionTimeoutMs * (1 - this.#drift);
     if (silentMs < patienceMs - ROUNDING_MS) return false;
     // The lease has run down. That needs a cause too.
     return this.#hinderedMsSince(answeredAt) > patienceMs / 2;
