@@ -49,6 +49,8 @@ export class Day {
   async begin(): Promise<void> {
     for (const name of this.ensemble.names) this.ensemble.start(name);
     await this.ensemble.settle();
+    // A new ensemble makes its promise once all members have confirmed each other.
+    await this.world.runFor(TICK_MS / 2);
     for (const name of INSTANCES) this.instances.push(await this.#connect(name));
   }
 
@@ -106,7 +108,10 @@ export class Day {
     const proxy = new OneSidedProxy(clock, network);
     const tap = new AnswerTap(clock, proxy);
     const hosts = this.ensemble.names.map((server) => `${server}:2181`).join();
-    const options = { ...recommended, ports: { ...clientPorts, transport: tap } };
+    const ignore = () => undefined;
+    const warn = (line: string) => line.includes('does not promise') && this.violation(`${name} warns: ${line}`);
+    const logger = { debug: ignore, info: ignore, warn, error: ignore };
+    const options = { ...recommended, logger, ports: { ...clientPorts, transport: tap } };
     const client = await this.world.perform(process, () => connect(hosts, options));
     client.on('error', (error) => this.violation(`${name} reports ${error}`));
     client.on('state', (state) => {
