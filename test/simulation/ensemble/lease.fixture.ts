@@ -35,10 +35,16 @@ export interface LeaseRunOptions {
   readonly home?: string;
   /** Three voters, and the observer s4 behind a follower. A cut often hits both of them. */
   readonly hasObserverMaster?: boolean;
+  /** The servers may end a session before its lease, so an abort needs no cause. */
+  readonly isHarmful?: boolean;
 }
 
 export const TWO_HOLDERS = 'L1: two holders';
 export const STALE_READ = 'L2: a stale read after sync';
+
+const ignore = () => undefined;
+/** Each client of a mixed ensemble would warn that it gets no promise. */
+const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 export class LeaseRun {
   /** What happened, violations included. */
@@ -179,11 +185,15 @@ export class LeaseRun {
         held = await new InterProcessMutex(client, '/lock').acquire();
         if (this.#grants.some((other) => other.isHeld())) this.#mark(TWO_HOLDERS);
         this.#grants.push(held);
-        // Whether the rival gets the promise depends on the members that are left.
-        if (name === 'holder' || this.#options.programOf === undefined)
-          this.#harm.owns(party, 'the mutex', held.signal);
+        if (this.#isJudged(name)) this.#harm.owns(party, 'the mutex', held.signal);
       } else if (isBusy) await client.checkExists('/lock');
     });
+  }
+
+  /** In a mixed ensemble, the rival's promise depends on the members that are left. */
+  #isJudged(contender: string): boolean {
+    const { programOf, isHarmful } = this.#options;
+    return !isHarmful && (contender === 'holder' || programOf === undefined);
   }
 
   #writeAndRead(majority: readonly string[], home: string): void {
@@ -220,6 +230,7 @@ export class LeaseRun {
       .connectionStateErrorPolicy(this.#policy)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
+      .logger(SILENT)
       .ports({ ...process.clientPorts, transport: tap })
       .build();
     client.on('state', () => this.#mark(client.connected ? 'connected' : 'disconnected'));

@@ -60,6 +60,7 @@ describe('leases', () => {
   profile('are missing in the released server, which allows two holders', {
     seeds: 15,
     programOf: () => released,
+    isHarmful: true,
     forbids: [],
     covers: [TWO_HOLDERS],
   });
