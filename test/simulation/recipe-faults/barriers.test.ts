@@ -11,6 +11,7 @@ import {
   OwnershipLostError,
 } from 'zookeeper-recipes-ts';
 import { holdUp } from '../../support/client/held-up-client.fixture.ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, GaveUp, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
@@ -34,8 +35,8 @@ const isPlaceOf = (actor: Actor, held: Ownership): boolean => {
   return !isDead(actor) && hasSession;
 };
 
-async function runDoubleBarrier(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: MEMBERS, workMs: 20_000 });
+async function runDoubleBarrier(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: MEMBERS, workMs: 20_000 });
   const rounds = Array.from({ length: 6 }, () => new Round());
   const pass = async (actor: Actor, number: number, round: Round): Promise<void> => {
     const barrier = new DistributedDoubleBarrier(actor.client, `/barrier-${number}`, MEMBERS);
@@ -45,7 +46,9 @@ async function runDoubleBarrier(seed: number): Promise<Marks> {
     if (round.came.size < MEMBERS) run.violation(`R-BARRIER: ${actor.name} is in before all have come`);
     round.inside.set(actor, held);
     run.mark('entered');
+    const place = run.harm.owns(actor.party, `the place of ${actor.name}`, held.signal);
     await actor.pause([0, 500]);
+    place.finish();
     round.inside.delete(actor);
     await barrier.leave({ timeoutMs });
     const staying = round.staying().map(({ name }) => name);
@@ -172,7 +175,7 @@ async function runGate(seed: number): Promise<Marks> {
 describe('in every seed', seeded(), () => {
   it('a double barrier lets nobody in before all have come, and nobody out before all leave', async () => {
     const covers = [...FAULTS, 'entered', 'left', 'barrier given up'];
-    await runSeeds({ name: 'a double barrier', file, covers, run: runDoubleBarrier });
+    await runLives({ name: 'a double barrier', file, covers, run: runDoubleBarrier });
   });
 
   it('members of a double barrier go in and out together, round after round, however late each of them is', async () => {

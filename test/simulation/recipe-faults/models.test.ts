@@ -6,6 +6,7 @@ import { describe, it } from 'vitest';
 import { z } from 'zod';
 import { isRetryable } from 'zookeeper-client-ts';
 import { type MigrationStep, migrate, model } from 'zookeeper-recipes-ts';
+import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from './recipe-world.fixture.ts';
 
@@ -83,8 +84,8 @@ async function runUpdates(seed: number): Promise<Marks> {
 /** A release with one more step comes this often. Some instances are a release behind. */
 const RELEASE_MS = 700;
 
-async function runMigrations(seed: number): Promise<Marks> {
-  const run = new RecipeWorld({ seed, actors: 4, workMs: 10_000 });
+async function runMigrations(life: Life): Promise<Marks> {
+  const run = new RecipeWorld({ ...life, actors: 4, workMs: 10_000 });
   const updates = new Updates(run);
   const [begun, reported] = [new Set<string>(), new Set<string>()];
   const stepsIn = () => storedIn(run).ids.filter((id) => id.startsWith('step'));
@@ -93,11 +94,14 @@ async function runMigrations(seed: number): Promise<Marks> {
     async run({ signal }) {
       if (begun.has(name)) run.mark('step begun again');
       begun.add(name);
+      // A step also starts again after a conflict with an update, so only its aborts need a cause.
+      const step = run.harm.owns(actor.party, name, signal);
       run.perhapsFreeze(actor);
       const log = Newer.at(actor.client);
       await actor.client.ensurePath('/app', { signal });
       const found = await log.read({ signal });
       await actor.pause([0, 150]);
+      step.finish();
       if (found === undefined) return [log.op.create({ ids: [name], newer: 0 })];
       return [log.op.set({ ...found.value, ids: [...found.value.ids, name] }, { version: found.stat.version })];
     },
@@ -136,6 +140,6 @@ describe('in every seed', seeded(), () => {
 
   it('the steps of a migration are applied once and in order, beside updates', async () => {
     const covers = [...FAULTS, 'migrated', 'found migrated', 'step begun again', 'updated'];
-    await runSeeds({ name: 'the steps of a migration', file, covers, seeds: 45, run: runMigrations });
+    await runLives({ name: 'the steps of a migration', file, covers, seeds: 45, run: runMigrations });
   });
 });
