@@ -107,7 +107,11 @@ export class Harm {
 
   #follow(attempt: Attempt, signal: AbortSignal | undefined): Activity {
     const { party, what } = attempt;
-    const finish = () => void this.#open.delete(attempt);
+    const finish = () => {
+      this.#open.delete(attempt);
+      // All ticks of a leader share its signal.
+      signal?.removeEventListener('abort', onAbort);
+    };
     const onAbort = () => {
       if (!this.#open.delete(attempt)) return;
       if (party.hadCauseSince(party.now)) this.#mark('aborted with a cause');
