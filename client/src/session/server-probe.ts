@@ -1,6 +1,6 @@
 /**
  * Looks for a better server while the session keeps its connection. It asks each host in turn, on a connection of its
- * own, and waits up to a second for the reply. The probe holds at most one connection and one timer, and none after it
+ * own, and waits a short time for the reply. The probe holds at most one connection and one timer, and none after it
  * stops or succeeds.
  */
 import { PASSWORD_BYTES, toSessionId, type Zxid } from 'zookeeper-protocol-ts';
@@ -10,12 +10,12 @@ import type { Clock, Connection, HostAddress, Timer } from './transport.ts';
 
 /** The pause before a host is asked. It doubles each time. */
 const INTERVAL_MS_MIN = 100;
-const ANSWER_MS_MAX = 1000;
 
 export interface Question {
   readonly bytes: Uint8Array;
   /** Gets at least the first two bytes of the answer. */
   readonly isYes: (answer: string) => boolean;
+  readonly answerMsMax: number;
   readonly intervalMsMax: number;
 }
 
@@ -23,6 +23,7 @@ export interface Question {
 export const HAS_QUORUM: Question = {
   bytes: Buffer.from('isro'),
   isYes: (answer) => answer.startsWith('rw'),
+  answerMsMax: 1000,
   intervalMsMax: 60_000,
 };
 
@@ -30,11 +31,11 @@ export const HAS_QUORUM: Question = {
  * For a client whose server is silent: a handshake for a session that can't exist, which leaves the client's own where
  * it is. Only a server that could take the client answers, with a refusal. The others hang up, or are silent too.
  */
-export function takesClients(lastZxidSeen: Zxid): Question {
+export function takesClients(lastZxidSeen: Zxid, answerMsMax: number): Question {
   const writer = new RequestWriter(Number.POSITIVE_INFINITY);
-  const session = { sessionId: toSessionId(1n), password: Buffer.alloc(PASSWORD_BYTES), timeoutMs: ANSWER_MS_MAX };
+  const session = { sessionId: toSessionId(1n), password: Buffer.alloc(PASSWORD_BYTES), timeoutMs: 0 };
   writer.writeConnect({ ...session, protocolVersion: 0, lastZxidSeen, readOnly: false });
-  return { bytes: writer.take(), isYes: () => true, intervalMsMax: 250 };
+  return { bytes: writer.take(), isYes: () => true, answerMsMax, intervalMsMax: answerMsMax / 4 };
 }
 
 interface Search {
@@ -48,7 +49,7 @@ export class ServerProbe {
   readonly #clock: Clock;
   readonly #dialer: Dialer;
   readonly #search: Search;
-  #intervalMs = INTERVAL_MS_MIN;
+  #intervalMs: number;
   #connection: Connection | undefined;
   #timer: Timer | undefined;
 
@@ -56,6 +57,7 @@ export class ServerProbe {
     this.#clock = clock;
     this.#dialer = dialer;
     this.#search = search;
+    this.#intervalMs = Math.min(INTERVAL_MS_MIN, search.question.intervalMsMax);
     this.#wait();
   }
 
@@ -82,7 +84,7 @@ export class ServerProbe {
       onClose: () => this.#wait(),
     });
     this.#connection = connection;
-    this.#timer = this.#clock.after(ANSWER_MS_MAX, () => this.#wait());
+    this.#timer = this.#clock.after(this.#search.question.answerMsMax, () => this.#wait());
   }
 
   #onAnswer(address: HostAddress, answer: string): void {

@@ -35,8 +35,8 @@ export class Patience {
     return graceLeftMs >= sessionTimeoutMs / 8;
   }
 
-  attemptMs(addressCount: number): number {
-    return ATTEMPT_MS_MIN * 2 ** Math.floor(this.#overdueAttempts / addressCount);
+  attemptMs(sessionTimeoutMs: number, addressCount: number): number {
+    return Math.min(ATTEMPT_MS_MIN, sessionTimeoutMs / 8) * 2 ** Math.floor(this.#overdueAttempts / addressCount);
   }
 
   /** A silence has ended: by an answer, or because the client has left. */
