@@ -23,16 +23,19 @@ export class Patience {
     return Math.min(PING_MS, sessionTimeoutMs / 6);
   }
 
-  /** At most half of the timeout: the grace must leave time to reach another server. */
+  /** At most two fifths of the timeout: the grace must leave time for several probes, and for the move. */
   silenceMs(sessionTimeoutMs: number): number {
     // A short session needs the time for a second move.
     const leastMs = Math.min(SILENCE_MS_MIN, sessionTimeoutMs / 4);
-    return Math.min(Math.max(leastMs, 2 * this.#longestWaitMs), sessionTimeoutMs / 2);
+    return Math.min(Math.max(leastMs, 2 * this.#longestWaitMs), 0.4 * sessionTimeoutMs);
   }
 
-  /** Under overload, the last answered request may be old. Without time to move, a late answer is the better hope. */
-  mayMove(graceLeftMs: number, sessionTimeoutMs: number): boolean {
-    return graceLeftMs >= sessionTimeoutMs / 8;
+  /**
+   * Under overload, the last answered request may be old, and leave no time for a move. A late answer is then the better
+   * hope, unless the session would soon stop waiting for it anyway.
+   */
+  mayMove(left: { readonly graceMs: number; readonly silenceMs: number }, sessionTimeoutMs: number): boolean {
+    return left.graceMs >= Math.min(sessionTimeoutMs / 8, left.silenceMs / 2);
   }
 
   attemptMs(sessionTimeoutMs: number, addressCount: number): number {
