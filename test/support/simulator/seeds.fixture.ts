@@ -5,6 +5,7 @@
  * What must always hold: a run that has met none of what the profile is there for is a failure as well.
  */
 import { appendFileSync } from 'node:fs';
+import { expect } from 'vitest';
 
 const FIRST_SEED = Number(process.env.SIM_SEED ?? 1);
 const SEEDS_DEFAULT = 15;
@@ -65,7 +66,7 @@ export async function runSeeds({
     try {
       for (const [mark, count] of await run(seed)) met.set(mark, (met.get(mark) ?? 0) + count);
     } catch (cause) {
-      const replay = `SIM_SEED=${seed} SIM_SEEDS=1 npx vitest run ${file} -t '${name}'`;
+      const replay = `SIM_SEED=${seed} SIM_SEEDS=1 npx vitest run ${file} -t '${patternFor(name)}'`;
       if (REPORT === undefined) throw new Error(`seed ${seed}: ${cause}\n  replay: ${replay}`, { cause });
       failures.push({ seed, error: String(cause), replay });
       console.error(`${name}: seed ${seed}: ${cause}\n  replay: ${replay}`);
@@ -84,4 +85,10 @@ export async function runSeeds({
   if (seeds >= seedsCovering && missed.length > 0) {
     throw new Error(`${name}: in ${seeds} seeds from ${FIRST_SEED} there was never: ${missed.join(', ')}`);
   }
+}
+
+/** What selects the running test. A profile's name need not be a part of its title. */
+function patternFor(name: string): string {
+  const title = expect.getState().currentTestName?.split(' > ').at(-1) ?? name;
+  return title.includes(name) ? name : title.replace(/[^\w ,-]/g, '.');
 }
