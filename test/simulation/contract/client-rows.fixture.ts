@@ -448,7 +448,8 @@ const session = ofSession({
 });
 
 const OWN_CLIENT = absent('it has a client of its own');
-const ending: Kind = { ...bookkeeping, clientClosed: OWN_CLIENT, sessionOver: OWN_CLIENT };
+/** A client that owns an ephemeral znode dials for 2 s, so that the znode goes at once. */
+const ending: Kind = { ...bookkeeping, clientClosed: OWN_CLIENT, sessionOver: OWN_CLIENT, offlineMsMax: 2_010 };
 
 async function withEphemeral<Client extends CuratorFramework | ZooKeeper>(client: Client): Promise<Client> {
   await client.create('/mine', { mode: CreateMode.EPHEMERAL });
