@@ -7,7 +7,7 @@
  *
  * `data` is what the serializer wrote. It is absent if `dataBytes` is.
  */
-import type { JobFailure } from './errors.ts';
+import type { JobFailure } from '../../work/stored-failure.ts';
 import { readTicket, type Ticket } from './ticket.ts';
 
 export interface JobRecord {
