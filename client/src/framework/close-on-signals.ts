@@ -1,25 +1,53 @@
 /**
  * Closes resources on a stop signal. Without this, other clients wait until the session times out.
  *
- * What must always hold:
- * - All calls share one listener, also those of another copy of this package. So the process ends after the last close.
- * - The listener is still there when the others get the signal. Libraries that end the process when they
- *   listen alone therefore wait. They get the signal again afterwards.
- * - The program's own listeners get the signal once, and decide when to exit.
+ * What must always hold: all calls share one listener, also those of another copy of this package. So the process ends
+ * after the last close.
  */
+import { isAskedToStop } from '../drain/work.ts';
+import { type Workload, workloadOf } from '../drain/workload.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
+import { checkMs } from '../zookeeper/arguments.ts';
+import { closeAtExit } from './close-at-exit.ts';
+import { type CuratorFramework, IS_VIEW } from './framework.ts';
+import { onStopSignal } from './stop-signals.ts';
 
-/** Ctrl-C, and what service managers and terminals send. */
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/**
+ * A client, a recipe, anything else with `close`, or a function such as those that `work` and `schedule` return.
+ * @inline
+ */
+type Resource = { close(): unknown } | AsyncDisposable | (() => unknown);
 
-/** A signal within this time is a copy of the first: under `npm start`, both the terminal and npm send Ctrl-C. */
-const ECHO_MS = 500;
+/** @inline */
+interface CloseOnSignalsOptions {
+  /**
+   * The deadline of the whole shutdown, counted from the signal. Choose it below your platform's time between SIGTERM
+   * and SIGKILL. Without it, each `close` takes the time that it needs. See {@link CuratorFramework.drain}.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Whether the clients' sessions are closed after an uncaught error or `process.exit`, so that others take over at
+   * once. True by default. Pass false if child processes go on with the work.
+   */
+  readonly closeAtExit?: boolean | undefined;
+}
 
-type Resources = readonly { close(): unknown }[];
+const OPTIONS = optionNames<keyof CloseOnSignalsOptions>({ timeoutMs: true, closeAtExit: 'flag' });
+
+/** A resource with the terms of its call. Earlier versions know only `close`. */
+interface Closer {
+  close(): unknown;
+  readonly name?: string;
+  readonly timeoutMs?: number | undefined;
+  /** That of a client. */
+  readonly workload?: Workload | undefined;
+}
 
 /** Shared between versions of this package: keep its shape. */
 interface Shutdown {
-  /** The arguments of each call, oldest first. */
-  readonly calls: Set<Resources>;
+  /** The resources of each call, oldest first. */
+  readonly calls: Set<readonly Closer[]>;
   readonly stopListening: () => void;
 }
 
@@ -27,75 +55,117 @@ const KEY = Symbol.for('zookeeper-client-ts.closeOnSignals');
 // Only this file uses the key.
 const shared = process as { [KEY]?: Shutdown | undefined };
 
+/** After the deadline, each remaining resource has this long. */
+const OVERDUE_MS = 250;
+
 /**
- * Closes the resources in reverse order on SIGINT, SIGTERM or SIGHUP; those of a later call first. The signal then ends
- * the process, unless the program listens to it too. A second signal, half a second or more later, ends it at once.
- * An earlier one is ignored, because `npm start` repeats each Ctrl-C. A listener that counts the others, as that of
- * signal-exit does, gets the signal again when everything is closed. Returns a function that undoes the call.
+ * Shuts the program down on SIGINT, SIGTERM, SIGHUP, and on SIGUSR2 unless the program listens to that. At once, the
+ * clients among the resources stop taking work. The resources are then closed in reverse order, those of a later call
+ * first. A client is {@link CuratorFramework.drain | drained} before it is closed. The last argument may hold options.
+ *
+ * The signal then ends the process, unless the program listens to it too. A second signal, half a second or more later,
+ * ends it at once. An earlier one is ignored, because `npm start` repeats each Ctrl-C. A listener that counts the
+ * others, as that of signal-exit does, gets the signal again when everything is closed. Returns a function that undoes
+ * the call.
  *
  *     const client = await connect('zk1:2181');
- *     closeOnSignals(client);
+ *     closeOnSignals(client, { timeoutMs: 8_000 });
+ *
+ * @throws InvalidArgumentError for an argument that can't be closed
  */
-export function closeOnSignals(...resources: readonly { close(): unknown }[]): () => void {
+export function closeOnSignals(...resources: readonly (Resource | CloseOnSignalsOptions)[]): () => void {
+  const last = resources.at(-1);
+  const options = areOptions(last) ? last : undefined;
+  checkOptions('closeOnSignals(...resources, options)', options ?? {}, OPTIONS);
+  const { timeoutMs, closeAtExit: closesAtExit = true } = options ?? {};
+  if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs', { min: 0 });
+  const given = options === undefined ? resources : resources.slice(0, -1);
+  const closers: Closer[] = given.map(toCloser);
+  if (timeoutMs !== undefined) closers.push({ close: () => undefined, timeoutMs });
+  const undos = closesAtExit ? given.filter(isClient).map(closeAtExit) : [];
   shared[KEY] ??= listen();
   const { calls, stopListening } = shared[KEY];
-  calls.add(resources);
+  calls.add(closers);
   return () => {
-    if (calls.delete(resources) && calls.size === 0) stopListening();
+    for (const undo of undos.splice(0)) undo();
+    if (calls.delete(closers) && calls.size === 0) stopListening();
   };
+}
+
+const areOptions = (value: unknown): value is CloseOnSignalsOptions =>
+  typeof value === 'object' && value !== null && !('close' in value) && [...OPTIONS].some((name) => name in value);
+
+const isClient = (value: unknown): value is CuratorFramework => workloadOf(Object(value)) !== undefined;
+
+function toCloser(resource: unknown, index: number): Closer {
+  const argument = `argument ${index + 1} of closeOnSignals`;
+  if (isClient(resource)) {
+    if (resource[IS_VIEW]) throw new InvalidArgumentError(argument, 'a view is closed with its client: pass that');
+    const workload = workloadOf(resource);
+    return { workload, close: () => workload?.drain().then(() => resource.close()) };
+  }
+  const closable = Object(resource);
+  if (typeof closable.close === 'function') return { name: argument, close: () => closable.close() };
+  if (typeof closable[Symbol.asyncDispose] === 'function')
+    return { name: argument, close: () => closable[Symbol.asyncDispose]() };
+  if (typeof resource === 'function') return { name: argument, close: () => resource() };
+  const remedy = 'pass a function, or an object with close(). Options come last: timeoutMs and closeAtExit';
+  throw new InvalidArgumentError(argument, `${nameOfKind(resource)} can't be closed: ${remedy}`);
 }
 
 function listen(): Shutdown {
-  const calls = new Set<Resources>();
-  /** Signals whose listener has just been removed, as `once` does before the call. It may have run before ours. */
-  const heard = new Set<string | symbol>();
-  /** The latest signal, unless the program has heard it. */
-  let fatal: NodeJS.Signals | undefined;
-  let isClosing = false;
-
-  const onRemoved = (event: string | symbol, listener: unknown): void => {
-    if (givesWay(listener)) return;
-    heard.add(event);
-    queueMicrotask(() => heard.delete(event));
-  };
-  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
-    const isHeard = heard.has(signal) || process.listeners(signal).some((each) => each !== onSignal && !givesWay(each));
-    fatal = isHeard ? undefined : signal;
-    if (isClosing) return;
-    isClosing = true;
-    shared[KEY] = undefined;
-    // If closing has blocked the thread, the echo is delivered before the immediate runs.
-    setTimeout(() => setImmediate(stopListening), ECHO_MS).unref();
-    const resources = [...calls].flat();
-    calls.clear();
-    await closeInReverse(resources);
-    stopListening();
-    if (fatal !== undefined) process.kill(process.pid, fatal);
-  };
-  const stopListening = (): void => {
+  const calls = new Set<readonly Closer[]>();
+  const forget = (): void => {
     if (shared[KEY]?.calls === calls) shared[KEY] = undefined;
-    process.off('removeListener', onRemoved);
-    for (const signal of SIGNALS) process.off(signal, onSignal);
   };
-
-  process.on('removeListener', onRemoved);
-  for (const signal of SIGNALS) process.on(signal, onSignal);
-  return { calls, stopListening };
+  const stopListening = onStopSignal(() => {
+    forget();
+    const closers = [...calls].flat();
+    calls.clear();
+    return shutDown(closers);
+  });
+  return {
+    calls,
+    stopListening() {
+      forget();
+      stopListening();
+    },
+  };
 }
 
-/**
- * Whether a listener acts only when it is alone, as that of the package signal-exit does. Such a listener has no mark,
- * but it must count the others.
- */
-const givesWay = (listener: unknown): boolean => /\.(listeners|listenerCount)\(/.test(String(listener));
-
-async function closeInReverse(resources: Resources): Promise<void> {
-  for (const resource of resources.toReversed()) {
-    try {
-      await resource.close();
-    } catch (error) {
-      // The others are closed all the same.
-      console.error(error);
-    }
+async function shutDown(closers: readonly Closer[]): Promise<void> {
+  const [timeoutMs] = closers.flatMap((closer) => closer.timeoutMs ?? []).sort((a, b) => a - b);
+  const endAt = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+  const workloads = closers.flatMap(({ workload }) => workload ?? []);
+  process.on('uncaughtExceptionMonitor', spareInterruption);
+  for (const workload of workloads) workload.stopTaking(timeoutMs);
+  for (const closer of closers.toReversed()) {
+    const waiting = workloads.find(({ isDraining }) => isDraining);
+    if (waiting !== undefined) waiting.alsoWaitsFor = closer.workload ? undefined : closer.name;
+    // A client keeps the deadline by itself, and its session must end.
+    await close(
+      closer,
+      closer.workload ? Number.POSITIVE_INFINITY : Math.max(endAt - performance.now(), 0) + OVERDUE_MS,
+    );
   }
+  process.off('uncaughtExceptionMonitor', spareInterruption);
+}
+
+async function close(closer: Closer, leftMs: number): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const overdue = new Promise<void>((resolve) => {
+    if (Number.isFinite(leftMs)) timer = setTimeout(resolve, Math.min(leftMs, 0x7fff_ffff));
+  }).then(() => console.error(`the shutdown's time is up, and it waits no longer for ${closer.name ?? 'a resource'}`));
+  try {
+    await Promise.race([closer.close(), overdue]);
+  } catch (error) {
+    // The others are closed all the same.
+    console.error(error);
+  }
+  clearTimeout(timer);
+}
+
+/** Work that stops by throwing its signal's reason may have no `catch` above it. That must not cut off all other work. */
+function spareInterruption(error: unknown): void {
+  if (isAskedToStop(error)) process.once('uncaughtException', () => undefined);
 }

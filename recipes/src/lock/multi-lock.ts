@@ -93,7 +93,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     return runAndRelease(held, {
       work: () => this.#runHolding([held], () => work(held)),
       report: this.#report,
-      call: { client: this.#client, limit: options },
+      call: { client: this.#client, limit: options, path: this.path },
     });
   }
 

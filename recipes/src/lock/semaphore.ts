@@ -48,6 +48,7 @@ import {
 } from './lease-taker.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
 import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
+import { countHandle } from './lock-work.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 
 export type { SharedCountReader };
@@ -157,7 +158,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     return runAndRelease(lease, {
       work: () => runHolding(scopes, () => work(lease)),
       report: this.#report,
-      call: { client: this.#client, limit: options },
+      call: { client: this.#client, limit: options, path: this.path },
     });
   }
 
@@ -190,7 +191,10 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     const findFirst = () => this.#findFirst();
     return waitForLock({ client, path, recipe, signal, timeoutMs, undo, findFirst }, async (signal) => {
       const leases = await new LeaseTaker(this.#parts, { ...request, signal }).take();
-      for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
+      for (const lease of leases ?? []) {
+        OwnershipLog.start(client, lease, { recipe, askedAt });
+        countHandle(client, path, lease);
+      }
       return leases;
     });
   }

@@ -39,6 +39,7 @@ export class Slots<Item> {
   readonly #all = new ChurnMap<Slot<Item>, true>();
   /** The slots that have messages to hand out, or will have, the next one first. */
   readonly #line: Slot<Item>[] = [];
+  #delivered = 0;
   #settling = 0;
   #returning = 0;
   /** True from when half of `prefetch` is handed out until `prefetch` is reached again. */
@@ -50,6 +51,11 @@ export class Slots<Item> {
 
   get size(): number {
     return this.#all.size;
+  }
+
+  /** How many items are with their receivers. */
+  get delivered(): number {
+    return this.#delivered;
   }
 
   /** The slot whose message is handed out next. */
@@ -94,7 +100,8 @@ export class Slots<Item> {
   }
 
   #count(state: SlotState<Item>, change: number): void {
-    if (state.kind === 'settling') this.#settling += change;
+    if (state.kind === 'delivered') this.#delivered += change;
+    else if (state.kind === 'settling') this.#settling += change;
     else if (state.kind === 'returning' || (state.kind === 'taking' && !state.isWanted)) this.#returning += change;
   }
 

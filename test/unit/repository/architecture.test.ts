@@ -109,7 +109,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'event-source features schema',
     'session',
-    'asking-transport',
+    'asking-transport drain',
     'diagnostics tls',
     'zookeeper',
     'ensemble operations',

@@ -1,5 +1,6 @@
 /** Calls a program's function for one job, and ends the attempt by its outcome. */
 import { isInterruption } from '../../ownership/ownership.ts';
+import { isStoppedByDrain } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
 import type { Job } from './job.ts';
 import type { RunningJob } from './running-job.ts';
@@ -19,15 +20,18 @@ export function workOn<T, Result>(
   const { job, span, held } = running;
   const reportOwn = (error: unknown) => report(error, job.id);
   const fail = (error: unknown): Promise<void> => {
+    if (isStoppedByDrain(running.client, error)) return running.release();
     if (held.isHeld() || !isInterruption(job.signal, error)) reportOwn(error);
     return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();
   };
+  // A completion that the server refuses fails the attempt.
+  const complete = (result: Result): Promise<void> =>
+    running.hasHeardInterruption ? running.release() : running.complete(result).catch(fail);
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
     const call = async () => await handler(job);
     (span === undefined ? call() : span.run(call)).then(
-      // A completion that the server refuses fails the attempt.
-      (result) => resolve(running.isOpen ? { settling: running.complete(result).catch(fail) } : undefined),
+      (result) => resolve(running.isOpen ? { settling: complete(result) } : undefined),
       (error: unknown) => resolve({ settling: fail(error) }),
     );
   });

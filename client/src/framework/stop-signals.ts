@@ -1,0 +1,78 @@
+/**
+ * Listens for the signals that stop a process, beside the listeners of the program and of other libraries.
+ *
+ * What must always hold:
+ * - The listener is still there when the others get the signal. Libraries that end the process when they
+ *   listen alone therefore wait. They get the signal again afterwards.
+ * - The program's own listeners get the signal once, and decide when to exit.
+ */
+
+/** Ctrl-C, what service managers and terminals send, and nodemon's restart. */
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const;
+
+/** A signal within this time is a copy of the first: under `npm start`, both the terminal and npm send Ctrl-C. */
+const ECHO_MS = 500;
+
+/**
+ * Calls `stop` at the first signal. Once that has resolved, the signal ends the process, unless the program has heard
+ * it. Returns a function that stops listening.
+ */
+export function onStopSignal(stop: () => Promise<void>): () => void {
+  /** Signals whose listener has just been removed, as `once` does before the call. It may have run before ours. */
+  const removed = new Set<string | symbol>();
+  /** The latest signal, unless the program has heard it. */
+  let fatal: NodeJS.Signals | undefined;
+  let isStopping = false;
+
+  const onRemoved = (event: string | symbol): void => {
+    removed.add(event);
+    queueMicrotask(() => removed.delete(event));
+  };
+  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
+    const others = process.listenerCount(signal) - 1;
+    const stopCounting = countQuestions(signal);
+    // The other listeners run now. One that has removed itself has not given way.
+    const hasOwnListener = await Promise.resolve(removed.has(signal)).then((had) => had || removed.has(signal));
+    const isHeard = stopCounting() < others || hasOwnListener;
+    // Programs and Node's diagnostics also use it to write a report, or to open a log anew.
+    if (isHeard && signal === 'SIGUSR2') return;
+    fatal = isHeard ? undefined : signal;
+    if (isStopping) return;
+    isStopping = true;
+    // If stopping has blocked the thread, the echo is delivered before the immediate runs.
+    setTimeout(() => setImmediate(stopListening), ECHO_MS).unref();
+    await stop();
+    stopListening();
+    if (fatal !== undefined) process.kill(process.pid, fatal);
+  };
+  const stopListening = (): void => {
+    process.off('removeListener', onRemoved);
+    for (const signal of SIGNALS) process.off(signal, onSignal);
+  };
+
+  process.on('removeListener', onRemoved);
+  for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  return stopListening;
+}
+
+/**
+ * Counts how often the process is asked for the listeners of a signal, until the returned function is called. A listener
+ * that acts only when it is alone, as that of signal-exit does, has no mark. But it must ask.
+ */
+function countQuestions(signal: NodeJS.Signals): () => number {
+  let count = 0;
+  const restorers = (['listeners', 'listenerCount'] as const).map((name) => {
+    const own = Object.getOwnPropertyDescriptor(process, name);
+    const ask = process[name];
+    const value = (...args: unknown[]): unknown => {
+      if (args[0] === signal) count++;
+      return Reflect.apply(ask, process, args);
+    };
+    Reflect.defineProperty(process, name, { value, configurable: true, writable: true });
+    return () => (own ? Reflect.defineProperty(process, name, own) : Reflect.deleteProperty(process, name));
+  });
+  return () => {
+    for (const restore of restorers) restore();
+    return count;
+  };
+}

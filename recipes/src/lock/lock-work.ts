@@ -1,0 +1,42 @@
+/** A held lock as work that a drain of its client waits for. */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type Work, workloadOf } from 'zookeeper-client-ts/internal';
+import { inside, type Ownership } from '../ownership/ownership.ts';
+
+/** Counts a handle until it is released or lost. A holder that was asked to stop still has its lock. */
+export function countHandle(client: CuratorFramework, path: string, held: Ownership): void {
+  const end = workloadOf(client)?.add(new LockWork(path, held));
+  if (end === undefined) return;
+  inside.onRelease(held, end);
+  held.onEnd((reason) => {
+    if (reason !== 'INTERRUPTED') end();
+  });
+}
+
+/** Counts a callback until the returned function is called, also after its lock was lost. */
+export const countCallback = (client: CuratorFramework, path: string): (() => void) | undefined =>
+  workloadOf(client)?.add(new LockWork(path, undefined));
+
+class LockWork implements Work {
+  readonly kind: Work['kind'];
+  readonly #path: string;
+  readonly #held: Ownership | undefined;
+
+  constructor(path: string, held: Ownership | undefined) {
+    this.kind = held === undefined ? 'callback' : 'handle';
+    this.#path = path;
+    this.#held = held;
+  }
+
+  describe(): string {
+    return `the holder of the lock ${this.#path}`;
+  }
+
+  interrupt(): void {
+    this.#held?.end('INTERRUPTED');
+  }
+
+  giveUp(): Promise<void> | undefined {
+    return this.#held?.release();
+  }
+}
