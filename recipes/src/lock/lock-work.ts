@@ -5,9 +5,17 @@ import { inside, type Ownership } from '../ownership/ownership.ts';
 
 /** Counts a handle until it is released or lost. A holder that was asked to stop still has its lock. */
 export function countHandle(client: CuratorFramework, path: string, held: Ownership): void {
-  const end = workloadOf(client)?.add(new LockWork(path, held));
-  if (end === undefined) return;
-  inside.onRelease(held, end);
+  const workload = workloadOf(client);
+  if (workload === undefined) return;
+  const work = new LockWork(path, held);
+  const end = workload.add(work);
+  inside.onRelease(held, (released) => {
+    end();
+    if (!workload.isDraining) return;
+    // The lock has passed on when the drain resolves.
+    const endRelease = workload.add(work);
+    released.then(endRelease, endRelease);
+  });
   held.onEnd((reason) => {
     if (reason !== 'INTERRUPTED') end();
   });

@@ -3,14 +3,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { connect } from 'zookeeper-client-ts';
+import { closeOnSignals, connect } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
+const recipes = new URL('../../../recipes/dist/index.js', import.meta.url);
 const library = new URL('../../../client/dist/index.js', import.meta.url);
 
 /** Holds an ephemeral znode and an interval that nothing ends; says when it is ready. */
 const program = (closing: string) => `
   import { closeOnSignals, connect } from '${library}';
+  import * as recipes from '${recipes}';
+  import { setTimeout as sleep } from 'node:timers/promises';
   const client = await connect(process.env.CONNECT, { sessionTimeoutMs: 60000 });
   await client.create('/alive', { mode: 'EPHEMERAL' });
   setInterval(() => undefined, 1000);
@@ -18,6 +21,8 @@ const program = (closing: string) => `
   console.log('ready');`;
 
 let server: TestingServer;
+/** The standard error output of the last program. */
+let logged = '';
 beforeEach(async () => {
   server = await TestingServer.start();
 });
@@ -26,9 +31,11 @@ afterEach(() => server.close());
 async function stop(closing: string, ...signals: NodeJS.Signals[]) {
   const child = spawn(process.execPath, ['--input-type=module', '-e', program(closing)], {
     env: { ...process.env, CONNECT: server.connectString },
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';
+  logged = '';
+  child.stderr.on('data', (bytes) => (logged += String(bytes)));
   child.stdout.on('data', (bytes) => (output += String(bytes)));
   for (const signal of signals) {
     await once(child.stdout, 'data');
@@ -40,11 +47,14 @@ async function stop(closing: string, ...signals: NodeJS.Signals[]) {
 }
 
 describe('closeOnSignals', () => {
-  it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('ends the session at %s, then the process', async (signal) => {
-    const order = "{ close: () => console.log('second') }, { close: async () => console.log('first') }";
-    const result = await stop(`closeOnSignals(client, ${order});`, signal);
-    expect(result).toEqual({ code: null, endedBy: signal, output: 'ready\nfirst\nsecond\n', isAlive: false });
-  });
+  it.each(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const)(
+    'ends the session at %s, then the process',
+    async (signal) => {
+      const order = "{ close: () => console.log('second') }, { close: async () => console.log('first') }";
+      const result = await stop(`closeOnSignals(client, ${order});`, signal);
+      expect(result).toEqual({ code: null, endedBy: signal, output: 'ready\nfirst\nsecond\n', isAlive: false });
+    },
+  );
 
   it('leaves the end to a program that listens as well', async () => {
     const own = "process.on('SIGTERM', () => setTimeout(() => process.exit(7), 500));";
@@ -89,6 +99,79 @@ describe('closeOnSignals', () => {
       "{ close() { process.kill(process.pid, 'SIGINT'); for (const end = Date.now() + 600; Date.now() < end; ); } }";
     const result = await stop(`closeOnSignals(client, ${slow}, ${echo});`, 'SIGINT');
     expect(result).toMatchObject({ endedBy: 'SIGINT', output: 'ready\nclosed\n', isAlive: false });
+  });
+
+  it('does not judge a listener by its text', async () => {
+    const own = `process.on('SIGTERM', () => {
+      console.log(process.stdout.listenerCount('a') + process.listeners('exit').length >= 0);
+      setTimeout(() => process.exit(7), 700);
+    });`;
+    expect(await stop(`closeOnSignals(client); ${own}`, 'SIGTERM')).toMatchObject({ code: 7, output: 'ready\ntrue\n' });
+  });
+
+  it.each(['on', 'once'])('leaves SIGUSR2 to a program that listens with %s', async (method) => {
+    const own = `process.${method}('SIGUSR2', () => sleep(300).then(() => console.log(client.lifecycle)));`;
+    const result = await stop(`closeOnSignals(client); ${own}`, 'SIGUSR2', 'SIGTERM');
+    expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\nSTARTED\n', isAlive: false });
+  });
+
+  it('calls functions, and disposes', async () => {
+    const resources = "() => console.log('called'), { async [Symbol.asyncDispose]() { console.log('disposed') } }";
+    const { output } = await stop(`closeOnSignals(client, ${resources});`, 'SIGTERM');
+    expect(output).toBe('ready\ndisposed\ncalled\n');
+  });
+
+  it('refuses at the call what it cannot close', async () => {
+    await using client = await connect(server.connectString);
+    const listeners = process.listenerCount('SIGTERM');
+    for (const wrong of [undefined, 8000, {}, { stop() {} }, Promise.resolve(client), client.usingNamespace('a')])
+      expect(() => closeOnSignals(client, wrong)).toThrow(/argument 2 of closeOnSignals/);
+    expect(() => closeOnSignals({ timeoutMs: 1 }, client)).toThrow(/Options come last/);
+    expect(() => closeOnSignals(client, { timeoutMs: '8000' })).toThrow(/timeoutMs/);
+    expect(process.listenerCount('SIGTERM')).toBe(listeners);
+  });
+
+  it('goes on at the deadline, and names what hangs', async () => {
+    const resources = "{ close: () => console.log('pool') }, client, () => new Promise(() => {})";
+    const result = await stop(`closeOnSignals(${resources}, { timeoutMs: 1500 });`, 'SIGTERM');
+    expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\npool\n', isAlive: false });
+    expect(logged).toMatch(/after 1 s, the shutdown still waits for argument 3 .*waits no longer for argument 3/s);
+  });
+
+  it.each(['client', 'client, jobs', 'client, stop', 'client, { timeoutMs: 30000 }'])(
+    'lets a running job finish, and starts no other, with %s',
+    async (resources) => {
+      const closing = `
+        const jobs = new recipes.JobQueue(client, '/jobs', { partitions: 1 });
+        await jobs.addBulk([{ data: 1 }, { data: 2 }]);
+        let stop;
+        await new Promise((started) => {
+          stop = jobs.work(async ({ data, signal }) => {
+            started();
+            await new Promise((resolve) => process.once('finish', resolve));
+            signal.throwIfAborted();
+            console.log('done', data);
+          });
+        });
+        closeOnSignals(${resources});
+        closeOnSignals(() => void sleep(200).then(() => process.emit('finish')));`;
+      const result = await stop(closing, 'SIGTERM');
+      expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\ndone 1\n', isAlive: false });
+    },
+  );
+
+  it('outlasts work that stops by throwing, with no catch above it', async () => {
+    const closing = `
+      closeOnSignals(() => sleep(200).then(() => console.log('pool')), client);
+      await new recipes.InterProcessMutex(client, '/lock').using(({ signal }) => {
+        console.log('holding');
+        return sleep(600000, undefined, { signal });
+      });`;
+    const result = await stop(closing, 'SIGINT');
+    expect([result, logged]).toEqual([
+      { code: null, endedBy: 'SIGINT', output: 'holding\npool\n', isAlive: false },
+      '',
+    ]);
   });
 
   it('undoes one call and keeps the other', async () => {

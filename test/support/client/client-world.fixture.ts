@@ -10,6 +10,7 @@ import {
   type Clock,
   type ConnectionState,
   CuratorFramework,
+  type Logger,
   RetryNTimes,
   type RetryPolicy,
   type ZookeeperCompatibility,
@@ -84,6 +85,7 @@ export interface ClientWorldOptions {
   readonly seed?: number | undefined;
   readonly retry: RetryPolicy;
   readonly faults?: readonly MessageFault[] | undefined;
+  readonly logger?: Logger | undefined;
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
@@ -111,6 +113,7 @@ export class ClientWorld {
     seed = 1,
     retry,
     faults,
+    logger,
     hasSurroundings = false,
     zookeeperCompatibility = 'LATEST',
   }: ClientWorldOptions) {
@@ -132,7 +135,7 @@ export class ClientWorld {
         .sessionTimeoutMs(sessionTimeoutMs)
         .connectionTimeoutMs(SESSION_TIMEOUT_MS)
         .ensembleTracker(false);
-    this.client = builder(SESSION_TIMEOUT_MS)
+    this.client = (logger ? builder(SESSION_TIMEOUT_MS).logger(logger) : builder(SESSION_TIMEOUT_MS))
       .retryPolicy(retry)
       .zookeeperCompatibility(zookeeperCompatibility)
       .ports({ clock: this.#clock, transport: hasSurroundings ? this.surroundings : this.wire, random })
