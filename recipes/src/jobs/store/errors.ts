@@ -3,11 +3,6 @@ import { ZooKeeperError } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { JobFailure } from '../../work/stored-failure.ts';
 
-/** Throw it from a job that can't succeed. The job fails at once, whatever attempts it has left. */
-export class UnrecoverableError extends Error {
-  override readonly name = 'UnrecoverableError';
-}
-
 /** The job has failed for good, or its result could not be stored. */
 export class JobFailedError extends ZooKeeperError {
   override readonly name = 'JobFailedError';
@@ -46,4 +41,4 @@ export class JobQueueFullError extends ZooKeeperError {
   }
 }
 
-shareClasses({ UnrecoverableError, JobFailedError, JobNotFoundError, JobQueueFullError });
+shareClasses({ JobFailedError, JobNotFoundError, JobQueueFullError });
