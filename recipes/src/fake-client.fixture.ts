@@ -174,6 +174,7 @@ export class FakeClient {
   }
 
   readonly watchScope = { connection: {}, namespace: { toServer: (path: string) => path } };
+  readonly zookeeper = { connectString: 'fake:2181' };
   readonly lockData = Buffer.from('default');
   /** Lines logged, as `level line`. */
   readonly logged: string[] = [];

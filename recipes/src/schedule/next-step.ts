@@ -1,4 +1,4 @@
-/** Decides from the stored schedule and the servers' time what its leader does next. */
+/** Decides from the stored schedule and the servers' time which tick is due. */
 import type { CatchUp, ScheduleState, StoredSchedule } from './schedule-znodes.ts';
 import { latestTick, type TickAfter, type Timing, ticksOf } from './ticks.ts';
 
@@ -7,7 +7,7 @@ export interface Plan {
   readonly timing: Timing;
   readonly tickAfter: TickAfter;
   readonly catchUp: CatchUp;
-  /** `oncePerPeriod`: the period that has begun is due, unless it is recorded as done. */
+  /** `oncePerPeriod`: the period that has begun is due, unless it is recorded as done or given up. */
   readonly owesCurrentPeriod: boolean;
 }
 
@@ -32,7 +32,8 @@ export function nextStep(
 
   const tick = latestTick(tickAfter, { tick: first, now });
   const isOnTime = tick >= joinedAt && now - tick <= LATE_MS_MAX;
-  if (catchUp === 'once' || isOnTime || stored.state?.begun?.tick === tick) return { kind: 'run', tick, since };
+  const isBegun = stored.state?.begun?.tick === tick || stored.state?.open?.tick === tick;
+  if (catchUp === 'once' || isOnTime || isBegun) return { kind: 'run', tick, since };
   return { kind: 'wait', until: tickAfter(tick), since: tick };
 }
 
@@ -41,7 +42,10 @@ function sinceOf(
   { lastTick, state }: Pick<StoredSchedule, 'lastTick' | 'state'>,
   { now, joinedAt }: { readonly now: number; readonly joinedAt: number },
 ): number {
-  if (owesCurrentPeriod) return now - (now % (timing.everyMs ?? 1)) - 1;
+  if (owesCurrentPeriod) {
+    const period = now - (now % (timing.everyMs ?? 1));
+    return state?.givenUp === period ? period : period - 1;
+  }
   // 1. A new schedule begins when it was started. One that only has a record goes on from there.
   if (state === undefined) return Math.min(lastTick ?? joinedAt, now);
   // 2. An operator has deleted the record. That must not replay all ticks since the first.

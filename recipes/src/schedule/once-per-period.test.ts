@@ -49,8 +49,8 @@ describe('oncePerPeriod', () => {
     const a = instanceOf(servers, () => {
       throw new Error('not today');
     });
-    await settle();
     const b = instanceOf(servers);
+    await settle();
     await pass(servers, [a.client, b.client], 5_000);
     expect([a.runs, b.runs]).toEqual([['00:00'], ['00:00']]);
     expect(a.errors).toEqual([expect.objectContaining({ message: 'not today' })]);

@@ -1,14 +1,16 @@
 /** The simplest schedule: a period, whose work is due as soon as the period has begun. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
-import type { CallLimit } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
+import { POLICY_OPTIONS } from '../work/failure-policy.ts';
+import { toTickPolicy } from './run-end.ts';
 import type { ScheduleOptions } from './schedule.ts';
+import { type ScheduleHandle, toHandle } from './schedule-handle.ts';
 import { Scheduler } from './scheduler.ts';
 import { ticksOf } from './ticks.ts';
 
-const OPTIONS = optionNames<'id'>({ id: true });
+const OPTIONS = optionNames<'id' | keyof typeof POLICY_OPTIONS>({ id: true, ...POLICY_OPTIONS });
 
 /**
  * Runs `work` once per period, in one of the processes that use the same path. Returns a function that stops the
@@ -20,6 +22,8 @@ const OPTIONS = optionNames<'id'>({ id: true });
  * during the work, the next leader starts it again. When `leadership.signal` fires, finish soon, or throw to mark the
  * work as not done. Protect writes that must not repeat with `leadership.transaction` or the token.
  *
+ * A period is given up only at the `attempts` or `maxCrashes` that you pass, or by an `UnrecoverableError`.
+ *
  *     const stop = oncePerPeriod(client, '/jobs/report', 3_600_000, (leadership, period) => report(period, leadership.signal));
  */
 export function oncePerPeriod(
@@ -27,12 +31,13 @@ export function oncePerPeriod(
   path: string,
   periodMs: number,
   work: (leadership: Ownership, period: Date) => unknown,
-  options: Pick<ScheduleOptions, 'id'> = {},
-): (options?: CallLimit) => Promise<void> {
+  options: Pick<ScheduleOptions, 'id' | 'attempts' | 'retryPauseMs' | 'timeoutMs' | 'maxCrashes'> = {},
+): ScheduleHandle {
   checkWhole('periodMs', periodMs, { min: 1, max: Number.MAX_SAFE_INTEGER });
   checkRecipe(client, path);
   checkOptions('oncePerPeriod(client, path, periodMs, work, options)', options, OPTIONS);
   const timing = { everyMs: periodMs };
   const plan = { timing, tickAfter: ticksOf(timing), catchUp: 'once', owesCurrentPeriod: true } as const;
-  return new Scheduler(client, path, { ...plan, id: options.id }, work).stop;
+  const policy = toTickPolicy(plan, options);
+  return toHandle(client, path, new Scheduler(client, path, { plan, policy, task: { work }, id: options.id }).stop);
 }

@@ -3,8 +3,10 @@ import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { leaderOf } from '../election/participant.ts';
+import type { JobFailure } from '../work/stored-failure.ts';
+import { isPausedAt } from './controls.ts';
 import { firstOwedTick } from './next-step.ts';
-import { readStored } from './schedule-znodes.ts';
+import { type RunOutcome, readStored } from './schedule-znodes.ts';
 
 /** Times are the servers'. The settings are those of the latest leader that has stored any. */
 export interface ScheduleStatus {
@@ -17,14 +19,35 @@ export interface ScheduleStatus {
   readonly lastRun:
     | { readonly tick: Date; readonly startedAt?: Date; readonly durationMs?: number; readonly by?: string }
     | undefined;
-  /** The first tick that is neither done, skipped nor running. A time in the past means that the schedule is late. */
+  /**
+   * The first tick that is neither done, skipped, given up nor running. A time in the past means that the schedule is late.
+   * Undefined while it is paused.
+   */
   readonly nextRun: Date | undefined;
-  /** What the work last threw, or why the schedule stands still. The next finished tick clears it. */
-  readonly lastError: { readonly message: string; readonly at: Date; readonly by: string } | undefined;
+  /** What the work last threw, or why the schedule stands still. The next finished run clears it. */
+  readonly lastError: (JobFailure & { readonly at: Date; readonly by: string }) | undefined;
   /** The `id` of the instance that runs the ticks; undefined if no instance is up. */
   readonly leader: string | undefined;
   /** The tick that the leader is working on. */
   readonly running: { readonly tick: Date; readonly startedAt: Date } | undefined;
+  /** The tick that pauses after a failure, and when its next attempt is due. A later tick may replace it before. */
+  readonly retry: { readonly tick: Date; readonly attempt: number; readonly at: Date } | undefined;
+  readonly isPaused: boolean;
+  /** The last attempts that have ended, newest first: at most 20, and fewer if their errors are long. */
+  readonly runs: readonly {
+    readonly tick: Date;
+    /** Counts from 1. Crashes and interruptions don't raise it. */
+    readonly attempt: number;
+    readonly outcome: RunOutcome;
+    readonly startedAt: Date;
+    /** Unknown after a crash. */
+    readonly durationMs: number | undefined;
+    readonly by: string;
+    /** The beginning of the error's message. */
+    readonly error: string | undefined;
+    /** Whether `runNow` made this tick. */
+    readonly isManual: boolean;
+  }[];
 }
 
 /**
@@ -49,14 +72,18 @@ async function statusOf(
 ): Promise<ScheduleStatus | undefined> {
   const { hasRecord, lastTick, state } = await readStored(client, path, signal);
   if (!hasRecord && state === undefined) return undefined;
-  const { begun, finished, error } = state ?? {};
-  const isOpen = begun !== undefined && (lastTick === undefined || begun.tick > lastTick);
-  const [leader, runner] = await Promise.all([
+  const { begun, finished, error, open, runs = [] } = state ?? {};
+  const isUndone = (tick: number) => open?.isManual || lastTick === undefined || tick > lastTick;
+  const isOpen = begun !== undefined && isUndone(begun.tick) && (open === undefined || open.runBy !== undefined);
+  const [leader, runner, isPaused] = await Promise.all([
     leaderOf(client, { path, lineName: 'lock-', signal }),
     isOpen ? client.checkExists(joinPath(path, begun.znode), { signal }) : undefined,
+    isPausedAt(client, path, signal),
   ]);
   const running = runner && begun;
-  const next = new Date((state && firstOwedTick(state, running?.tick ?? lastTick)) ?? Number.NaN);
+  const next = new Date(
+    (state && firstOwedTick(state, running && !open?.isManual ? running.tick : lastTick)) ?? Number.NaN,
+  );
   const details = finished?.tick === lastTick &&
     finished && { startedAt: new Date(finished.startedAt), durationMs: finished.durationMs, by: finished.by };
   return {
@@ -65,9 +92,24 @@ async function statusOf(
     everyMs: state?.everyMs,
     catchUp: state?.catchUp,
     lastRun: lastTick === undefined ? undefined : { tick: new Date(lastTick), ...details },
-    nextRun: Number.isNaN(next.getTime()) ? undefined : next,
-    lastError: error && { message: error.message, at: new Date(error.at), by: error.by },
+    nextRun: isPaused || Number.isNaN(next.getTime()) ? undefined : next,
+    lastError: error && { name: 'Error', ...error, at: new Date(error.at) },
     leader: leader?.id,
     running: running && { tick: new Date(running.tick), startedAt: new Date(running.startedAt) },
+    retry:
+      open?.retryAt !== undefined && isUndone(open.tick)
+        ? { tick: new Date(open.tick), attempt: open.attempts + 1, at: new Date(open.retryAt) }
+        : undefined,
+    isPaused,
+    runs: runs.map(({ tick, attempt, outcome, startedAt, durationMs, by, error, isManual }) => ({
+      tick: new Date(tick),
+      attempt,
+      outcome,
+      startedAt: new Date(startedAt),
+      durationMs,
+      by,
+      error,
+      isManual: isManual === true,
+    })),
   };
 }

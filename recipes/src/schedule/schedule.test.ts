@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import { oncePerPeriod } from './once-per-period.ts';
 import { schedule } from './schedule.ts';
@@ -24,6 +24,16 @@ it.each<[unknown, unknown, RegExp]>([
   [{ everyMs: '1000' }, work, /everyMs/],
   [{ everyMs: 1, catchUp: true }, work, /'skip', 'once' or 'all'/],
   [{ everyMs: 1, id: 7 }, work, /id.*a text is needed/],
+  [{ cron: '60/5 * * * *' }, work, /is invalid/],
+  [{ cron: '5/0 * * * *' }, work, /is invalid/],
+  [{ everyMs: 1, attempts: 0 }, work, /attempts.*whole number from 1/],
+  [{ everyMs: 1, maxCrashes: 1.5 }, work, /maxCrashes/],
+  [{ everyMs: 1, retryPauseMs: -1 }, work, /retryPauseMs/],
+  [{ everyMs: 1, timeoutMs: '1s' }, work, /timeoutMs/],
+  [{ everyMs: 1 }, { queue: { add: work }, data: 1, key: '' }, /key.*0 characters/],
+  [{ everyMs: 1 }, { queue: { add: work }, data: 1, priority: 0.5 }, /priority/],
+  [{ everyMs: 1 }, { queue: { add: work }, data: 1, id: 7 }, /id.*a string is needed/],
+  [{ everyMs: 1 }, { queue: { add: work }, data: 1, skipIfUnfinished: true }, /pass a JobQueue/],
   [{ everyMs: 1 }, undefined, /a function or \{ queue, data \}/],
   [{ everyMs: 1 }, { queue: '/jobs', data: 1 }, /a function or \{ queue, data \}/],
   [{ everyMs: 1 }, { queue: { add: work } }, /a function or \{ queue, data \}/],
@@ -65,4 +75,59 @@ it('stores version 1 of its layout', async () => {
     '{"schedule":1,"cron":"0 3 * * *","timeZone":"UTC","catchUp":"once","since":1000}',
   );
   await stop();
+});
+
+function noteWarnings(): string[] {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
+  onTestFinished(() => spy.mockRestore());
+  return warnings;
+}
+
+it.each([
+  [{ prority: 1 }, /no option "prority".*did you mean priority/],
+  [{ id: 'all' }, /gives all its jobs one id/],
+])('warns of a job with %j', async (options, warning) => {
+  const warnings = noteWarnings();
+  const { framework } = new FakeServers().newClient().start();
+  await schedule(framework, '/job', { everyMs: 60_000 }, { queue: { add: work }, data: 1, ...options })();
+  expect(warnings).toEqual([expect.stringMatching(warning)]);
+});
+
+describe('a schedule that one process starts twice', () => {
+  const HOURLY = { everyMs: 3_600_000 };
+  const newClient = () => new FakeServers().newClient().start();
+
+  it('causes one warning, also if the module is loaded anew each time', async () => {
+    const warnings = noteWarnings();
+    for (let count = 0; count < 3; count++) {
+      vi.resetModules();
+      const loaded = await import('./schedule.ts');
+      const stop = loaded.schedule(newClient().framework, '/reloaded', HOURLY, work);
+      onTestFinished(() => stop());
+    }
+    expect(warnings).toEqual([expect.stringContaining('has started the schedule at /reloaded twice')]);
+  });
+
+  it('causes a warning on one client whatever the ids, once that client is started', async () => {
+    const warnings = noteWarnings();
+    const client = new FakeServers().newClient();
+    await using _one = schedule(client.framework, '/latent', { ...HOURLY, id: 'one' }, work);
+    await using _other = oncePerPeriod(client.framework, '/latent', 60_000, work, { id: 'other' });
+    client.start();
+    expect(warnings).toHaveLength(1);
+  });
+
+  it('causes none after a stop or a closed client, on other servers, or for clients with ids of their own', async () => {
+    const warnings = noteWarnings();
+    const [closed, elsewhere] = [newClient(), newClient()];
+    elsewhere.zookeeper.connectString = 'other:2181';
+    await schedule(newClient().framework, '/quiet', HOURLY, work).close();
+    schedule(closed.framework, '/quiet', HOURLY, work);
+    closed.close();
+    await using _one = schedule(newClient().framework, '/quiet', HOURLY, work);
+    await using _elsewhere = schedule(elsewhere.framework, '/quiet', HOURLY, work);
+    await using _named = schedule(newClient().framework, '/quiet', { ...HOURLY, id: 'named' }, work);
+    expect(warnings).toEqual([]);
+  });
 });

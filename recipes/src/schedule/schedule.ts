@@ -1,11 +1,14 @@
 /** Runs work at the times of a cron expression or a period, in one of all instances of a service. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
-import type { CallLimit } from '../call/limited-call.ts';
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
+import { POLICY_OPTIONS } from '../work/failure-policy.ts';
+import { toTickPolicy } from './run-end.ts';
+import { type ScheduleHandle, toHandle } from './schedule-handle.ts';
 import { CATCH_UPS } from './schedule-znodes.ts';
-import { Scheduler, type Work } from './scheduler.ts';
+import { type ScheduledJob, toTask } from './scheduled-job.ts';
+import { Scheduler } from './scheduler.ts';
 import { ticksOf } from './ticks.ts';
 
 /** Either `cron` or `everyMs` is needed. */
@@ -14,7 +17,7 @@ export interface ScheduleOptions {
    * Minute, hour, day, month and weekday, such as `30 2 * * MON-FRI`. A sixth field in front gives the seconds. If both
    * day and weekday are given, either may match. The day `L` is the last of a month, and the weekday `MON#1` is its
    * first Monday. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` tick at the start of each; weeks start on
-   * Sunday. A day that never comes, such as 30 February, is refused.
+   * Sunday. A day that never comes, such as 30 February, is refused. The step `5/15` means every 15, from 5 on.
    *
    * An expression names fixed times if its seconds, minutes and hours have no `*` and no `/`. Fixed times run once on
    * each of their days, also when daylight saving time begins or ends. Other expressions follow the clock.
@@ -36,19 +39,29 @@ export interface ScheduleOptions {
    * running:
    * - `once`, the default: the latest one runs;
    * - `skip`: the latest one runs only if it is at most a minute late, and the instance was up at its time;
-   * - `all`: every one runs, oldest first. A failing tick is retried until it succeeds, and later ticks wait.
+   * - `all`: every one runs, oldest first. Later ticks wait while a failing one is retried.
    */
   readonly catchUp?: 'skip' | 'once' | 'all' | undefined;
   /** This instance's name, for `readSchedule` and the console. Default: what a lock stores, as a rule `host:pid`. */
   readonly id?: string | undefined;
-}
-
-/** The job that a schedule adds at each tick. Its id is `<path>@<tick in ISO 8601>`. */
-export interface ScheduledJob<T> {
-  /** A `JobQueue`, or anything else that ignores an id which it knows. The result of `add` is awaited. */
-  readonly queue: { add(data: T, options: { readonly id: string; readonly signal: AbortSignal }): unknown };
-  /** The job's data, or a function that makes it for a tick. */
-  readonly data: T | ((tick: Date) => T | Promise<T>);
+  /**
+   * How often a tick is tried, by all instances together, before it is given up. Default: until the next tick is due, or
+   * with `catchUp: 'all'` until it succeeds.
+   */
+  readonly attempts?: number | undefined;
+  /** The pause after the first failed attempt: 1,000 by default. It doubles each time, up to an hour. */
+  readonly retryPauseMs?: number | undefined;
+  /**
+   * After this time an attempt has failed, and its signal fires. The schedule waits at most another second for the work,
+   * and then goes on beside it. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * A tick is given up when so many instances have died or lost their session while they ran it. 3 by default, but
+   * `catchUp: 'all'` and `oncePerPeriod` have no limit. From the third crash on, a tick that is not given up pauses for
+   * 10 s, and twice as long each time, up to an hour.
+   */
+  readonly maxCrashes?: number | undefined;
 }
 
 const OPTIONS = optionNames<keyof ScheduleOptions>({
@@ -57,15 +70,20 @@ const OPTIONS = optionNames<keyof ScheduleOptions>({
   everyMs: true,
   catchUp: true,
   id: true,
+  ...POLICY_OPTIONS,
 });
 
 /**
- * Runs `work` at each tick, in one of the processes that use the same path. The servers' clock decides, and runs never
- * overlap. A new schedule begins with its next tick. Returns a function that stops this instance and waits for its work.
+ * Runs `work` at each tick, in one of the processes that use the same path. The servers' clock decides, and one run ends before
+ * the next begins. A new schedule begins with its next tick. Returns a function that stops this instance and waits for its
+ * work. It also has `runNow`, `pause` and `resume`.
  *
  * If `work` throws, the client emits `error`, and the tick is retried after a growing pause. If the leader crashes during
  * the work, the next leader starts it again. Unless `catchUp` is `all`, a later tick replaces one that is not done. When
- * `leadership.signal` fires, finish soon, or throw to mark the work as not done.
+ * `leadership.signal` fires, finish soon, or throw to mark the work as not done. That counts as no attempt.
+ *
+ * A tick is given up at its `attempts` or `maxCrashes`, or when it throws an `UnrecoverableError`. Later ticks still run.
+ * If a run holds up three ticks, or one for a minute, the leader emits a `RecipeStateError`, ever more rarely.
  *
  * Work that returns counts as done, also after `stop()`, and after an outage of any length that the session survives.
  * If the servers refuse to record it, the client emits `error`. The leader then stays and retries each second, so that
@@ -90,35 +108,15 @@ export function schedule<T>(
   path: string,
   options: ScheduleOptions,
   work: ((leadership: Ownership, tick: Date) => unknown) | ScheduledJob<T>,
-): (options?: CallLimit) => Promise<void> {
+): ScheduleHandle {
   checkRecipe(client, path);
   checkOptions('schedule(client, path, options, work)', options, OPTIONS);
   const { cron, everyMs, timeZone = cron === undefined ? undefined : 'UTC', catchUp = 'once', id } = options;
   const timing = { cron, timeZone, everyMs };
   const tickAfter = ticksOf(timing);
   if (!CATCH_UPS.includes(catchUp)) throw new InvalidArgumentError('catchUp', "pass 'skip', 'once' or 'all'");
-  const plan = { timing, tickAfter, catchUp, owesCurrentPeriod: false, id };
-  return new Scheduler(client, path, plan, typeof work === 'function' ? work : toWork(path, work)).stop;
-}
-
-/** A job's id has at most 256 characters, and the tick takes 25. */
-const JOB_PATH_LENGTH_MAX = 231;
-
-function toWork<T>(path: string, job: ScheduledJob<T>): Work {
-  if (typeof job?.queue?.add !== 'function' || !('data' in job)) {
-    throw new InvalidArgumentError('work', `a function or { queue, data } is needed, not ${nameOfKind(job)}`);
-  }
-  if (path.length > JOB_PATH_LENGTH_MAX) {
-    throw new InvalidArgumentError(
-      'path',
-      `it is part of each job's id: use at most ${JOB_PATH_LENGTH_MAX} characters`,
-    );
-  }
-  const { queue, data } = job;
-  // A queue can't store a function, so `T` is none.
-  const dataAt = typeof data === 'function' ? (data as (tick: Date) => T | Promise<T>) : () => data;
-  return async ({ signal }, tick) => {
-    const id = `${path}@${tick.toISOString()}`;
-    await queue.add(await dataAt(tick), { id, signal });
-  };
+  const plan = { timing, tickAfter, catchUp, owesCurrentPeriod: false };
+  const policy = toTickPolicy(plan, options);
+  const task = typeof work === 'function' ? { work } : toTask(path, work);
+  return toHandle(client, path, new Scheduler(client, path, { plan, policy, task, id }).stop);
 }

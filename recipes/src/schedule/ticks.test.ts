@@ -81,3 +81,18 @@ it.each([
   expect(new Date(latest).toISOString()).toBe(expected);
   expect(tickAfter.mock.calls.length).toBeLessThan(100);
 });
+
+it.each([
+  ['5/15 * * * *', '5-59/15 * * * *'],
+  ['0/20 0/5 2/4 * * ?', '*/20 */5 2-23/4 * * *'],
+  ['0 0 3/10 2/3 *', '0 0 3-31/10 2-12/3 *'],
+  ['0 0 * * MON/2', '0 0 * * 1,3,5'],
+  ['1,20/30 * * * *', '1,20,50 * * * *'],
+])('%s steps from its number, like %s', (cron, spelledOut) => {
+  const firstTicks = (expression: string) => {
+    const tickAfter = ticksOf({ cron: expression, timeZone: 'UTC' });
+    let time = 0;
+    return Array.from({ length: 40 }, () => (time = tickAfter(time)));
+  };
+  expect(firstTicks(cron)).toEqual(firstTicks(spelledOut));
+});

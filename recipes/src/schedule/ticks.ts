@@ -67,7 +67,8 @@ function toPattern(cron: string): CronPattern {
   const remedy = "write minute, hour, day, month and weekday, such as '30 2 * * MON-FRI'. Seconds may come first";
   if (typeof cron !== 'string') throw new InvalidArgumentError('cron', `${nameOfKind(cron)} is no text: ${remedy}`);
   try {
-    return new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' });
+    // `sloppyRanges` admits a step from a number, such as `5/15`.
+    return new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard', sloppyRanges: true });
   } catch (cause) {
     const reason = (cause as Error).message.replace(/^CronPattern: |\.$/g, '');
     throw new InvalidArgumentError('cron', `${JSON.stringify(cron)} is invalid (${reason}): ${remedy}`, { cause });

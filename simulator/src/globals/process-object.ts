@@ -11,6 +11,7 @@ const PROPERTIES = [
   PORTS,
   Symbol.for('zookeeper-client-ts.closeOnSignals'),
   Symbol.for('curator-ts.latest-error'),
+  Symbol.for('curator-ts.schedules'),
 ];
 const CHAINED = [
   'on',

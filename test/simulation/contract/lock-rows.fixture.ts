@@ -2,6 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   attemptRevoke,
+  controlSchedule,
   DistributedBarrier,
   DistributedDoubleBarrier,
   type Held,
@@ -285,6 +286,15 @@ const ledUntilClosed = (held: Held) =>
   held.isHeld() || ['RELEASED', 'CLIENT_CLOSED'].includes(held.signal.reason.reason);
 const hasLeader = ([first]: { id: string }[]) => first?.id === leader.id;
 
+const YEARLY = { cron: '@yearly' };
+const isSchedulePaused = (stage: Stage) => stage.has(`${PATH}-schedule-state/paused`);
+const stopsSchedule = {
+  kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
+  applied: (stage: Stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
+  outlastsAbort: true,
+  isVolatile: true,
+};
+
 const elections = [
   ...rowsOf(latch, {
     'LeaderLatch.leadership': {
@@ -349,30 +359,67 @@ const elections = [
       watchLeader: { kind: subscription, call: (client) => firstFrom(watchLeader(client, PATH)), gives: leader },
     },
   ),
-  // The call is that of the returned function. The work then returns, which counts as done. Recording that may take as long as the session lives.
+  // When a schedule is stopped, its work returns, which counts as done. Recording that may take as long as the session lives.
   ...rowsOf(
     { make: ({ client }) => oncePerPeriod(client, PATH, 3_600_000, untilAborted) },
     {
-      oncePerPeriod: {
-        kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
+      'ScheduleHandle.close of oncePerPeriod, by calling it': {
+        ...stopsSchedule,
         call: (stop, options) => stop(options),
-        applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
-        outlastsAbort: true,
-        isVolatile: true,
       },
     },
   ),
   ...rowsOf(
     { make: ({ client }) => schedule(client, PATH, { everyMs: 1 }, untilAborted) },
+    closing('ScheduleHandle', stopsSchedule),
+  ),
+  ...rowsOf(
+    closable(({ client }) => schedule(client, PATH, YEARLY, () => undefined)),
     {
-      schedule: {
-        kind: { ...closure, offlineMsMax: SESSION_TIMEOUT_MS + 1_000 },
-        call: (stop, options) => stop(options),
-        applied: (stage) => Boolean(stage.textAt(`${PATH}-last-run`)),
-        outlastsAbort: true,
-        isVolatile: true,
+      'ScheduleHandle.pause': {
+        kind: query,
+        call: (handle, options) => handle.pause(options),
+        applied: isSchedulePaused,
+        opposite: (handle) => handle.resume(),
       },
     },
+  ),
+  ...rowsOf(
+    {
+      async make({ client, other }) {
+        await schedule(other, PATH, YEARLY, () => undefined).pause();
+        return controlSchedule(client, PATH);
+      },
+    },
+    {
+      'ScheduleHandle.resume': {
+        kind: query,
+        call: (control, options) => control.resume(options),
+        applied: (stage) => !isSchedulePaused(stage),
+        opposite: (control) => control.pause(),
+      },
+    },
+  ),
+  // The first request creates a znode, and later ones write to it.
+  ...[0, 1].flatMap((earlier) =>
+    rowsOf(
+      {
+        async make(stage) {
+          const subject = { ...controlSchedule(stage.client, PATH), runs: 0 };
+          const handle = schedule(stage.other, PATH, YEARLY, () => subject.runs++);
+          await (earlier === 0 ? handle.resume() : handle.runNow());
+          await stage.until(() => subject.runs === earlier, 1_000);
+          return subject;
+        },
+      },
+      {
+        [`ScheduleHandle.runNow after ${earlier} earlier`]: {
+          kind: query,
+          call: (control, options) => control.runNow(options),
+          applied: (_stage, { runs }) => runs - earlier,
+        },
+      },
+    ),
   ),
   ...rowsOf(
     {

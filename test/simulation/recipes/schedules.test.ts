@@ -1,72 +1,24 @@
 /** `schedule`, `oncePerPeriod` and `readSchedule`, on a server whose clock starts at 2026-01-01T00:00Z. */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { type CuratorFramework, OPEN_ACL, Permission, RetryNTimes } from 'zookeeper-client-ts';
-import {
-  JobQueue,
-  LeaderSelector,
-  type Ownership,
-  oncePerPeriod,
-  readSchedule,
-  type ScheduleOptions,
-  schedule,
-} from 'zookeeper-recipes-ts';
+import { type CuratorFramework, OPEN_ACL, Permission } from 'zookeeper-client-ts';
+import { JobQueue, LeaderSelector, schedule } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
+import {
+  at,
+  FORMS,
+  newService,
+  PATH,
+  RECORD,
+  START,
+  STATE,
+  slowWork,
+  startWith,
+  type Work,
+} from './schedule-service.fixture.ts';
 
-const PATH = '/job';
-const RECORD = '/job-last-run';
-const STATE = '/job-schedule-state';
 const YEAR_MS = 365 * 86_400_000;
-const START = Date.parse('2026-01-01T00:00Z');
-const at = (second: number) => new Date(START + second * 1_000);
-
-type Work = (leadership: Ownership, tick: Date) => unknown;
-type Start = (client: CuratorFramework, work: Work, id: string) => () => Promise<void>;
-
-const startWith =
-  (options: ScheduleOptions): Start =>
-  (client, work, id) =>
-    schedule(client, PATH, { ...options, id }, work);
-
-/** Each form ticks every ten seconds. */
-const FORMS: Record<string, Start> = {
-  oncePerPeriod: (client, work, id) => oncePerPeriod(client, PATH, 10_000, work, { id }),
-  'a period': startWith({ everyMs: 10_000 }),
-  'cron, skip': startWith({ cron: '*/10 * * * * *', catchUp: 'skip' }),
-  'cron, all': startWith({ cron: '*/10 * * * * *', catchUp: 'all' }),
-};
-
-/** Instance `a` runs on the client that faults strike, and `b` on the other. */
-async function newService(start: Start) {
-  const run = await connected({ retry: new RetryNTimes(0, 0) });
-  const runs: string[] = [];
-  const errors: unknown[] = [];
-  for (const client of [run.client, run.other]) client.on('error', (error) => errors.push(error));
-  const join = async (id: 'a' | 'b', work: Work = () => undefined) => {
-    const perform = <T>(code: () => T) => (id === 'a' ? run.perform(code) : run.performElsewhere(code));
-    const noted: Work = (leadership, tick) => {
-      runs.push(`${id} ${(tick.getTime() - START) / 1_000}`);
-      return work(leadership, tick);
-    };
-    const stop = await perform(() => start(id === 'a' ? run.client : run.other, noted, id));
-    await run.runFor(100);
-    return stop;
-  };
-  const read = () => run.performElsewhere(() => readSchedule(run.other, PATH));
-  const stepClock = (ms: number) => run.world.running('s1')?.clock.jumpWallClock(ms);
-  return { run, runs, errors, join, read, stepClock };
-}
-
-/** Work that lasts until the test finishes it. */
-function slowWork() {
-  let finish: (() => void) | undefined;
-  return {
-    work: () => (finish === undefined ? new Promise<void>((resolve) => (finish = resolve)) : undefined),
-    hasBegun: () => finish !== undefined,
-    finish: () => finish?.(),
-  };
-}
 
 it.each([
   ['skip', ['a 10', 'a 50']],
@@ -287,22 +239,33 @@ describe('readSchedule', () => {
     const slow = slowWork();
     let isBroken = true;
     const stop = await join('a', () => (isBroken ? Promise.reject(new Error('no disk')) : slow.work()));
-    const settings = { cron: '*/10 * * * * *', timeZone: 'UTC', catchUp: 'once' };
-    expect(await read()).toEqual({ ...settings, leader: 'a', nextRun: at(10) });
+    const settings = { cron: '*/10 * * * * *', timeZone: 'UTC', catchUp: 'once', isPaused: false };
+    expect(await read()).toEqual({ ...settings, leader: 'a', nextRun: at(10), runs: [] });
 
     await run.runFor(10_500);
-    const lastError = { message: 'no disk', by: 'a', at: expect.any(Date) };
-    expect(await read()).toMatchObject({ lastError, running: undefined, nextRun: at(10) });
+    const stack = expect.stringContaining('schedules.test.ts');
+    const lastError = { name: 'Error', message: 'no disk', stack, by: 'a', at: expect.any(Date) };
+    expect(await read()).toMatchObject({ lastError, running: undefined, nextRun: at(10), retry: { attempt: 2 } });
     isBroken = false;
     await run.runUntil(slow.hasBegun, 2_000);
     const running = { tick: at(10), startedAt: expect.any(Date) };
-    expect(await read()).toEqual({ ...settings, leader: 'a', lastError, running, nextRun: at(20) });
+    const failed = {
+      ...running,
+      attempt: 1,
+      outcome: 'failed',
+      durationMs: 0,
+      by: 'a',
+      error: 'no disk',
+      isManual: false,
+    };
+    expect(await read()).toEqual({ ...settings, leader: 'a', lastError, running, nextRun: at(20), runs: [failed] });
 
     await run.runFor(3_000);
     await run.perform(slow.finish);
     await run.perform(stop);
     const lastRun = { ...running, by: 'a', durationMs: expect.closeTo(3_000, -2) };
-    expect(await read()).toEqual({ ...settings, lastRun, nextRun: at(20) });
+    const runs = [{ ...lastRun, attempt: 2, outcome: 'done', isManual: false }, failed];
+    expect(await read()).toEqual({ ...settings, lastRun, nextRun: at(20), runs });
   });
 
   it('shows no run after its leader has crashed, and writes nothing', async () => {
@@ -312,13 +275,13 @@ describe('readSchedule', () => {
     run.world.network.block('c1', 's1');
     await run.runFor(6_000);
     const { lastZxid } = run.server.database;
-    expect(await read()).toEqual({ everyMs: 10_000, catchUp: 'once', nextRun: at(10) });
+    expect(await read()).toEqual({ everyMs: 10_000, catchUp: 'once', nextRun: at(10), isPaused: false, runs: [] });
     expect(run.server.database.lastZxid).toBe(lastZxid);
   });
 
   it('reads the record of an earlier version', async () => {
     const { run, read } = await newService(FORMS.oncePerPeriod);
     await run.perform(() => run.client.create(RECORD, { data: at(0).toISOString() }));
-    expect(await read()).toEqual({ lastRun: { tick: at(0) } });
+    expect(await read()).toEqual({ lastRun: { tick: at(0) }, isPaused: false, runs: [] });
   });
 });

@@ -84,6 +84,8 @@ const machine = [
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.
   /^recipes\/src\/telemetry\/prometheus-library\.ts$/,
+  // process: the schedules of all copies of the package. It only warns.
+  /^recipes\/src\/schedule\/started-twice\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
 ];
@@ -125,9 +127,9 @@ const layers: Record<PackageName, readonly string[]> = {
     'telemetry',
     'ownership',
     'cache election lock work',
-    'schedule value znode',
+    'value znode',
     'barrier discovery jobs model queue',
-    'rx',
+    'rx schedule',
     'index opentelemetry prom-client sub-path',
   ],
   server: [

@@ -20,6 +20,7 @@ const EXCEPTIONS: Record<string, string> = {
   'call/acquire-timeout.ts': 'the time limit of all calls',
   'lifecycle/forgotten-start.ts': 'a delayed warning',
   'jobs/worker/running-job.ts': 'the time limit of a job',
+  'schedule/attempt.ts': 'the time limit of a tick',
   'ownership/wait-notice.ts': 'a delayed log line',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',
   'queue/item-queue.ts': 'limits the closing of consumers',

@@ -1,0 +1,163 @@
+/** Calls the program's work for one attempt at a tick. It keeps the time limit, and reports what goes wrong. */
+import { type CuratorFramework, type LogEntry, OperationTimeoutError } from 'zookeeper-client-ts';
+import { startLimit } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { isInterruption, type Ownership } from '../ownership/ownership.ts';
+import { pauseWhileOpen } from '../waiting/pause.ts';
+import { RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
+import type { Overruns } from './overruns.ts';
+import type { Ending, RunningState } from './run-end.ts';
+import type { OpenTick, StoredError } from './schedule-znodes.ts';
+
+/** What a schedule does at each tick. */
+export interface Task {
+  readonly work: (leadership: Ownership, tick: Date) => unknown;
+  /** Whether the job of an earlier tick is unfinished. The present tick is then skipped. */
+  readonly isUnfinished?: ((tick: Date, signal: AbortSignal) => Promise<boolean>) | undefined;
+}
+
+/** What an attempt needs of its instance. */
+export interface AttemptScope {
+  readonly client: CuratorFramework;
+  readonly path: string;
+  readonly task: Task;
+  readonly timeoutMs: number;
+  readonly overruns: Overruns;
+}
+
+/** A log entry that names the tick. `what` is the rest of its sentence. */
+export function aboutTick(path: string, { tick, attempts }: OpenTick, what?: string): LogEntry {
+  const [time, attempt] = [new Date(tick).toISOString(), attempts + 1];
+  const line = `the tick ${time} of the schedule ${path} ${what ?? `failed in attempt ${attempt}`}`;
+  return { line, recipe: 'schedule', path, tick: time, attempt };
+}
+
+/** Work that has timed out gets this long to clean up, or its `timeoutMs` if that is less. */
+const CLEAN_UP_MS = 1_000;
+/** Timers can't wait for weeks. */
+const SLEEP_MS_MAX = 86_400_000;
+
+export class Attempt {
+  readonly #scope: AttemptScope;
+  readonly #leadership: Ownership;
+  readonly #state: RunningState;
+  /** On the client's clock. */
+  readonly #calledAt: number;
+  /** Fires when the work has returned or thrown. */
+  readonly #settled = new AbortController();
+  /** Fires when the attempt has its ending, which the time limit may give it before the work does. */
+  readonly #ended = new AbortController();
+
+  constructor(scope: AttemptScope, leadership: Ownership, state: RunningState) {
+    this.#scope = scope;
+    this.#leadership = leadership;
+    this.#state = state;
+    this.#calledAt = scope.client.clock.now();
+  }
+
+  /**
+   * Never rejects.
+   * @param store stores the report of a run that is late. It is not called, or pending, once the attempt has ended.
+   */
+  async run(
+    lastTick: number | undefined,
+    store: (error: StoredError, signal: AbortSignal) => Promise<unknown>,
+  ): Promise<Ending> {
+    const { client, timeoutMs } = this.#scope;
+    let watching: Promise<void> | undefined;
+    const ending = await new Promise<Ending>((resolve) => {
+      const timer = Number.isFinite(timeoutMs)
+        ? startLimit(client.clock, timeoutMs, () => resolve(this.#onTimeout()))
+        : undefined;
+      // The watch ends with the attempt or with the client, and so does the time limit.
+      watching = this.#reportOverruns(store).finally(() => timer?.cancel());
+      void this.#call(lastTick).then((ending) => {
+        timer?.cancel();
+        this.#settled.abort();
+        resolve(ending);
+      });
+    });
+    this.#ended.abort();
+    await watching;
+    return ending;
+  }
+
+  /** After a timeout, waits a moment for the work to end. */
+  cleanUp(): Promise<void> {
+    const { client, timeoutMs } = this.#scope;
+    return pauseWhileOpen(client, Math.min(timeoutMs, CLEAN_UP_MS), this.#settled.signal);
+  }
+
+  get #elapsedMs(): number {
+    return Math.round(this.#scope.client.clock.now() - this.#calledAt);
+  }
+
+  async #call(lastTick: number | undefined): Promise<Ending> {
+    const { work, isUnfinished } = this.#scope.task;
+    const { signal } = this.#leadership;
+    const { tick } = this.#state.open;
+    try {
+      if (isUnfinished !== undefined) {
+        for (const earlier of ticksWithJobs(this.#state, lastTick)) {
+          if (await isUnfinished(new Date(earlier), signal))
+            return { outcome: 'skipped', durationMs: this.#elapsedMs, lastJob: earlier };
+        }
+      }
+      await work(this.#leadership, new Date(tick));
+      return { outcome: 'done', durationMs: this.#elapsedMs, lastJob: isUnfinished && tick };
+    } catch (thrown) {
+      return isInterruption(signal, thrown)
+        ? { outcome: 'interrupted', durationMs: this.#elapsedMs }
+        : this.#fail(thrown);
+    }
+  }
+
+  #onTimeout(): Ending {
+    const { path, timeoutMs } = this.#scope;
+    const { line } = aboutTick(path, this.#state.open, `did not finish within its timeoutMs of ${timeoutMs}`);
+    return this.#fail(new OperationTimeoutError(line, { path }), () => this.#leadership.end('INTERRUPTED'));
+  }
+
+  /** Work that throws after its signal has fired has not failed, but its error is reported all the same. */
+  #fail(thrown: unknown, interrupt?: () => void): Ending {
+    const { client, path } = this.#scope;
+    const durationMs = this.#elapsedMs;
+    const wasInterrupted = this.#leadership.signal.aborted;
+    interrupt?.();
+    client.reportError(thrown, aboutTick(path, this.#state.open));
+    return wasInterrupted ? { outcome: 'interrupted', durationMs } : { outcome: 'failed', durationMs, thrown };
+  }
+
+  async #reportOverruns(store: (error: StoredError, signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    const { client, path, overruns } = this.#scope;
+    const { begun, open } = this.#state;
+    const { signal } = this.#ended;
+    const step = async () => {
+      const elapsedMs = this.#elapsedMs;
+      if (elapsedMs >= overruns.limitMs(begun.startedAt)) {
+        overruns.onReport(begun.startedAt, elapsedMs);
+        const what = `has been running for ${Math.round(elapsedMs / 1_000)} s, and holds up later ticks`;
+        const error = new RecipeStateError(`${aboutTick(path, open, what).line}: timeoutMs can limit it`, { path });
+        client.reportError(error, aboutTick(path, open, `is late in attempt ${open.attempts + 1}`));
+        const { name, message } = error;
+        // The stored error only informs readers, so the run goes on without it.
+        await store({ name, message, at: begun.startedAt + elapsedMs, by: open.runBy }, signal).catch(() => undefined);
+      }
+      return sleepFor(Math.min(Math.max(overruns.limitMs(begun.startedAt) - this.#elapsedMs, 1), SLEEP_MS_MAX));
+    };
+    // The loop rejects when the attempt has ended, or the client is closed.
+    await new RecipeLoop(client, path).run(step, { signal, needs: 'nothing' }).catch(() => undefined);
+  }
+}
+
+/**
+ * The earlier ticks whose job may be the last one. An attempt may have added its job before it failed. A leader of an
+ * earlier version leaves only the record.
+ */
+function ticksWithJobs({ open, lastJob, runs = [] }: RunningState, lastTick: number | undefined): Set<number> {
+  const finished = runs.findIndex(({ outcome }) => outcome === 'done' || outcome === 'skipped');
+  const unsure = runs.slice(0, finished < 0 ? undefined : finished).map(({ tick }) => tick);
+  return new Set(
+    [...unsure, lastJob ?? lastTick].flatMap((tick) => (tick === undefined || tick === open.tick ? [] : [tick])),
+  );
+}

@@ -1,0 +1,92 @@
+/** A schedule whose work is to add a job to a queue. */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkOptions, nameOfKind, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkTimeout } from '../call/acquire-timeout.ts';
+import type { JobQueue } from '../jobs/job-queue.ts';
+import { checkJobOptions, JOB_OPTIONS, type JobOptions } from '../jobs/store/new-job.ts';
+import type { Task } from './attempt.ts';
+
+/** The job that a schedule adds at each tick, with the options of `add`. */
+export interface ScheduledJob<T> extends Omit<JobOptions, 'id'> {
+  /** A `JobQueue`, or anything else that ignores an id which it knows. The result of `add` is awaited. */
+  readonly queue: { add(data: T, options: { readonly id: string; readonly signal: AbortSignal }): unknown };
+  /** The job's data, or a function that makes it for a tick. */
+  readonly data: T | ((tick: Date) => T | Promise<T>);
+  /**
+   * The job's id, or a function that gives each tick its own, and the same in every instance. Default:
+   * `<path>@<tick in ISO 8601>`. One id for all ticks needs `ifKnown: 'replace'`.
+   */
+  readonly id?: string | ((tick: Date) => string) | undefined;
+  /** Limits the call of `add`, and not the job. */
+  readonly timeoutMs?: number | undefined;
+  /** A tick adds nothing while the schedule's last job is waiting, delayed or running. It needs a `JobQueue`. */
+  readonly skipIfUnfinished?: boolean | undefined;
+}
+
+const OPTIONS = optionNames<keyof ScheduledJob<unknown>>({
+  queue: true,
+  data: true,
+  ...JOB_OPTIONS,
+  timeoutMs: true,
+  skipIfUnfinished: 'flag',
+});
+
+/** A job's id has at most 256 characters, and the tick takes 25. */
+const JOB_PATH_LENGTH_MAX = 231;
+
+/** @throws InvalidArgumentError */
+export function toTask<T>(path: string, job: ScheduledJob<T>): Task {
+  if (typeof job?.queue?.add !== 'function' || !('data' in job)) {
+    throw new InvalidArgumentError('work', `a function or { queue, data } is needed, not ${nameOfKind(job)}`);
+  }
+  checkOptions('the job of a schedule', job, OPTIONS);
+  const { queue, data, ifKnown, delayMs, priority, key, timeoutMs } = job;
+  checkJobOptions({ ifKnown, delayMs, priority, key });
+  checkTimeout(timeoutMs);
+  const given = Object.entries({ ifKnown, delayMs, priority, key, timeoutMs }).filter(
+    ([, value]) => value !== undefined,
+  );
+  const idAt = toIdAt(path, job);
+  // A queue can't store a function, so `T` is none.
+  const dataAt = typeof data === 'function' ? (data as (tick: Date) => T | Promise<T>) : () => data;
+  return {
+    async work({ signal }, tick) {
+      const id = idAt(tick);
+      await queue.add(await dataAt(tick), { ...Object.fromEntries(given), id, signal });
+    },
+    isUnfinished: job.skipIfUnfinished ? toIsUnfinished(queue, idAt) : undefined,
+  };
+}
+
+function toIdAt(path: string, { id, ifKnown }: Pick<ScheduledJob<unknown>, 'id' | 'ifKnown'>): (tick: Date) => string {
+  if (typeof id === 'function') return id;
+  if (id !== undefined) {
+    checkJobOptions({ id });
+    if (ifKnown !== 'replace') {
+      warnOfMistake(
+        `the schedule at ${path} gives all its jobs one id, so a tick adds nothing while the queue keeps the last job: ` +
+          "pass ifKnown: 'replace', or leave out id",
+      );
+    }
+    return () => id;
+  }
+  if (path.length > JOB_PATH_LENGTH_MAX) {
+    throw new InvalidArgumentError(
+      'path',
+      `it is part of each job's id: use at most ${JOB_PATH_LENGTH_MAX} characters`,
+    );
+  }
+  return (tick) => `${path}@${tick.toISOString()}`;
+}
+
+function toIsUnfinished(queue: object, idAt: (tick: Date) => string): Task['isUnfinished'] {
+  if (!canGetJobs(queue))
+    throw new InvalidArgumentError('skipIfUnfinished', 'it needs a queue with getJob: pass a JobQueue');
+  return async (tick, signal) => {
+    const job = await queue.getJob(idAt(tick), { signal });
+    return job !== undefined && job.state !== 'done' && job.state !== 'failed';
+  };
+}
+
+const canGetJobs = (queue: object): queue is Pick<JobQueue, 'getJob'> =>
+  'getJob' in queue && typeof queue.getJob === 'function';
