@@ -20,6 +20,8 @@ export interface Look<Details = unknown> {
   readonly Body: FunctionComponent<CardProps<Details>>;
   /** The recipe's page below its card. Without it, the page has the table of members. */
   readonly Contents?: FunctionComponent<ViewProps & CardProps<Details>>;
+  /** The recipe's page below the members or the contents. */
+  readonly History?: FunctionComponent<CardProps<Details>>;
 }
 
 export interface CardProps<Details = unknown> {

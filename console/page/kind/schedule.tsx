@@ -12,14 +12,18 @@ export const look: Look<ScheduleDetails> = {
   summaryOf: ({ details }) => (details?.runningSince === undefined ? '' : 'running'),
   summaryTone: 'good',
   Body,
+  History,
 };
 
 /** The leader needs a moment to start a run, and the console to see that. */
 const LATE_MS = 5000;
+/** After a failure, an instance leaves the line and joins it again. Earlier versions stay away for up to 30 s. */
+const REJOIN_MS = 35_000;
 const CATCH_UPS = { skip: 'Skipped', once: 'The latest one runs', all: 'All run' };
 
 function Body({ recipe: { details, members, waiting }, now }: CardProps<ScheduleDetails>) {
-  const { cron, timeZone, everyMs, catchUp, lastRun, nextRunAt, runningSince, error } = details ?? {};
+  const { cron, timeZone, everyMs, catchUp, lastRun, nextRunAt, runningSince, error, isPaused, retry } = details ?? {};
+  const [lastText, lastAt] = details === undefined ? [ago(undefined, now)] : lastRunOf(details, now);
   const [leader] = members;
   const period = everyMs === undefined ? undefined : `Every ${span(everyMs)}`;
   const figure = (text: string, at: number | undefined) => (
@@ -32,12 +36,14 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
       <Facts
         layout="figures"
         facts={[
-          ['Next run', figure(untilRun(nextRunAt, now), nextRunAt)],
-          ['Last run', figure(details && !lastRun ? 'never' : ago(lastRun?.tick, now), lastRun?.tick)],
+          ['Next run', figure(isPaused ? 'paused' : untilRun(nextRunAt, now), nextRunAt)],
+          ['Last run', figure(lastText, lastAt)],
         ]}
       />
-      {/* After a failure, an instance leaves the line for a pause. So an empty line then says little. */}
-      {leader === undefined && !error && <Notice level="warning">No instance is up, so nothing runs.</Notice>}
+      {isPaused && <Notice level="warning">The schedule is paused, so no tick begins.</Notice>}
+      {leader === undefined && !(error && now - error.at < REJOIN_MS) && (
+        <Notice level="warning">No instance is up, so nothing runs.</Notice>
+      )}
       {error && (
         <Notice level="error">
           Failed {ago(error.at, now)}: <bdi>{error.message}</bdi>
@@ -49,6 +55,7 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
           ['Time zone', timeZone],
           ['Run by', joined(leader ? leader.label || '…' : 'Nobody just now', waiting > 0 && `${waiting} standing by`)],
           ['Running for', runningSince === undefined ? undefined : duration(now - runningSince)],
+          [`Attempt ${retry?.attempt}`, retry && !isPaused ? untilRun(retry.at, now) : undefined],
           [
             'Last run took',
             lastRun?.durationMs === undefined ? undefined : `${span(lastRun.durationMs)} on ${lastRun.by}`,
@@ -57,6 +64,50 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
         ]}
       />
     </>
+  );
+}
+
+/** An attempt that has failed is a run too. */
+function lastRunOf({ lastRun, runs: [latest], error }: ScheduleDetails, now: number): [text: string, at?: number] {
+  if (latest !== undefined && latest.outcome !== 'done')
+    return [`${latest.outcome} ${ago(latest.startedAt, now)}`, latest.startedAt];
+  const tick = latest?.isManual ? latest.tick : lastRun?.tick;
+  return tick === undefined ? [error ? 'none finished' : 'never'] : [ago(tick, now), tick];
+}
+
+const TONES = { done: 'good', skipped: '', interrupted: '', failed: 'error', crashed: 'error' };
+
+function History({ recipe: { details }, now }: CardProps<ScheduleDetails>) {
+  if (!details?.runs.length) return null;
+  return (
+    <table aria-label="Last runs">
+      <thead>
+        <tr>
+          <th>Tick</th>
+          <th>Attempt</th>
+          <th>Outcome</th>
+          <th>Started</th>
+          <th>Took</th>
+          <th>Run by</th>
+        </tr>
+      </thead>
+      <tbody>
+        {details.runs.map((run) => (
+          <tr key={`${run.tick} ${run.startedAt}`}>
+            <td>
+              {dateIn(details.timeZone, run.tick)} {run.isManual && <span class="badge">by hand</span>}
+            </td>
+            <td>{run.attempt}</td>
+            <td>
+              <span class={`badge ${TONES[run.outcome] ?? ''}`}>{run.outcome}</span> <bdi>{run.error}</bdi>
+            </td>
+            <td class="muted">{ago(run.startedAt, now)}</td>
+            <td class="muted">{run.durationMs === undefined ? '–' : span(run.durationMs)}</td>
+            <td class="muted">{run.by}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
   );
 }
 

@@ -54,10 +54,13 @@ function OneRecipe(props: ViewProps) {
 function CardAndMore(props: ViewProps & CardProps) {
   const { recipe, now, look } = props;
   return (
-    <div class={look.Contents ? 'stack with-contents' : 'split'}>
-      <RecipeCard recipe={recipe} now={now} />
-      {look.Contents ? <look.Contents {...props} /> : recipe.members.length > 0 && <Members {...props} />}
-    </div>
+    <>
+      <div class={look.Contents ? 'stack with-contents' : 'split'}>
+        <RecipeCard recipe={recipe} now={now} />
+        {look.Contents ? <look.Contents {...props} /> : recipe.members.length > 0 && <Members {...props} />}
+      </div>
+      {look.History && <look.History {...props} />}
+    </>
   );
 }
 

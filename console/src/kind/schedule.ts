@@ -1,5 +1,5 @@
 import { joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
-import { readSchedule } from 'zookeeper-recipes-ts';
+import { readSchedule, type ScheduleStatus } from 'zookeeper-recipes-ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
 import { lineAt, lossInLine } from '../site/line.ts';
 import { hasSibling, isBeside, NOBODY, siblingWithout, toLabel } from '../site/site.ts';
@@ -18,6 +18,20 @@ export interface ScheduleDetails {
   readonly nextRunAt: number | undefined;
   readonly runningSince: number | undefined;
   readonly error: { readonly message: string; readonly at: number } | undefined;
+  readonly isPaused: boolean;
+  /** The next attempt at a tick that has failed. */
+  readonly retry: { readonly attempt: number; readonly at: number } | undefined;
+  /** Newest first. */
+  readonly runs: readonly {
+    readonly tick: number;
+    readonly attempt: number;
+    readonly outcome: ScheduleStatus['runs'][number]['outcome'];
+    readonly startedAt: number;
+    readonly durationMs: number | undefined;
+    readonly by: string;
+    readonly error: string | undefined;
+    readonly isManual: boolean;
+  }[];
 }
 
 /** The suffixes of a schedule's two siblings. Earlier versions of `oncePerPeriod` wrote only the second. */
@@ -58,8 +72,20 @@ async function readCard({
   recipe: { path },
   signal,
 }: Source): Promise<Reading<Partial<Found<ScheduleDetails>>>> {
-  const { cron, timeZone, everyMs, catchUp, lastRun, nextRun, running, lastError } =
-    (await readSchedule(client, path, { signal })) ?? {};
+  const {
+    cron,
+    timeZone,
+    everyMs,
+    catchUp,
+    lastRun,
+    nextRun,
+    running,
+    lastError,
+    isPaused = false,
+    retry,
+    runs = [],
+  } = (await readSchedule(client, path, { signal })) ?? {};
+  const toShown = (message: string) => (looksSecret(path) ? MASK : maskSecrets(message).slice(0, MESSAGE_LENGTH_MAX));
   const details: ScheduleDetails = {
     cron,
     timeZone,
@@ -72,10 +98,16 @@ async function readCard({
     },
     nextRunAt: nextRun?.getTime(),
     runningSince: running?.startedAt.getTime(),
-    error: lastError && {
-      message: looksSecret(path) ? MASK : maskSecrets(lastError.message).slice(0, MESSAGE_LENGTH_MAX),
-      at: lastError.at.getTime(),
-    },
+    error: lastError && { message: toShown(lastError.message), at: lastError.at.getTime() },
+    isPaused,
+    retry: retry && { attempt: retry.attempt, at: retry.at.getTime() },
+    runs: runs.map((run) => ({
+      ...run,
+      tick: run.tick.getTime(),
+      startedAt: run.startedAt.getTime(),
+      by: toLabel(String(run.by)),
+      error: run.error && toShown(String(run.error)),
+    })),
   };
   return { value: { details } };
 }
