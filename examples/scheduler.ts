@@ -26,7 +26,8 @@ await using client = await connect(CONNECT, recommended);
 const stopRequested = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
 
 const options = { cron: CRON, timeZone: TIME_ZONE, catchUp: 'all', id: NAME } as const;
-const stop = schedule(client, '/scheduler/job', options, async (leadership, due) => {
+// A tick that throws is retried after growing pauses, and later ticks wait. `attempts` would set a limit.
+const job = schedule(client, '/scheduler/job', options, async (leadership, due) => {
   const { op, signal, token } = leadership;
   // Here an outage only delays the tick. At the start of the program it would hold up a shutdown, or end in a crash.
   await client.ensurePath(RUNS, { signal });
@@ -43,4 +44,4 @@ const stop = schedule(client, '/scheduler/job', options, async (leadership, due)
 
 await stopRequested;
 // This waits for a running job. The next leader then takes over at once.
-await stop();
+await job.close();

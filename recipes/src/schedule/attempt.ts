@@ -136,8 +136,10 @@ export class Attempt {
       const elapsedMs = this.#elapsedMs;
       if (elapsedMs >= overruns.limitMs(begun.startedAt)) {
         overruns.onReport(begun.startedAt, elapsedMs);
-        const what = `has been running for ${Math.round(elapsedMs / 1_000)} s, and holds up later ticks`;
-        const error = new RecipeStateError(`${aboutTick(path, open, what).line}: timeoutMs can limit it`, { path });
+        // Without the leadership it may hold up nothing, because another instance can lead.
+        const harm = this.#leadership.isHeld() ? 'and holds up later ticks' : 'and has not obeyed its signal';
+        const { line } = aboutTick(path, open, `has been running for ${Math.round(elapsedMs / 1_000)} s, ${harm}`);
+        const error = new RecipeStateError(`${line}: timeoutMs can limit it`, { path });
         client.reportError(error, aboutTick(path, open, `is late in attempt ${open.attempts + 1}`));
         const { name, message } = error;
         // The stored error only informs readers, so the run goes on without it.

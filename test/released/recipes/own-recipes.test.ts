@@ -189,7 +189,18 @@ describeRecipe('schedule', () => {
     await expect.poll(() => readSchedule(client, '/r/s')).toMatchObject({ running: { tick: expect.any(Date) } });
   }
 
-  writesWhatItWrote(leaveSchedule, (line) => line.replace(/("(?:startedAt|at|durationMs)":"?)[^,"}]+/g, '$1<time>'));
+  /** The state has gained the counts of the open tick, the last runs, and the name and stack of the error. */
+  function withoutAdditions(line) {
+    const [, znode, json] = /^(.*-schedule-state: )(.*)$/s.exec(line) ?? [];
+    if (json === undefined) return line;
+    const { open: _open, runs: _runs, ...state } = JSON.parse(json);
+    const { name: _name, stack: _stack, ...error } = state.error;
+    return znode + JSON.stringify({ ...state, error });
+  }
+
+  writesWhatItWrote(leaveSchedule, (line) =>
+    withoutAdditions(line).replace(/("(?:startedAt|at|durationMs)":"?)[^,"}]+/g, '$1<time>'),
+  );
 
   inBothOrders('the state is read, and the tick of a dead leader runs again', async (one, other) => {
     await leaveSchedule(one);
@@ -213,6 +224,57 @@ describeRecipe('schedule', () => {
       v.schedule(v.client, '/s', { everyMs: 100, catchUp: 'all' }, work),
     );
     expect(ticks).toEqual(ticks.map((_, index) => ticks[0] + index * 100));
+  });
+
+  inBothOrders('both lead in turns while attempts fail, and each tick is done once', async (one, other) => {
+    const [failed, done] = [new Set(), []];
+    const stops = [one, other].map((version) => {
+      version.client.on('error', () => undefined);
+      const options = { everyMs: 300, catchUp: 'all', ...(version.controlSchedule && { retryPauseMs: 10 }) };
+      // A leader that fails leaves the tick to the other version.
+      return version.schedule(version.client, '/s', options, (_, due) => {
+        const tick = due.getTime();
+        if (!failed.has(tick) && tick % 900 !== 0) {
+          failed.add(tick);
+          throw new Error('first attempt');
+        }
+        done.push({ tick, version });
+      });
+    });
+    const fewest = () => Math.min(...[one, other].map((each) => done.filter(({ version }) => version === each).length));
+    await expect.poll(fewest).toBeGreaterThan(3);
+    await Promise.all(stops.map((stop) => stop()));
+    const ticks = done.map(({ tick }) => tick);
+    expect(ticks).toEqual(ticks.map((_, index) => ticks[0] + index * 300));
+    for (const { readSchedule, client } of [one, other])
+      expect((await readSchedule(client, '/s')).lastRun.tick.getTime()).toBe(ticks.at(-1));
+  });
+
+  it('a released leader leaves out a tick that was given up, and keeps a pause and a request for a later leader', async () => {
+    const { released, current } = versions;
+    await using server = await TestingServer.start();
+    await using client = await current.connect(server.connectString);
+    await using oldClient = await released.connect(server.connectString);
+    client.on('error', () => undefined);
+    await client.create('/s-last-run', { data: '2000-06-01T00:00:00.000Z' });
+    const giveUp = current.schedule(client, '/s', YEARLY, async (_, tick) => {
+      await giveUp.pause();
+      throw new current.UnrecoverableError(tick.toISOString());
+    });
+    const error = { lastError: { message: '2000-12-31T23:00:00.000Z' } };
+    await expect.poll(() => released.readSchedule(oldClient, '/s')).toMatchObject(error);
+    await giveUp.close();
+    await giveUp.runNow();
+
+    const years = [];
+    const stop = released.schedule(oldClient, '/s', YEARLY, (_, tick) => years.push(tick.getUTCFullYear()));
+    await expect.poll(() => years.length).toBeGreaterThan(1);
+    await stop();
+    expect(years.slice(0, 2)).toEqual([2001, 2002]);
+
+    await using _later = current.schedule(client, '/s', YEARLY, () => undefined);
+    const status = { isPaused: true, runs: [{ isManual: true, outcome: 'done' }] };
+    await expect.poll(() => current.readSchedule(client, '/s')).toMatchObject(status);
   });
 
   inBothOrders("a tick's job has the same id, so a new leader does not add it twice", async (one, other) => {

@@ -8,6 +8,8 @@ export const CORRECTED_TYPES: Readonly<Record<string, readonly string[]>> = {
   fe3923a: [
     // The type promised a version that no later release can have.
     'VERSION: was "0.1.0", is string',
+    // A subclass with a name of its own did not compile.
+    'UnrecoverableError.name: was "UnrecoverableError", is string',
   ],
   b727a63: [
     // The types said that every name is an event, so a misspelt one compiled.

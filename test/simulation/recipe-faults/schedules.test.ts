@@ -95,9 +95,16 @@ async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Pro
   const wait = run.awaits('the next tick', isDue, TICK_MS + WORK_MS_MAX);
   await run.play(async (actor) => {
     const { client, process, name } = actor;
-    client.on('error', (error) => error instanceof WorkFailed || run.violation(`R-TICK: ${name} reports ${error}`));
+    let begunAt = 0;
+    // Only a program that was frozen at work runs so long.
+    const isOverrun = (error: unknown) =>
+      /has been running/.test(String(error)) && working.has(actor) && process.clock.now() - begunAt > WORK_MS_MAX;
+    client.on('error', (error) => {
+      if (!(error instanceof WorkFailed || isOverrun(error))) run.violation(`R-TICK: ${name} reports ${error}`);
+    });
     const work = async (leadership: Ownership, tick: Date) => {
       ticks.onBegin(actor, leadership, tick.getTime());
+      begunAt = process.clock.now();
       const attempt = run.harm.attempts(actor.party, `the tick ${tick.getTime()}`, leadership.signal);
       working.set(actor, attempt);
       wait.served();
@@ -116,7 +123,7 @@ async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Pro
       ticks.onReturn(actor, leadership, tick.getTime());
     };
     const start = () => {
-      const stop = schedule(client, PATH, { ...timing, catchUp, id: name }, work);
+      const stop = schedule(client, PATH, { ...timing, catchUp, id: name, retryPauseMs: 100 }, work);
       stopped.delete(actor);
       return () => {
         working.get(actor)?.finish();
