@@ -81,5 +81,5 @@ const toOpen = (tick: number): OpenTick => ({ tick, attempts: 0, crashes: 0 });
 /** A tick names its job, so it differs from those before it, even if a test's clock stands still. */
 function manualTick({ runs = [] }: ScheduleState, requestedAt: number): number {
   const taken = runs.map(({ tick }) => tick).filter((tick) => tick < requestedAt + 1_000);
-  return Math.max(requestedAt, ...taken.map((tick) => tick + 1));
+  return taken.reduce((free, tick) => Math.max(free, tick + 1), requestedAt);
 }
