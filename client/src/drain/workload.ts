@@ -22,7 +22,7 @@ export const workloadOf = (client: object): Workload | undefined => (client as {
 /** Without a deadline, the signals of jobs fire after this time. Kubernetes kills a process 30 s after SIGTERM. */
 export const JOBS_MS = 25_000;
 /** Without a deadline: how long work may go on after its signal has fired. `tsx watch` kills a process after 5 s. */
-export const CLEAN_UP_MS: Readonly<Record<WorkKind, number>> = { job: 2000, tick: 2000, callback: 4000, handle: 1000 };
+export const CLEAN_UP_MS = { job: 2000, callback: 4000, handle: 1000 } as const;
 /** With a deadline, this share of the time is for cleaning up, but no more than a job has without one. */
 const CLEAN_UP_SHARE = 1 / 4;
 /** How long the servers have to confirm what was given up. */
@@ -189,9 +189,9 @@ export class Workload {
   }
 
   get #cleanUpMs(): number {
-    // The keys of the table are the kinds.
-    const kinds = Object.keys(CLEAN_UP_MS) as WorkKind[];
-    return kinds.reduce((most, kind) => (this.#counts[kind] > 0 ? Math.max(most, CLEAN_UP_MS[kind]) : most), 0);
+    // A job or a tick has had its time, and so have the callbacks that it runs in.
+    if (this.#counts.job + this.#counts.tick > 0) return CLEAN_UP_MS.job;
+    return this.#counts.callback > 0 ? CLEAN_UP_MS.callback : CLEAN_UP_MS.handle;
   }
 
   #interrupt(): void {
@@ -200,17 +200,26 @@ export class Workload {
   }
 
   #giveUp(): void {
-    const left = [...this.#work];
+    let left = [...this.#work];
     this.#phase = { kind: 'givingUp' };
     this.#noticeTimer?.cancel();
     // A program may hold a lock for as long as it lives, so that alone is not worth a line.
     if (left.some(({ kind }) => kind !== 'handle'))
       this.#notice(`the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
+    const giveUp = (isTurn: (work: Work) => boolean) => {
+      const chosen = left.filter(isTurn);
+      left = left.filter((work) => !isTurn(work));
+      return Promise.allSettled(chosen.map((work) => work.giveUp?.()));
+    };
     const end = (): void => {
+      void giveUp(() => true);
       if (this.#phase.kind === 'givingUp') this.#end('drained');
     };
     this.#timer = this.#clock.after(GIVE_UP_MS, end);
-    void Promise.allSettled(left.map((work) => work.giveUp?.())).then(end);
+    // A tick needs its leadership to store that it has not crashed.
+    void giveUp(({ kind }) => kind === 'tick')
+      .then(() => giveUp(() => true))
+      .then(end);
   }
 
   #end(kind: 'drained' | 'closed'): void {

@@ -47,6 +47,7 @@ export class Attempt {
   readonly #settled = new AbortController();
   /** Fires when the attempt has its ending, which the time limit may give it before the work does. */
   readonly #ended = new AbortController();
+  #end: ((ending: Ending) => void) | undefined;
 
   constructor(scope: AttemptScope, leadership: Ownership, state: RunningState) {
     this.#scope = scope;
@@ -66,6 +67,7 @@ export class Attempt {
     const { client, timeoutMs } = this.#scope;
     let watching: Promise<void> | undefined;
     const ending = await new Promise<Ending>((resolve) => {
+      this.#end = (ending) => resolve(ending);
       const timer = Number.isFinite(timeoutMs)
         ? startLimit(client.clock, timeoutMs, () => resolve(this.#onTimeout()))
         : undefined;
@@ -80,6 +82,12 @@ export class Attempt {
     this.#ended.abort();
     await watching;
     return ending;
+  }
+
+  /** The deadline of a drain has come: the attempt ends without its work, and does not count. */
+  giveUp(): void {
+    this.#settled.abort();
+    this.#end?.({ outcome: 'interrupted', durationMs: this.#elapsedMs });
   }
 
   /** After a timeout, waits a moment for the work to end. */

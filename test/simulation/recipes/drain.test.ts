@@ -13,7 +13,10 @@ import {
   LeaderLatch,
   LeaderSelector,
   lockManager,
+  oncePerPeriod,
+  readSchedule,
   SimpleDistributedQueue,
+  schedule,
   string,
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
@@ -25,6 +28,8 @@ interface Place {
   readonly start: (client: CuratorFramework, work: Work) => unknown;
   /** Gives it something to do. */
   readonly feed?: (client: CuratorFramework) => Promise<unknown>;
+  /** Nothing is left for the successor once it has ended. */
+  readonly isDoneOnce?: boolean;
   /** Without a deadline: when its signal fires, and when the drain gives it up. */
   readonly times: readonly [signalMs: number, endMs: number];
 }
@@ -63,6 +68,12 @@ const PLACES: Record<string, Place> = {
       messages$(queueOf(client), MESSAGE)
         .pipe(mergeMap((held) => settle(held, work)))
         .subscribe(),
+  },
+  'a tick': {
+    times: [0, 27_000],
+    isDoneOnce: true,
+    start: (client, work) =>
+      oncePerPeriod(client, '/w', 86_400_000, ({ signal }) => work(signal), { ...JOB, id: String(client.sessionId) }),
   },
   'a mutex': using((client) => new InterProcessMutex(client, '/w')),
   'a write lock': using((client) => new InterProcessReadWriteLock(client, '/w').writeLock),
@@ -153,7 +164,11 @@ describe.each(Object.entries(PLACES))('%s', (_, place) => {
 
   it('ends undisturbed before the deadline', async () => {
     const seen = await play(place, DEADLINE, (_signal, sleep) => sleep(5500));
-    expect(seen).toMatchObject({ ...once, drained: 5000, successor: place.feed ? undefined : 5000 });
+    expect(seen).toMatchObject({
+      ...once,
+      drained: 5000,
+      successor: place.feed || place.isDoneOnce ? undefined : 5000,
+    });
     expect(seen.signal ?? 5000).toBe(5000);
   });
 
@@ -222,6 +237,27 @@ describe('a drain', () => {
     expect([run.childrenAt('/next/jobs').length, run.childrenAt('/q').length]).toEqual([1, 1]);
     await expect(run.perform(() => next.add('d'))).rejects.toThrow('is closed');
     await expect(run.perform(() => queue.put('d'))).rejects.toThrow('is closed');
+  });
+
+  it('hands an idle schedule over at once', async () => {
+    const { run, drain } = await stage();
+    schedule(run.client, '/w', { cron: '@yearly' }, forever);
+    await run.runFor(500);
+    expect([await drain({ timeoutMs: 8000 }), run.childrenAt('/w')]).toEqual([0, []]);
+  });
+
+  it('lets a tick finish although its schedule is stopped, and begins no other', async () => {
+    const { run, sleep, drain } = await stage();
+    let starts = 0;
+    const stop = schedule(run.client, '/w', { everyMs: 100, catchUp: 'all' }, async ({ signal }) => {
+      starts++;
+      await sleep(3000);
+      signal.throwIfAborted();
+    });
+    await run.runUntil(() => starts > 0, 1000);
+    void sleep(500).then(() => stop());
+    expect([await drain({ timeoutMs: 8000 }), starts]).toEqual([3000, 1]);
+    expect(await run.perform(() => readSchedule(run.client, '/w'))).toMatchObject({ runs: [{ outcome: 'done' }] });
   });
 
   it('refuses a put that finds no room in a closed queue', async () => {
