@@ -37,6 +37,7 @@ interface Place {
 const jobsOf = (client: CuratorFramework, path = '/w') => new JobQueue<string>(client, path, { partitions: 1 });
 const queueOf = (client: CuratorFramework, path = '/w', more = {}) =>
   new DistributedQueue(client, path, { serializer: string, errorPath: '/errors', ...more });
+let instances = 0;
 /** One failure or crash would end the job, or the message. */
 const JOB = { attempts: 1, maxCrashes: 1 };
 const MESSAGE = { maxAttempts: 1, maxCrashes: 1 };
@@ -73,7 +74,7 @@ const PLACES: Record<string, Place> = {
     times: [0, 27_000],
     isDoneOnce: true,
     start: (client, work) =>
-      oncePerPeriod(client, '/w', 86_400_000, ({ signal }) => work(signal), { ...JOB, id: String(client.sessionId) }),
+      oncePerPeriod(client, '/w', 86_400_000, ({ signal }) => work(signal), { ...JOB, id: `instance ${++instances}` }),
   },
   'a mutex': using((client) => new InterProcessMutex(client, '/w')),
   'a write lock': using((client) => new InterProcessReadWriteLock(client, '/w').writeLock),
