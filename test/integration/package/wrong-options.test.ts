@@ -172,6 +172,7 @@ const INSTANCES: Record<string, () => unknown> = {
   TypedZnode: newZnode,
   TypedChildren: () => recipes.model(`${newPath()}/{id}`, recipes.bytes).all(client),
   WatchedZnode: () => clientRx.watch(client, newPath()),
+  ScheduleHandle: () => recipes.schedule(client, newPath(), { cron: '@yearly' }, () => undefined),
   JobQueue: newJobQueue,
   AddedJob: () => newJobQueue().add('a'),
   Job: takeJob,

@@ -25,6 +25,8 @@ class Ticks {
   readonly #begun = new Set<number>();
   readonly #returned = new Map<number, { readonly actor: Actor; readonly sessionId: SessionId }>();
   readonly #working = new Map<Ownership, Actor>();
+  /** The participants whose znode went while their attempt had no end. */
+  readonly crashed = new Set<string>();
   #lastZxid = 0n;
   recorded = 0;
 
@@ -36,6 +38,20 @@ class Ticks {
 
   get #now(): number {
     return this.#run.actors[0]?.process.clock.wallTime() ?? 0;
+  }
+
+  /** The stored state, as far as it is about crashes. */
+  get #state(): { begun?: { znode: string }; open?: { crashes: number; runBy?: string; retryAt?: number } } {
+    const { tree } = this.#run.server.database;
+    const node = tree.find(`${PATH}-schedule-state`);
+    return JSON.parse((node !== undefined && Buffer.from(tree.data(node) ?? []).toString()) || '{}');
+  }
+
+  /** A tick that has crashed three times waits on purpose. */
+  get pausesAfterCrashes(): boolean {
+    if (this.crashed.size < 3) return false;
+    const { crashes = 0, retryAt = 0 } = this.#state.open ?? {};
+    return crashes >= 3 && retryAt > this.#now;
   }
 
   onBegin(actor: Actor, leadership: Ownership, tick: number): void {
@@ -70,6 +86,8 @@ class Ticks {
     // A server that recovers goes through what was.
     if (lastZxid <= this.#lastZxid) return;
     this.#lastZxid = lastZxid;
+    const { begun, open } = this.#state;
+    if (open?.runBy && begun && tree.find(`${PATH}/${begun.znode}`) === undefined) this.crashed.add(begun.znode);
     const node = tree.find(`${PATH}-last-run`);
     const tick = (node !== undefined && Date.parse(Buffer.from(tree.data(node) ?? []).toString())) || 0;
     if (tick === this.recorded) return;
@@ -91,7 +109,7 @@ async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Pro
   const timing = life.seed % 2 === 0 ? { everyMs: TICK_MS } : { cron: '* * * * * *', timeZone: 'Europe/Berlin' };
   const working = new Map<Actor, Activity>();
   const stopped = new Set<Actor>();
-  const isDue = () => run.actors.some((actor) => !isDead(actor) && !stopped.has(actor));
+  const isDue = () => !ticks.pausesAfterCrashes && run.actors.some((actor) => !isDead(actor) && !stopped.has(actor));
   const wait = run.awaits('the next tick', isDue, TICK_MS + WORK_MS_MAX);
   await run.play(async (actor) => {
     const { client, process, name } = actor;
@@ -99,8 +117,10 @@ async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Pro
     // Only a program that was frozen at work runs so long.
     const isOverrun = (error: unknown) =>
       /has been running/.test(String(error)) && working.has(actor) && process.clock.now() - begunAt > WORK_MS_MAX;
+    const isThirdCrash = (error: unknown) => /died or lost its session/.test(String(error)) && ticks.crashed.size >= 3;
     client.on('error', (error) => {
-      if (!(error instanceof WorkFailed || isOverrun(error))) run.violation(`R-TICK: ${name} reports ${error}`);
+      if (!(error instanceof WorkFailed || isOverrun(error) || isThirdCrash(error)))
+        run.violation(`R-TICK: ${name} reports ${error}`);
     });
     const work = async (leadership: Ownership, tick: Date) => {
       ticks.onBegin(actor, leadership, tick.getTime());
