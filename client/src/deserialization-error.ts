@@ -1,6 +1,7 @@
 /** The error for data that a program's serializer, schema or function can't read. Streams and recipes share it. */
 import { type Stat, shareClasses } from 'zookeeper-protocol-ts';
 import { ZooKeeperError } from './errors.ts';
+import { messageOf } from './failure.ts';
 
 /** A znode's data can't be read. The message names path, version and field. `cause` is the reader's own error. */
 export class DeserializationError extends ZooKeeperError {
@@ -30,10 +31,13 @@ export interface SchemaIssue {
  * are a page of JSON, or name no field.
  */
 export function describeRejection(error: unknown): string {
-  const { issues, message } = Object(error);
-  const hasIssues = Array.isArray(issues) && issues.length > 0 && issues.every(isIssue);
-  if (hasIssues) return describeIssues(issues);
-  return typeof message === 'string' ? message : String(error);
+  try {
+    const { issues } = Object(error);
+    if (Array.isArray(issues) && issues.length > 0 && issues.every(isIssue)) return describeIssues(issues);
+  } catch {
+    // A getter has thrown. The message may still be readable.
+  }
+  return messageOf(error);
 }
 
 const isIssue = (issue: Partial<SchemaIssue> | undefined): boolean =>

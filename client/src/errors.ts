@@ -302,8 +302,14 @@ export type FailureCode =
  * Whether the value is a {@link ZooKeeperError} from any copy or version of this package. Only those have
  * `operationCodes`.
  */
-export const isZooKeeperError = (error: unknown): error is ZooKeeperError =>
-  typeof error === 'object' && error !== null && 'operationCodes' in error && 'code' in error;
+export const isZooKeeperError = (error: unknown): error is ZooKeeperError => {
+  try {
+    return typeof error === 'object' && error !== null && 'operationCodes' in error && 'code' in error;
+  } catch {
+    // A program may throw a proxy that refuses every question.
+    return false;
+  }
+};
 
 /**
  * Whether it is a {@link ZooKeeperError} with one of these codes. `hasCode<DeserializationError>(error,

@@ -1,12 +1,13 @@
 /**
- * The typed event emitter behind `ZooKeeper.on` and `CuratorFramework.on`. If a listener throws, the error is logged
- * (by default to `DEBUG=zookeeper:listener`) and the other listeners still run.
+ * The typed event emitter behind `ZooKeeper.on` and `CuratorFramework.on`. If a listener throws, the error is reported
+ * and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { outsideLocks } from './async-scopes.ts';
 import { InvalidArgumentError } from './errors.ts';
+import { type Origin, toFailureEntry } from './failure-line.ts';
 import { ListenerList } from './listener-list.ts';
-import { debugLogger, describeError, type Logger, log } from './logger.ts';
+import { debugLogger, type Logger, log } from './logger.ts';
 import { checkEventName } from './usage-warnings.ts';
 
 const defaultLogger = debugLogger('zookeeper:listener');
@@ -76,25 +77,54 @@ export class EventSource<Events extends EventArgumentsOf<Events>> {
   async emitAndWait<Name extends keyof Events>(name: Name, ...args: Events[Name]): Promise<void> {
     const listeners = this.#listeners.get(name);
     if (listeners === undefined) return;
-    const report = name === 'error' ? undefined : this.#report;
+    const hearing = { report: (error: unknown) => this.onListenerError(error, String(name), args) };
     const working: Promise<void>[] = [];
     for (const listener of listeners) {
-      const result = callListener({ logger: this.#logger, report }, listener, ...args);
+      const result = callListener(hearing, listener, ...args);
       if (result !== undefined) working.push(result);
     }
     await Promise.all(working);
   }
+
+  /** @internal Receives what a listener has thrown, with the event that it was called for. */
+  protected onListenerError(error: unknown, event: string, _args: readonly unknown[]): void {
+    if (this.#report === undefined || event === 'error') logFailure(this.#logger, error, listenerOf(event));
+    else this.#report(error);
+  }
 }
 
 shareClasses({ EventSource });
+
+/** The events of a client or a session, which reports what any of their listeners throws. */
+export class ClientEvents<Events extends EventArgumentsOf<Events>> extends EventSource<Events> {
+  readonly #report: (error: unknown, origin: Origin) => void;
+
+  constructor(report: (error: unknown, origin: Origin) => void, names: ReadonlySet<string>) {
+    super(undefined, undefined, names);
+    this.#report = report;
+  }
+
+  protected override onListenerError(error: unknown, event: string): void {
+    this.#report(error, listenerOf(event));
+  }
+}
 
 /** The signatures of `on` and `emit` ensure that the arguments match the event. */
 type Listener = (...args: readonly unknown[]) => void;
 
 /** The destination for errors that listeners throw. */
 export interface Hearing {
-  readonly logger?: Logger | undefined;
-  readonly report?: ((error: unknown) => void) | undefined;
+  /** By default they go to the standard error output. @param args what the listener was called with */
+  readonly report?: ((error: unknown, args: readonly unknown[]) => void) | undefined;
+}
+
+/** Names a listener of a client or a session. */
+export const listenerOf = (event: string): Origin => ({ line: `event ${event}: a listener threw`, event });
+
+/** For a failure that no `error` listener may receive. */
+export function logFailure(logger: Logger | undefined, error: unknown, origin: Origin): void {
+  const { line, ...fields } = toFailureEntry(error, origin, 'full');
+  log(logger ?? defaultLogger, 'error', line, fields);
 }
 
 /**
@@ -103,23 +133,19 @@ export interface Hearing {
  * @returns for an async function, a promise that resolves when it has finished
  */
 export function callListener<Args extends readonly unknown[]>(
-  { logger = defaultLogger, report }: Hearing,
+  { report = (error) => logFailure(undefined, error, { line: 'a listener threw' }) }: Hearing,
   listener: (...args: Args) => void,
   ...args: Args
 ): Promise<void> | undefined {
-  const reportFailure = (what: string, error: unknown): void => {
-    if (report === undefined) log(logger, 'error', `a listener ${what}: ${describeError(error, { stack: true })}`);
-    else report(error);
-  };
   try {
     const result: unknown = outsideLocks(() => listener(...args));
     if (!isPromise(result)) return undefined;
     return Promise.resolve(result).then(
       () => undefined,
-      (error: unknown) => reportFailure('rejected', error),
+      (error: unknown) => report(error, args),
     );
   } catch (error) {
-    reportFailure('threw', error);
+    report(error, args);
     return undefined;
   }
 }

@@ -27,6 +27,8 @@ export {
   isPromise,
   type ListenerOf,
 } from './event-source.ts';
+export { describeFailure, readFailure } from './failure.ts';
+export { toFailureEntry } from './failure-line.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { getOrCreate } from './get-or-create.ts';
 export { onAbort } from './on-abort.ts';

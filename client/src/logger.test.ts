@@ -80,7 +80,9 @@ describe("a client's logger", () => {
     expect(loud()).toContainEqual(
       expect.stringMatching(/^error in the background: Error: nobody waits for this\n\s+at /),
     );
-    expect(loud()).toContainEqual(expect.stringMatching(/^error a listener threw: Error: a bad listener\n\s+at /));
+    expect(loud()).toContainEqual(
+      expect.stringMatching(/^error event state: a listener threw: Error: a bad listener\n\s+at /),
+    );
   });
 
   it('hears the essence of a session that is used by itself', async () => {
@@ -152,7 +154,7 @@ describe('a logger', () => {
     expect(() => checkLogger(three as Logger)).toThrow('logger: it has no method error');
   });
 
-  it('prints errors by default, without their stacks, and not twice in a row', () => {
+  it('prints errors by default, and not twice in a row', () => {
     const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     const logger = debugLogger('zookeeper:test');
     for (const level of ['debug', 'info', 'warn'] as const) logger[level]('not to be seen');
@@ -160,7 +162,10 @@ describe('a logger', () => {
       logger.error(line);
     const { calls } = written.mock;
     written.mockRestore();
-    expect(calls).toEqual([['zookeeper:test Error: one\n'], ['zookeeper:test Error: two\n']]);
+    expect(calls).toEqual([
+      ['zookeeper:test Error: one\n    at here (main.js:1:2)\n'],
+      ['zookeeper:test Error: two\n'],
+    ]);
   });
 
   it.each([

@@ -3,11 +3,13 @@
  * attempt, retry and reason in between is at the level `debug` (CURATOR-272, CURATOR-313, CURATOR-72).
  */
 import setUpDebug from 'debug/src/common.js';
-import { isError, printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts';
 import { checkMethods } from './check-methods.ts';
+import { describeFailure, messageOf, readFailure } from './failure.ts';
 
 /**
- * Takes lines of text: `console`, a pino logger and most others will do. It must not throw.
+ * Takes lines of text: `console`, a pino logger and most others will do. What it throws goes to the standard
+ * error output, with the line.
  *
  * A line has at most 8,192 characters. Control characters appear as `\u001b`; only an error keeps the line ends of its
  * stack. An outage logs one line when it begins, one when it ends, and one if the session was lost. A long wait is
@@ -37,6 +39,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 /**
  * What a line is about, as values for JSON: `session` (in hex), `server` and `state`. Recipes add `recipe`, `path` and
  * `namespace`. Locks and leaderships add `event`, `id`, `znode`, `token`, `durationMs` and `reason`. Queues add `item`.
+ * A failure of the program's code adds `attempt`, or a listener's `event`.
  */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -53,8 +56,25 @@ const FIELD_LENGTH_MAX = 1024;
  */
 export function log(logger: Logger, level: LogLevel, text: string, fields: LogFields = {}): void {
   const line = printable(text, { keeps: level === 'error' ? '\n\t' : '', lengthMax: LINE_LENGTH_MAX });
-  if (logger.logWithFields === undefined) logger[level](line);
-  else logger.logWithFields(level, line, printableFields(fields));
+  try {
+    const written: unknown =
+      logger.logWithFields === undefined
+        ? logger[level](line)
+        : logger.logWithFields(level, line, printableFields(fields));
+    if (written instanceof Promise) written.catch((error: unknown) => onLoggerError(error, line));
+  } catch (error) {
+    onLoggerError(error, line);
+  }
+}
+
+/** Lines are written in the middle of state changes, which a broken logger must not interrupt. */
+function onLoggerError(error: unknown, line: string): void {
+  const text = `the logger threw: ${describeFailure(readFailure(error), { stack: true })}\nits line: ${line}`;
+  try {
+    debugLogger('zookeeper:framework').error(printable(text, { keeps: '\n\t', lengthMax: LINE_LENGTH_MAX }));
+  } catch {
+    // The standard error output has failed too, so nobody is left to notify.
+  }
 }
 
 const printableFields = (fields: LogFields): LogFields =>
@@ -65,7 +85,14 @@ const printableFields = (fields: LogFields): LogFields =>
     ]),
   );
 
-export const isLogging = (logger: Logger, level: LogLevel): boolean => logger.isLevelEnabled?.(level) ?? true;
+export function isLogging(logger: Logger, level: LogLevel): boolean {
+  try {
+    return logger.isLevelEnabled?.(level) ?? true;
+  } catch (error) {
+    onLoggerError(error, `is ${level} enabled?`);
+    return true;
+  }
+}
 
 type LevelFilter = Pick<Logger, 'isLevelEnabled'>;
 
@@ -114,7 +141,7 @@ const createDebug = setUpDebug({
 
 /**
  * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace
- * (`DEBUG=zookeeper:*`). Otherwise it writes only errors, without their stacks, because nothing else reports them.
+ * (`DEBUG=zookeeper:*`). Otherwise it writes only errors, because nothing else reports them.
  * @param alwaysShown the level that needs no `DEBUG`
  */
 export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'): Logger {
@@ -135,7 +162,7 @@ export function debugLogger(namespace: string, alwaysShown: LogLevel = 'error'):
       if (isSelected()) return write('%s', line);
       if (level !== alwaysShown || line === shown[LATEST]) return;
       shown[LATEST] = line;
-      process.stderr.write(`${namespace} ${line.replace(STACK_FRAME, '')}\n`);
+      process.stderr.write(`${namespace} ${line}\n`);
     },
     (level) => level === alwaysShown || isSelected(),
   );
@@ -147,9 +174,6 @@ const MISSED_STEP = 32;
 /** A line that repeats is written once. Each simulated process has its own property of this name. */
 const LATEST = Symbol.for('curator-ts.latest-error');
 const shown: { [LATEST]?: string } = process as object;
-
-/** As V8 writes it. A message may have indented lines that begin with "at" too, but they end in no position. */
-const STACK_FRAME = /\n {4}at .*(?::\d+:\d+\)?|\((?:<anonymous>|native|index \d+)\)|<anonymous>)$/gm;
 
 /** For a part whose owner logs the main events itself: all lines but errors move to `debug`. */
 export function toDetails(logger: Logger): Logger {
@@ -168,11 +192,8 @@ export function checkLogger(logger: Logger): Logger {
   return logger;
 }
 
-/** An error as text for a log line. Ask for the stack if nothing else reports the error. */
-export const describeError = (error: unknown, { stack = false } = {}): string => {
-  if (!isError(error)) return String(error);
-  const text = `${error.name}: ${error.message}`;
-  if (!stack || typeof error.stack !== 'string') return text;
-  // A stack has the message that the error was constructed with. Some libraries set theirs later.
-  return error.stack.includes(error.message) ? error.stack : text + (error.stack.match(STACK_FRAME) ?? []).join('');
-};
+/** An error's name and message, for a log line. Never throws. */
+export function describeError(error: unknown): string {
+  if (typeof error !== 'object' || error === null) return messageOf(error);
+  return `${readFailure(error).name}: ${messageOf(error)}`;
+}

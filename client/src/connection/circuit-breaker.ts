@@ -17,6 +17,8 @@ export interface CircuitBreakerOptions {
   readonly clock: Clock;
   /** 0 ≤ x < 1. */
   readonly random: () => number;
+  /** Receives what the policy throws. There is no pause then. */
+  readonly report?: ((error: unknown) => void) | undefined;
   /** Notifies the listeners. */
   readonly deliver: (state: ConnectionState) => void;
 }
@@ -60,9 +62,15 @@ export class CircuitBreaker {
 
   /** Begins the next pause, if the policy grants one; otherwise nothing is held back any more. */
   #pause({ since, pauses }: { readonly since: number; readonly pauses: number }): void {
-    const { policy, clock, random } = this.#options;
+    const { policy, clock, random, report } = this.#options;
     const error = new ConnectionLossError('the connection is lost');
-    const delayMs = policy.nextDelayMs({ retryCount: pauses, elapsedMs: clock.now() - since, error, random });
+    let delayMs: number | undefined;
+    try {
+      delayMs = policy.nextDelayMs({ retryCount: pauses, elapsedMs: clock.now() - since, error, random });
+    } catch (mistake) {
+      // The listeners must still learn that the connection is lost.
+      report?.(mistake);
+    }
     this.#open =
       delayMs === undefined
         ? undefined

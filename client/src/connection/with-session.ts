@@ -8,7 +8,7 @@
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { rejectAtCallSite } from '../call-site.ts';
 import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
-import { callListener } from '../event-source.ts';
+import { callListener, listenerOf } from '../event-source.ts';
 import { type AbortSignalWith, onAbort } from '../on-abort.ts';
 import { type OperationOptions, operationOptionNames } from '../operations/operation-options.ts';
 import { checkOptions } from '../usage-warnings.ts';
@@ -116,7 +116,7 @@ export class BoundSession {
       if (event !== 'lifecycle' || connection.lifecycle === 'STOPPED') return;
       // The name of the event has been checked, which the compiler doesn't carry over to the listener.
       const onLifecycle = listener as (...args: readonly unknown[]) => void;
-      callListener({ report: (error) => connection.reportError(error) }, onLifecycle, 'STOPPED');
+      callListener({ report: (error) => connection.reportError(error, listenerOf(event)) }, onLifecycle, 'STOPPED');
     });
     return () => {
       stopListening();

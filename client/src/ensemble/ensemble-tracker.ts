@@ -15,11 +15,14 @@ import type { EnsembleProvider } from './ensemble-provider.ts';
 export interface EnsembleTrackerOptions {
   readonly provider: EnsembleProvider;
   readonly logger: Logger;
+  /** Receives what the provider throws when it is asked for its servers. */
+  readonly report?: ((error: unknown) => void) | undefined;
 }
 
 export class EnsembleTracker {
   readonly #provider: EnsembleProvider;
   readonly #logger: Logger;
+  readonly #report: EnsembleTrackerOptions['report'];
   /** The connect string that was last passed to the provider. */
   #lastSet: string | undefined;
   #named: string | undefined;
@@ -28,9 +31,10 @@ export class EnsembleTracker {
   /** The current session and its watcher. */
   #watched: { readonly zk: ZooKeeper; readonly watcher: (event: WatchedEvent) => void } | undefined;
 
-  constructor({ provider, logger }: EnsembleTrackerOptions) {
+  constructor({ provider, logger, report }: EnsembleTrackerOptions) {
     this.#provider = provider;
     this.#logger = logger;
+    this.#report = report;
   }
 
   /** The provider's connect string before this tracker replaced it. The ensemble's own addresses may be unreachable. */
@@ -40,11 +44,12 @@ export class EnsembleTracker {
 
   /** Call this on every connection. A failed read is repeated on the next one. */
   read(zk: ZooKeeper): void {
-    zk.getConfig({ watcher: this.#watcherFor(zk) }).then(
+    const reading = zk.getConfig({ watcher: this.#watcherFor(zk) }).then(
       ({ data }) => this.#onConfig(data.toString(), { isReadOnly: zk.state === 'CONNECTED_READ_ONLY' }),
       (error) =>
         log(this.#logger, 'debug', `the configuration of the ensemble could not be read: ${describeError(error)}`),
     );
+    reading.catch((error: unknown) => this.#report?.(error));
   }
 
   /** The same function for a session, so that a watch which is still set is not set twice. */

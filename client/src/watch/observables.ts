@@ -89,7 +89,8 @@ export function watch(client: WatchingClient, path: string, options: WatchedZnod
     data$,
     values$<T>(read: (node: Znode) => T, values: { readonly default?: T | undefined } = {}) {
       checkOptions('values$(read, options)', values, VALUES_OPTIONS);
-      const report = (error: unknown) => scope.connection.reportError(error);
+      const report = (error: unknown) =>
+        scope.connection.reportError(error, { line: `values$ of ${path}: its function threw`, path });
       // Only a stream without a default emits undefined, as its overload says.
       return toValues(data$, () => new LiveValue(read, values.default, report)) as Observable<T>;
     },

@@ -1,5 +1,6 @@
 /** Only `recognize` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
 import { bytes, type JobInfo, JobQueue } from 'zookeeper-recipes-ts';
 import { type Action, CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../api.ts';
 import { Refusal } from '../refusal.ts';
@@ -38,6 +39,7 @@ export interface Job {
   readonly attempts: number;
   readonly crashes: number;
   readonly worker: string | undefined;
+  /** With its code, causes and inner errors. `stack` has the same with their stacks. */
   readonly error: Payload | undefined;
   readonly stack: Payload | undefined;
   readonly result: Payload | undefined;
@@ -103,6 +105,8 @@ function readContents(
 function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
   const { id, state, priority, key, attempts, crashes, worker, error, result } = job;
   const { payload, trace } = job.data === undefined ? {} : unwrapTrace(job.data);
+  // Any client may have written the record.
+  const failure = error && readFailure(error);
   return {
     ...{ id, state, priority, attempts, crashes },
     data: payload && display.bytes(payload),
@@ -112,8 +116,8 @@ function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
     dueAt: job.dueAt.getTime(),
     finishedAt: job.finishedAt?.getTime(),
     worker: worker && toLabel(worker),
-    error: error && display.text(`${error.name}: ${error.message}`),
-    stack: error?.stack ? display.text(error.stack) : undefined,
+    error: failure && display.text(describeFailure(failure)),
+    stack: failure?.stack ? display.text(describeFailure(failure, { stack: true })) : undefined,
     result: result === undefined ? undefined : display.bytes(Buffer.from(JSON.stringify(result))),
   };
 }

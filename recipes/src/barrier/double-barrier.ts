@@ -342,7 +342,8 @@ export class DistributedDoubleBarrier {
     return new RecipeStateError(`this member can't ${request}, it is ${place}: ${this.path}`, { path: this.path });
   }
 
-  readonly #report = (error: unknown): void => this.#client.reportError(error);
+  readonly #report = (error: unknown): void =>
+    this.#client.reportError(error, { recipe: 'DistributedDoubleBarrier', path: this.path });
 }
 
 shareClasses({ DistributedDoubleBarrier });

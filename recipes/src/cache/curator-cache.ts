@@ -23,7 +23,6 @@ import {
 import {
   checkOptions,
   type EventName,
-  type EventSource,
   isOtherData,
   isSameZnode,
   type ListenerOf,
@@ -32,7 +31,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer/serializer.ts';
@@ -128,7 +127,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   readonly #client: CuratorFramework;
   readonly #serializer: Serializer<T>;
   readonly #options: CuratorCacheOptions<T>;
-  readonly #events: EventSource<CuratorCacheEvents<T>>;
+  readonly #events: RecipeEvents<CuratorCacheEvents<T>>;
   /** By path. Every znode except the cache's root has its parent here. */
   readonly #znodes = new Map<string, CachedZnode<T>>();
   /** Znodes that the stream reported before their recreated parents. Empty whenever the cache is synced. */
@@ -150,7 +149,12 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, CuratorCacheOptions<T>>) {
     checkRecipe(client, path);
     checkOptions('new CuratorCache(client, path, options)', options, OPTIONS);
-    this.#events = eventsOf(client, ['created', 'changed', 'deleted', 'synced']);
+    this.#events = new RecipeEvents(client, { recipe: 'CuratorCache', path }, [
+      'created',
+      'changed',
+      'deleted',
+      'synced',
+    ]);
     this.#client = client;
     this.path = path;
     this.#options = options;
@@ -460,7 +464,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   }
 
   readonly #report = (error: unknown): void => {
-    if (!this.#isClosed) emitError(this.#events, this.#client, error);
+    if (!this.#isClosed) this.#events.report(error);
   };
 }
 

@@ -3,15 +3,8 @@
  * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import {
-  checkOptions,
-  type EventName,
-  type EventSource,
-  type ListenerOf,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { OptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
@@ -38,20 +31,20 @@ export interface NodeCacheEvents<T> extends ErrorEvents {
 export class NodeCache<T = Uint8Array> extends CacheView {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
-  readonly #events: EventSource<NodeCacheEvents<T>>;
+  readonly #events: RecipeEvents<NodeCacheEvents<T>>;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: OptionsFor<T, NodeCacheOptions<T>>) {
     checkOptions('new NodeCache(client, path, options)', options, OPTIONS);
     const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, singleNode: true });
     super(cache);
     this.#cache = cache;
-    this.#events = eventsOf(client, ['nodeChanged']);
+    this.#events = new RecipeEvents(client, { recipe: 'NodeCache', path }, ['nodeChanged']);
     this.path = path;
     const tell = (_oldNode: unknown, node: ChildData<T> | undefined) => this.#events.emit('nodeChanged', node);
     this.#cache.on('created', tell);
     this.#cache.on('changed', tell);
     this.#cache.on('deleted', tell);
-    this.#cache.on('error', (error) => emitError(this.#events, client, error));
+    this.#cache.on('error', (error) => this.#events.report(error));
   }
 
   /** The znode; undefined if there is none, and before the cache has started. */

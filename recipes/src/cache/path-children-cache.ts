@@ -6,15 +6,8 @@
  * does not block it (CURATOR-476).
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import {
-  checkOptions,
-  type EventName,
-  type EventSource,
-  type ListenerOf,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import type { ReadOptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
@@ -54,7 +47,7 @@ export interface PathChildrenCacheEvents<T> extends ErrorEvents {
 export class PathChildrenCache<T = Uint8Array> extends CacheView {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
-  readonly #events: EventSource<PathChildrenCacheEvents<T>>;
+  readonly #events: RecipeEvents<PathChildrenCacheEvents<T>>;
   /** The children, sorted by their paths. */
   readonly #children: ChildData<T>[] = [];
 
@@ -68,7 +61,12 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
     const cache = new CuratorCache(client, path, { keepOnClose: true, ...options, selector });
     super(cache);
     this.#cache = cache;
-    this.#events = eventsOf(client, ['childAdded', 'childUpdated', 'childRemoved', 'initialized']);
+    this.#events = new RecipeEvents(client, { recipe: 'PathChildrenCache', path }, [
+      'childAdded',
+      'childUpdated',
+      'childRemoved',
+      'initialized',
+    ]);
     this.path = path;
     this.#cache.on('created', (_oldNode, node) => {
       if (node.path === path) return;
@@ -86,7 +84,7 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
       this.#events.emit('childRemoved', oldNode);
     });
     this.#cache.on('synced', () => this.#events.emit('initialized', this.getCurrentData()));
-    this.#cache.on('error', (error) => emitError(this.#events, client, error));
+    this.#cache.on('error', (error) => this.#events.report(error));
   }
 
   /** The children, sorted by their paths; or the one of that path, if there is one. */

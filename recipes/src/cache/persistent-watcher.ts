@@ -12,7 +12,6 @@ import { type CuratorFramework, EventType, hasCode, type WatchedEvent } from 'zo
 import {
   checkOptions,
   type EventName,
-  type EventSource,
   inBackground,
   isWriteMark,
   type ListenerOf,
@@ -21,7 +20,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { ExpectedStart } from '../lifecycle/forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { doneUnlessOffline } from '../waiting/closing.ts';
@@ -67,7 +66,7 @@ export class PersistentWatcher implements AsyncDisposable {
   readonly path: string;
   readonly recursive: boolean;
   readonly #client: CuratorFramework;
-  readonly #events: EventSource<PersistentWatcherEvents>;
+  readonly #events: RecipeEvents<PersistentWatcherEvents>;
   readonly #loop: RecipeLoop;
   readonly #closing = new AbortController();
   readonly #start: ExpectedStart;
@@ -81,7 +80,7 @@ export class PersistentWatcher implements AsyncDisposable {
     checkRecipe(client, path);
     checkOptions('new PersistentWatcher(client, path, options)', options, OPTIONS);
     const { recursive = false } = options;
-    this.#events = eventsOf(client, ['event', 'reset']);
+    this.#events = new RecipeEvents(client, { recipe: 'PersistentWatcher', path }, ['event', 'reset']);
     this.#client = client;
     this.path = path;
     this.recursive = recursive;
@@ -172,7 +171,7 @@ export class PersistentWatcher implements AsyncDisposable {
     await this.#client.removeWatches(this.path, { watcher: this.#onEvent, quietly: true });
   }
 
-  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => this.#events.report(error);
 
   readonly #onEvent = (event: WatchedEvent): void => {
     if (changeTypes.has(event.type)) return isWriteMark(event.path) ? undefined : this.#emit('event', event);

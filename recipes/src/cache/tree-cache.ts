@@ -6,14 +6,13 @@ import { type CuratorFramework, InvalidArgumentError, nameOf, type TreeSelector 
 import {
   checkOptions,
   type EventName,
-  type EventSource,
   type ListenerOf,
   optionNames,
   shareClasses,
   warnOfMistake,
 } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { ReadOptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
@@ -59,7 +58,7 @@ export interface TreeCacheEvents<T> extends ErrorEvents {
 export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<ChildData<T>> {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
-  readonly #events: EventSource<TreeCacheEvents<T>>;
+  readonly #events: RecipeEvents<TreeCacheEvents<T>>;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, TreeCacheOptions<T>>) {
     checkOptions('new TreeCache(client, path, options)', options, OPTIONS);
@@ -82,13 +81,18 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
     });
     super(cache);
     this.#cache = cache;
-    this.#events = eventsOf(client, ['nodeAdded', 'nodeUpdated', 'nodeRemoved', 'initialized']);
+    this.#events = new RecipeEvents(client, { recipe: 'TreeCache', path }, [
+      'nodeAdded',
+      'nodeUpdated',
+      'nodeRemoved',
+      'initialized',
+    ]);
     this.path = path;
     this.#cache.on('created', (_oldNode, node) => this.#events.emit('nodeAdded', node));
     this.#cache.on('changed', (oldNode, node) => this.#events.emit('nodeUpdated', node, oldNode));
     this.#cache.on('deleted', (oldNode) => this.#events.emit('nodeRemoved', oldNode));
     this.#cache.on('synced', () => this.#events.emit('initialized'));
-    this.#cache.on('error', (error) => emitError(this.#events, client, error));
+    this.#cache.on('error', (error) => this.#events.report(error));
   }
 
   get size(): number {

@@ -7,12 +7,12 @@
  * stays listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, nameOf, parentOf } from 'zookeeper-client-ts';
-import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
+import { type EventName, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
 import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { Serializer } from '../serializer/serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -52,7 +52,7 @@ export class ServiceCache<T = unknown> extends CacheView {
   readonly #cache: PathChildrenCache<ServiceInstance<T>>;
   readonly #children: SteadyChildren<ServiceInstance<T>>;
   readonly #maintenance: PathChildrenCache;
-  readonly #events: EventSource<ServiceCacheEvents<T>>;
+  readonly #events: RecipeEvents<ServiceCacheEvents<T>>;
   readonly #onClose: () => void;
   readonly #calls: LimitedCalls;
   readonly #closing = new AbortController();
@@ -64,7 +64,7 @@ export class ServiceCache<T = unknown> extends CacheView {
     const { maintenancePath = maintenancePathOf(parentOf(path), nameOf(path)) } = parts;
     const instances = new PathChildrenCache(client, path, { serializer });
     super(instances);
-    this.#events = eventsOf(client, ['cacheChanged']);
+    this.#events = new RecipeEvents(client, { recipe: 'ServiceCache', path }, ['cacheChanged']);
     this.path = path;
     this.#onClose = onClose;
     this.#calls = new LimitedCalls(client, path);
@@ -77,7 +77,7 @@ export class ServiceCache<T = unknown> extends CacheView {
     this.#children = new SteadyChildren(client, instances, tell);
     for (const event of ['childAdded', 'childUpdated', 'childRemoved'] as const) this.#maintenance.on(event, tell);
     for (const cache of [this.#cache, this.#maintenance]) {
-      cache.on('error', (error) => emitError(this.#events, client, error));
+      cache.on('error', (error) => this.#events.report(error));
     }
   }
 

@@ -1,36 +1,74 @@
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { type EventArgumentsOf, EventSource } from 'zookeeper-client-ts/internal';
+/** How a recipe reports the failures that no caller receives. */
+import { type CuratorFramework, hasCode, type LogEntry, type LogFields } from 'zookeeper-client-ts';
+import { type EventArgumentsOf, EventSource, toFailureEntry } from 'zookeeper-client-ts/internal';
 
 /** Event name → the arguments of its listeners, for recipes that report background errors. */
 export interface ErrorEvents {
   readonly error: readonly [error: unknown];
 }
 
-/**
- * Reports a callback's error or a background error to the recipe's `error` listeners, or to the client's if there are
- * none. It never becomes an unhandled rejection. Errors caused by closing the client are ignored.
- */
-export function emitError(events: EventSource<ErrorEvents>, client: CuratorFramework, error: unknown): void {
-  if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
-  if (events.has('error')) events.emit('error', error);
-  else client.reportError(error);
+/** A recipe, as log lines name it. */
+export type RecipeName = { readonly recipe: string; readonly path: string };
+
+/** What has become of a call of the program's code, or of an item: `takeLeadership threw`. */
+export type Incident = LogFields & {
+  readonly what: string;
+  readonly item?: string | undefined;
+  readonly attempt?: number | undefined;
+};
+
+/** `LeaderSelector /master, attempt 2: takeLeadership threw`. A text about an item names the path itself. */
+export function toEntry({ recipe, path }: RecipeName, { what, ...fields }: Incident): LogEntry {
+  const { item, event, znode, attempt } = fields;
+  const parts = [
+    item === undefined ? `${recipe} ${path}` : recipe,
+    event && `event ${event}${znode === undefined ? '' : ` of ${znode}`}`,
+    attempt && `attempt ${attempt}`,
+  ];
+  return { line: `${parts.filter(Boolean).join(', ')}: ${what}`, recipe, path, ...fields };
 }
 
-/**
- * The events of a recipe. {@link emitError} reports what their listeners throw.
- * @param names the recipe's events besides `error`: a listener for any other name causes a warning
- */
-export function eventsOf<Events extends ErrorEvents & EventArgumentsOf<Events>>(
-  client: CuratorFramework,
-  names?: readonly string[],
-): EventSource<Events> {
-  const events = new EventSource<Events>(
-    undefined,
-    (error) => emitError(events, client, error),
-    names && new Set([...names, 'error']),
-  );
-  return events;
+type AnyErrorEvents = { readonly error: readonly [error: unknown, ...context: unknown[]] };
+type ContextOf<Events extends AnyErrorEvents> = Events['error'] extends readonly [unknown, ...infer Rest] ? Rest : [];
+
+/** The events of a recipe. It reports what their listeners throw. */
+export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Events>> extends EventSource<Events> {
+  readonly name: RecipeName;
+  readonly #client: CuratorFramework;
+
+  /** @param events the recipe's events besides `error`: a listener for any other name causes a warning */
+  constructor(client: CuratorFramework, name: RecipeName, events: readonly string[] = []) {
+    super(undefined, undefined, new Set([...events, 'error']));
+    this.name = name;
+    this.#client = client;
+  }
+
+  /**
+   * Reports an error to the recipe's `error` listeners, or to the client if there are none. It never becomes an
+   * unhandled rejection. Errors caused by closing the client are ignored.
+   * @param incident undefined if the recipe's own work has failed
+   */
+  report(error: unknown, incident?: Incident, ...context: ContextOf<Events> | []): void {
+    const client = this.#client;
+    if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
+    const origin = incident === undefined ? this.name : toEntry(this.name, incident);
+    if (!this.has('error')) return client.reportError(error, origin);
+    if (incident !== undefined) client.log('warn', () => toFailureEntry(error, origin, 'heard'));
+    // `ContextOf` is the rest of these arguments.
+    this.emit('error', ...([error, ...context] as unknown as Events['error']));
+  }
+
+  protected override onListenerError(error: unknown, event: string, args: readonly unknown[]): void {
+    const what = 'a listener threw';
+    if (event !== 'error') return this.report(error, { what, event, znode: znodeAmong(args) });
+    // Another `error` event might never end.
+    this.#client.log('error', () => toFailureEntry(error, toEntry(this.name, { what, event }), 'full'));
+  }
 }
+
+/** Most events are about a znode: a cache's entry, a watch's event, or an ownership. */
+const znodeAmong = (args: readonly unknown[]): string | undefined =>
+  args.map((each): unknown => Object(each).path).find((path) => typeof path === 'string');
 
 /**
  * For calls whose failure is an `error` event as well: a caller that does not await them gets no unhandled rejection.

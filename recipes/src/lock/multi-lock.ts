@@ -149,7 +149,7 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     return lock[method]({ signal, owner: ownerAmong(earlier.flatMap(handlesOf), lock) });
   }
 
-  readonly #report = (error: unknown): void => this.#client.reportError(error);
+  readonly #report = (error: unknown): void => this.#client.reportError(error, { recipe: 'InterProcessMultiLock' });
 }
 
 /** The single handles behind `held`. */

@@ -105,7 +105,9 @@ export class InterProcessReadWriteLock {
       // order.
       return new OwnedZnode(this.#client, { path, stat }, { id: '', token: writing.token });
     } catch (error) {
-      await deleteNowOrLater(this.#client, path).catch((failure) => this.#client.reportError(failure));
+      await deleteNowOrLater(this.#client, path).catch((failure) =>
+        this.#client.reportError(failure, { recipe: 'InterProcessReadWriteLock', path }),
+      );
       throw error;
     }
   }

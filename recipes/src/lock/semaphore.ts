@@ -22,7 +22,6 @@ import {
   checkMethods,
   checkOptions,
   type EventName,
-  type EventSource,
   type ListenerOf,
   optionNames,
   shareClasses,
@@ -30,7 +29,7 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, emitError, eventsOf } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { childrenOf, lineUp } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -80,7 +79,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   readonly #limit: SharedCountReader;
   readonly #isFixed: boolean;
   readonly #data: Uint8Array | string | undefined;
-  readonly #events: EventSource<ErrorEvents>;
+  readonly #events: RecipeEvents<ErrorEvents>;
 
   /** @param maxLeases a fixed limit, or a shared count whose changes apply from the next lease on */
   constructor(
@@ -94,7 +93,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     checkRecipe(client, path);
     if (typeof maxLeases === 'object') checkMethods(maxLeases, 'maxLeases', ['getCount', 'on']);
     else checkWhole('maxLeases', maxLeases, { min: 1, max: Number.MAX_SAFE_INTEGER });
-    this.#events = eventsOf(client, []);
+    this.#events = new RecipeEvents(client, { recipe: 'InterProcessSemaphoreV2', path });
     this.path = path;
     this.#client = client;
     this.#calls = new LimitedCalls(client, path);
@@ -215,7 +214,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     };
   }
 
-  readonly #report = (error: unknown): void => emitError(this.#events, this.#client, error);
+  readonly #report = (error: unknown): void => this.#events.report(error);
 }
 
 shareClasses({ InterProcessSemaphoreV2 });

@@ -142,7 +142,7 @@ class Migration {
   /** The call's limit ends only the wait for the release. */
   #release(held: Ownership): Promise<void> {
     return held.release({ signal: this.#signal }).catch((error: unknown) => {
-      if (!this.#signal.aborted) this.#client.reportError(error);
+      if (!this.#signal.aborted) this.#client.reportError(error, { recipe: 'migrate', path: this.#path });
     });
   }
 

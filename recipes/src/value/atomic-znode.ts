@@ -191,7 +191,7 @@ export class AtomicZnode<T, Missing> {
       // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
       return await this.#tryUnder(retry, request);
     } finally {
-      await held.release().catch((error: unknown) => this.#client.reportError(error));
+      await held.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
     }
   }
 

@@ -3,8 +3,8 @@
  * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type EventName, type EventSource, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { type EventName, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
+import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';
@@ -28,16 +28,16 @@ export interface SharedCountEvents extends ErrorEvents {
 export class SharedCount implements AsyncDisposable, SharedCountReader {
   readonly #value: SharedValue<number>;
   readonly #seed: number;
-  readonly #events: EventSource<SharedCountEvents>;
+  readonly #events: RecipeEvents<SharedCountEvents>;
 
   /** @param seed the 32-bit integer to store if the znode has no value yet */
   constructor(client: CuratorFramework, path: string, seed: number) {
     int32.serialize(seed);
     this.#seed = seed;
-    this.#events = eventsOf(client, ['change']);
+    this.#events = new RecipeEvents(client, { recipe: 'SharedCount', path }, ['change']);
     this.#value = new SharedValue(client, path, seed, { serializer: int32 });
     this.#value.on('change', ({ value }) => this.#events.emit('change', value));
-    this.#value.on('error', (error) => emitError(this.#events, client, error));
+    this.#value.on('error', (error) => this.#events.report(error));
   }
 
   get path(): string {

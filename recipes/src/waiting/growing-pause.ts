@@ -6,6 +6,11 @@ const PAUSE_MS_MAX = 30_000;
 export class GrowingPause {
   #failures = 0;
 
+  /** How many pauses there have been since the last success. */
+  get failures(): number {
+    return this.#failures;
+  }
+
   /** How long to wait after a failure, ms: twice as long as after the one before. */
   next(): number {
     return Math.min(FIRST_PAUSE_MS * 2 ** this.#failures++, PAUSE_MS_MAX);

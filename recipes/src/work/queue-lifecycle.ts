@@ -11,7 +11,7 @@ export interface CloseQueueOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What an `error` event of a queue is about. An error about an item is also logged at `warn`. */
+/** What an `error` event of a queue is about. An error about an item is also logged. */
 export interface QueueErrorContext {
   /** The path of the queue. */
   readonly queue: string;

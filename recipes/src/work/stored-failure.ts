@@ -1,27 +1,23 @@
 /** What jobs and ticks store of an error. */
+import { readFailure } from 'zookeeper-client-ts/internal';
 
-/** What is stored of the error that ended an attempt. Long texts are cut. */
+/**
+ * What is stored of the error that ended an attempt. No other field is, because it may hold credentials. Long texts and
+ * lists are cut, so that the whole has at most 24,000 bytes.
+ */
 export interface JobFailure {
   readonly name: string;
   readonly message: string;
   readonly stack?: string | undefined;
+  /** Such as `ECONNREFUSED`. */
+  readonly code?: string | number | undefined;
+  readonly cause?: JobFailure | undefined;
+  /** The inner errors, as of an `AggregateError`. After the first ten, one entry says how many are left out. */
+  readonly errors?: readonly JobFailure[] | undefined;
 }
 
-/** In UTF-16 units. JSON needs at most six bytes for one, and a record must still fit into a request. */
-const TEXT_MAX = { name: 100, message: 1_000, stack: 3_000 };
+/** In UTF-16 units. The servers hold every stored error in memory. */
+const TEXT_MAX = { message: 1_000, stack: 3_000 };
 
 /** A job may throw anything, even an object whose getters throw. */
-export function toFailure(error: unknown): JobFailure {
-  try {
-    const { name, message, stack } = Object(error) as Partial<Record<keyof JobFailure, unknown>>;
-    return {
-      name: typeof name === 'string' ? name.slice(0, TEXT_MAX.name) : 'Error',
-      message: (typeof message === 'string' ? message : textOfThrown(error)).slice(0, TEXT_MAX.message),
-      stack: typeof stack === 'string' ? stack.slice(0, TEXT_MAX.stack) : undefined,
-    };
-  } catch {
-    return { name: 'Error', message: `a thrown ${typeof error} that has no text` };
-  }
-}
-
-const textOfThrown = (error: unknown): string => (typeof error === 'object' ? JSON.stringify(error) : String(error));
+export const toFailure = (error: unknown): JobFailure => readFailure(error, TEXT_MAX);

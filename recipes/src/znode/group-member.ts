@@ -6,19 +6,12 @@
  * of the servers stay listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, InvalidArgumentError, joinPath, nameOf } from 'zookeeper-client-ts';
-import {
-  checkOptions,
-  type EventName,
-  type EventSource,
-  type ListenerOf,
-  optionNames,
-  shareClasses,
-} from 'zookeeper-client-ts/internal';
+import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
 import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, emitError, eventsOf, mayBeIgnored } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer/serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
@@ -60,7 +53,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
   readonly #cache: PathChildrenCache<T>;
   readonly #members: SteadyChildren<T>;
   readonly #closing = new AbortController();
-  readonly #events: EventSource<GroupMemberEvents<T>>;
+  readonly #events: RecipeEvents<GroupMemberEvents<T>>;
   /** The cache is synced: before that, members that were always there would seem to join. */
   #isStarted = false;
   /** The cache was faster than the create. The member has counted itself all along, so its znode will be no news. */
@@ -81,7 +74,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     const { data, serializer } = options;
     if (typeof id !== 'string' || id === '' || id.includes('/'))
       throw new InvalidArgumentError('id', `'${id}' is no name of a znode`);
-    this.#events = eventsOf(client, ['membersChanged']);
+    this.#events = new RecipeEvents(client, { recipe: 'GroupMember', path }, ['membersChanged']);
     this.#client = client;
     this.path = path;
     this.id = id;
@@ -92,7 +85,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
       else if (this.#isStarted) this.#events.emit('membersChanged', this.getCurrentMembers());
     };
     this.#members = new SteadyChildren(client, this.#cache, tell);
-    for (const part of [this.#node, this.#cache]) part.on('error', (error) => emitError(this.#events, client, error));
+    for (const part of [this.#node, this.#cache]) part.on('error', (error) => this.#events.report(error));
   }
 
   get state(): RecipeState {

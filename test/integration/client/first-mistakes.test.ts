@@ -79,7 +79,7 @@ it('a producer needs only serialize', async () => {
 it.each([
   ['in its constructor', (message) => new Error(message)],
   ['later', (message) => Object.assign(new Error('at first'), { message })],
-])('an error is printed whole, without its stack, if its lines are set %s', async (when, toError) => {
+])('an error is printed whole, with its stack, if its lines are set %s', async (when, toError) => {
   vi.stubEnv('DEBUG', '');
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => {
@@ -88,5 +88,6 @@ it.each([
   });
   const message = `[\n  "${when}",\n    at rateLimit\n]`;
   client.reportError(toError(message));
-  await expect.poll(() => write.mock.calls).toEqual([[`zookeeper:framework in the background: Error: ${message}\n`]]);
+  const start = `zookeeper:framework in the background: Error: ${message}\n    at `;
+  await expect.poll(() => write.mock.calls.map(([text]) => text.slice(0, start.length))).toEqual([start]);
 });

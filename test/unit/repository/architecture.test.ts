@@ -104,9 +104,10 @@ const layers: Record<PackageName, readonly string[]> = {
     'index internal tls',
   ],
   client: [
-    'async-scopes churn-map connection-state errors get-or-create limits listener-list name-suggestions',
+    'async-scopes churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
     'check-methods',
     'call-site deserialization-error logger on-abort retry usage-warnings',
+    'failure-line',
     'event-source features schema',
     'session',
     'asking-transport',

@@ -14,10 +14,10 @@ export type JobHandler<T, Result> = (job: Job<T>) => Result | PromiseLike<Result
 export function workOn<T, Result>(
   running: RunningJob<T, Result>,
   handler: JobHandler<T, Result>,
-  report: (error: unknown, id: string) => void,
+  report: (error: unknown, id: string, attempt: number) => void,
 ): Promise<Handled | undefined> {
   const { job, span, held } = running;
-  const reportOwn = (error: unknown) => report(error, job.id);
+  const reportOwn = (error: unknown) => report(error, job.id, job.attempt);
   const fail = (error: unknown): Promise<void> => {
     if (held.isHeld() || !isInterruption(job.signal, error)) reportOwn(error);
     return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();

@@ -52,6 +52,8 @@ export interface WonItem<T> {
   readonly items: readonly ReadItem<T>[];
   /** Undefined if the znode is deleted. */
   readonly lock: HeldLock | undefined;
+  /** How many attempts have failed, as far as the znode counts them. */
+  readonly failed: number;
   /** Whether it has crashed before, so that it must stay the consumer's only item. */
   readonly isSuspect?: boolean;
   readonly settle: (settlement: Settlement) => Promise<void>;

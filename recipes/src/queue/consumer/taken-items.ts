@@ -43,7 +43,8 @@ export class LockedItem<T> implements Taken<QueueMessage<T>> {
       return settling;
     };
     this.#scope = scope;
-    this.#znode = new ZnodeInHand({ path: won.path, items: won.items, held, settle, hasErrorPath, calls });
+    const { path, items, failed } = won;
+    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, hasErrorPath, calls });
     this.messages = this.#znode.messages;
     this.held = held;
     this.ended = lock.ended.then((end) => claims.release(claim, end));
@@ -84,7 +85,15 @@ export class DeletedItem<T> implements Taken<QueueMessage<T>> {
     this.#won = won;
     this.messages = won.items.flatMap(
       (item) =>
-        new ZnodeInHand({ path: won.path, items: [item], held: undefined, settle, hasErrorPath, calls }).messages,
+        new ZnodeInHand({
+          path: won.path,
+          items: [item],
+          failed: won.failed,
+          held: undefined,
+          settle,
+          hasErrorPath,
+          calls,
+        }).messages,
     );
     let onEnded: () => void;
     this.ended = new Promise((resolve) => (onEnded = resolve));

@@ -68,11 +68,18 @@ export interface ZnodeInHandOptions<T> {
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
   readonly hasErrorPath: boolean;
+  /** How many attempts have failed, as far as the znode counts them. */
+  readonly failed?: number | undefined;
   /** Without it, the messages ignore limits. */
   readonly calls?: LimitedCalls | undefined;
   /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
+
+const laterAttempts = new WeakMap<object, number>();
+
+/** The number of the attempt that a message was delivered for, from 1. */
+export const attemptOf = (message: QueueMessage<unknown>): number => laterAttempts.get(message) ?? 1;
 
 /** A taken znode and the verdicts on its messages. */
 export class ZnodeInHand<T> {
@@ -97,6 +104,7 @@ export class ZnodeInHand<T> {
       reject: (limit) => this.#limit(limit, index, 'reject'),
       ...(trace && { trace }),
     }));
+    if (options.failed) for (const message of this.messages) laterAttempts.set(message, options.failed + 1);
   }
 
   /** The verdicts so far, if only some of the messages have one. */

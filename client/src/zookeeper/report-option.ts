@@ -1,0 +1,27 @@
+/** Where a session reports what the program's listeners and watchers throw. */
+import { callListener, logFailure } from '../event-source.ts';
+import type { Origin } from '../failure-line.ts';
+import type { Logger } from '../logger.ts';
+
+/** The key of an option that only `CuratorFramework` sets. It replaces `onListenerError`, and also learns what has failed. */
+export const REPORT: unique symbol = Symbol('report');
+
+export type Report = (error: unknown, origin: Origin) => void;
+
+interface ReportOptions {
+  readonly logger?: Logger | undefined;
+  readonly onListenerError?: ((error: unknown) => void) | undefined;
+}
+
+/** For a session that is used by itself. */
+export function toReport({ logger, onListenerError }: ReportOptions): Report {
+  if (onListenerError === undefined) return (error, origin) => logFailure(logger, error, origin);
+  const hearing = { report: (error: unknown) => logFailure(logger, error, { line: 'onListenerError threw' }) };
+  return (error) => void callListener(hearing, onListenerError, error);
+}
+
+/** Names the watcher that was called for this event. An event of the connection has no path. */
+export function watcherOf(event: unknown): Origin {
+  const path: string | undefined = Object(event).path || undefined;
+  return { line: `watcher${path === undefined ? '' : ` of ${path}`}: a listener threw`, path };
+}
