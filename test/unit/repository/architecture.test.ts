@@ -110,7 +110,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'failure-line',
     'event-source features schema',
     'session',
-    'asking-transport',
+    'asking-transport drain',
     'diagnostics tls',
     'zookeeper',
     'ensemble operations',
