@@ -4,8 +4,8 @@
  * What must always hold: a function that fails or hangs costs one attempt to connect, and never the session. An answer
  * that comes too late for its attempt serves the next one, so a slow function still gets its turn.
  */
-import { toError } from 'zookeeper-protocol-ts';
 import { outsideLocks } from './async-scopes.ts';
+import { messageOf } from './failure.ts';
 import type { Connection, Transport } from './session/transport.ts';
 
 /**
@@ -36,7 +36,7 @@ export function askingTransport<T>(transport: Transport, { option, ask, connect,
     connect(address, handler, name) {
       let inner: Connection | undefined;
       const fail = (cause: unknown): void =>
-        handler.onClose(toFailure?.(cause) ?? new Error(`${what} failed: ${toError(cause).message}`, { cause }));
+        handler.onClose(toFailure?.(cause) ?? new Error(`${what} failed: ${messageOf(cause)}`, { cause }));
       const open = (answer: T): void => {
         if (!waiting.delete(open)) return;
         openedCount++;

@@ -11,6 +11,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import type { Identity, Login } from '../session/connection-login.ts';
 import type { Transport } from '../session/transport.ts';
 import { checkOptions } from '../usage-warnings.ts';
+import type { Report } from './report-option.ts';
 
 const OPTIONS = new Set(['mechanism', 'username', 'password', 'provider', 'login', 'serverPrincipal']);
 
@@ -24,17 +25,33 @@ export interface LoginOptions {
 
 /**
  * The login of a session, and a transport that renews it before each connection.
+ * @param onFailure receives what a function throws, once until it has succeeded again
  * @throws InvalidArgumentError
  */
-export function toLogin({ sasl, [IDENTITIES]: identities }: LoginOptions, plain: Transport): [Login, Transport] {
+export function toLogin(
+  { sasl, [IDENTITIES]: identities }: LoginOptions,
+  plain: Transport,
+  onFailure: Report,
+): [Login, Transport] {
   const login: Login = { sasl: undefined, identities: [], isRenewed: false };
   let transport = plain;
   const renew = (option: string, ask: () => Promise<Partial<Login>>): void => {
     const inner = transport;
+    let hasFailed = false;
     login.isRenewed = true;
     transport = askingTransport(inner, {
       option,
-      ask,
+      async ask() {
+        try {
+          const answer = await ask();
+          hasFailed = false;
+          return answer;
+        } catch (error) {
+          if (!hasFailed) onFailure(error, { line: `the function of the option ${option} failed` });
+          hasFailed = true;
+          throw error;
+        }
+      },
       connect: (answer, ...args) => {
         Object.assign(login, answer);
         return inner.connect(...args);
