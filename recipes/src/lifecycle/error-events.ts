@@ -55,7 +55,7 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     if (!this.has('error')) return client.reportError(error, origin);
     if (incident !== undefined) client.log('warn', () => toFailureEntry(error, origin, 'heard'));
     // `ContextOf` is the rest of these arguments.
-    this.emit('error', ...([error, ...context] as unknown as Events['error']));
+    (this as EventSource<AnyErrorEvents>).emit('error', error, ...context);
   }
 
   protected override onListenerError(error: unknown, event: string, args: readonly unknown[]): void {

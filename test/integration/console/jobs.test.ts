@@ -16,7 +16,8 @@ async function fill(client: CuratorFramework, path = PATH) {
   const queue = kept(new JobQueue<Record<string, string>>(client, path));
   queue.on('error', () => undefined);
   const stop = queue.work(({ data }) => {
-    if (data.to?.endsWith('.invalid')) throw new UnrecoverableError(`550 no such mailbox: ${data.to}`);
+    const cause = Object.assign(new Error('refused'), { code: 'EENVELOPE' });
+    if (data.to?.endsWith('.invalid')) throw new UnrecoverableError(`550 no such mailbox: ${data.to}`, { cause });
     return { messageId: 'm-4711' };
   });
   for (const name of ['ann', 'bob', 'cem.invalid', 'dee.invalid', 'eva.invalid']) {
@@ -67,8 +68,9 @@ describe.skipIf(hasNoBrowser)('the page of a job queue', () => {
       rows,
       /^welcome-eva Attempts 1 Worker \S+:\d+ \{"to":"eva@example.invalid".* Error UnrecoverableError: 550 no such/,
     );
+    await shows(rows.first(), /; caused by Error: refused \(code EENVELOPE\)/);
     await rows.first().getByText('Stack').click();
-    await shows(rows.first(), / at .*jobs.test.* Failed \d+ s ago/);
+    await shows(rows.first(), / at .*jobs.test.* caused by Error: refused .* at .* Failed \d+ s ago/);
     await openTab('Done');
     await shows(rows, /^welcome-bob .* Result \{"messageId":"m-4711"\} Done \d+ s ago/);
     await openTab('Waiting');

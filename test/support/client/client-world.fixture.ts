@@ -10,6 +10,7 @@ import {
   type Clock,
   type ConnectionState,
   CuratorFramework,
+  type Logger,
   RetryNTimes,
   type RetryPolicy,
   type ZookeeperCompatibility,
@@ -87,6 +88,7 @@ export interface ClientWorldOptions {
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
+  readonly logger?: Logger | undefined;
 }
 
 export class ClientWorld {
@@ -113,6 +115,7 @@ export class ClientWorld {
     faults,
     hasSurroundings = false,
     zookeeperCompatibility = 'LATEST',
+    logger,
   }: ClientWorldOptions) {
     // It is the faults that cut messages here.
     this.world = new World({ seed, network: { chop: 'whole' } });
@@ -132,7 +135,8 @@ export class ClientWorld {
         .sessionTimeoutMs(sessionTimeoutMs)
         .connectionTimeoutMs(SESSION_TIMEOUT_MS)
         .ensembleTracker(false);
-    this.client = builder(SESSION_TIMEOUT_MS)
+    const first = builder(SESSION_TIMEOUT_MS);
+    this.client = (logger === undefined ? first : first.logger(logger))
       .retryPolicy(retry)
       .zookeeperCompatibility(zookeeperCompatibility)
       .ports({ clock: this.#clock, transport: hasSurroundings ? this.surroundings : this.wire, random })

@@ -1,0 +1,76 @@
+/**
+ * Lists where client and recipes take a program's code. It reads the types that `npm run build` made, and follows them
+ * from the entry points. A function in a parameter is the program's, and what that function receives is ours again.
+ */
+import { fileURLToPath } from 'node:url';
+import ts from '../../../../docs/api/node_modules/typescript/lib/typescript.js';
+
+const ENTRIES = ['client/dist/index', 'client/dist/rx', 'recipes/dist/index', 'recipes/dist/rx'];
+const OURS = /\/(client|recipes)\/dist\//;
+
+/** @returns names such as `Interface.member`, `Class.method(parameter)` and `Class.on(event)` */
+export function publishedCallbacks(): Set<string> {
+  const files = ENTRIES.map((entry) => fileURLToPath(new URL(`../../../../${entry}.d.ts`, import.meta.url)));
+  const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
+  const host = ts.createCompilerHost(options);
+  // Only our own declarations matter, and reading the others takes seconds.
+  const program = ts.createProgram(files, options, {
+    ...host,
+    getSourceFile: (file, ...rest) => (OURS.test(file) ? host.getSourceFile(file, ...rest) : undefined),
+  });
+  const checker = program.getTypeChecker();
+  const found = new Set<string>();
+  const seen = { ours: new Set<ts.Node>(), theirs: new Set<ts.Node>() };
+
+  function declarationsOf(symbol: ts.Symbol | undefined): ts.Declaration[] {
+    const target = symbol && symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+    return (target?.declarations ?? []).filter((node) => OURS.test(node.getSourceFile().fileName));
+  }
+
+  function visit(node: ts.Node, whose: 'ours' | 'theirs'): void {
+    if (seen[whose].has(node) || isHidden(node)) return;
+    seen[whose].add(node);
+    // A program passes on the objects of our classes, and doesn't write them.
+    if (ts.isClassDeclaration(node) && whose === 'theirs') return;
+    if (ts.isMethodDeclaration(node) && nameOf(node) === 'on') return void addEvents(node);
+    if (whose === 'theirs' && (ts.isFunctionTypeNode(node) || ts.isMethodSignature(node))) found.add(placeOf(node));
+    const name = ts.isTypeReferenceNode(node)
+      ? node.typeName
+      : ts.isExpressionWithTypeArguments(node) && node.expression;
+    if (name) for (const each of declarationsOf(checker.getSymbolAtLocation(name))) visit(each, whose);
+    const inner = ts.isParameter(node) ? (whose === 'ours' ? 'theirs' : 'ours') : whose;
+    ts.forEachChild(node, (child) => visit(child, inner));
+  }
+
+  /** The first parameter of `on` is `EventName<Events, Name>`, a type parameter, or one name. */
+  function addEvents(on: ts.MethodDeclaration): void {
+    const first = on.parameters[0]?.type as ts.TypeReferenceNode;
+    const events = first.typeArguments?.[0];
+    const type = checker.getTypeFromTypeNode(events ?? on.typeParameters?.[0]?.constraint ?? first);
+    const literals = (type.isUnion() ? type.types : [type]).map((each) => (each.isStringLiteral() ? each.value : '?'));
+    const names = events === undefined ? literals : type.getProperties().map(({ name }) => name);
+    for (const name of names) found.add(`${nameOf(on.parent)}.on(${name})`);
+  }
+
+  for (const file of files) {
+    const source = program.getSourceFile(file);
+    const module = source && checker.getSymbolAtLocation(source);
+    if (module === undefined) throw new Error(`${file} has not been built`);
+    for (const node of checker.getExportsOfModule(module).flatMap(declarationsOf)) visit(node, 'ours');
+  }
+  return found;
+}
+
+const nameOf = (node: ts.Node): string | undefined => ts.getNameOfDeclaration(node as ts.Declaration)?.getText();
+
+const isHidden = (node: ts.Node): boolean =>
+  (ts.getCombinedModifierFlags(node as ts.Declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0 ||
+  ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal') ||
+  (ts.isPropertySignature(node) && nameOf(node) === 'watchScope');
+
+function placeOf(node: ts.Node): string {
+  if (ts.isSourceFile(node)) return '';
+  const [outer, name] = [placeOf(node.parent), nameOf(node)];
+  if (name === undefined) return outer;
+  return ts.isParameter(node) ? `${outer}(${name})` : outer === '' ? name : `${outer}.${name}`;
+}
