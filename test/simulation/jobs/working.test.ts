@@ -119,7 +119,12 @@ describe('a failure', () => {
     ['an UnrecoverableError', new UnrecoverableError('no'), 1, 'no'],
     ['a string', 'text', 3, 'text'],
     ['undefined', undefined, 3, 'undefined'],
-    ['an object without a prototype', Object.assign(Object.create(null), { a: 1 }), 3, '{"a":1}'],
+    [
+      'an object without a prototype',
+      Object.assign(Object.create(null), { a: 1 }),
+      3,
+      'a thrown object that has no text',
+    ],
   ])('by %s is stored', async (_, thrown, attempts, message) => {
     const { run, jobs, info } = await withJobs();
     jobs.work(() => Promise.reject(thrown), { retryPauseMs: 0 });

@@ -28,7 +28,7 @@ const queueOf = (client: CuratorFramework, serializer = string) =>
 const reading = (code: Code) => ({ ...string, deserialize: before(code, string.deserialize) });
 
 const JOB_CRASHES = /job order-17 of \/shop failed: TooManyCrashesError/;
-const TICK_CRASHES = /tick 2026\S+ of the schedule \/shop failed .*TooManyCrashesError/;
+const TICK_CRASHES = /tick 2026\S+ of the schedule \/shop failed .*died or lost its session/;
 const ITEM_CRASHES = /item queue-0+ of the queue \/shop failed: .*crashed/;
 const ITEM_HANGS = /DistributedQueue.*item queue-0+ of the queue \/shop has been running for 3\d\d s/;
 const BY_MANAGER = 'the service manager reports the death';
