@@ -85,10 +85,10 @@ export interface ClientWorldOptions {
   readonly seed?: number | undefined;
   readonly retry: RetryPolicy;
   readonly faults?: readonly MessageFault[] | undefined;
+  readonly logger?: Logger | undefined;
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
-  readonly logger?: Logger | undefined;
 }
 
 export class ClientWorld {
@@ -113,9 +113,9 @@ export class ClientWorld {
     seed = 1,
     retry,
     faults,
+    logger,
     hasSurroundings = false,
     zookeeperCompatibility = 'LATEST',
-    logger,
   }: ClientWorldOptions) {
     // It is the faults that cut messages here.
     this.world = new World({ seed, network: { chop: 'whole' } });
@@ -135,8 +135,7 @@ export class ClientWorld {
         .sessionTimeoutMs(sessionTimeoutMs)
         .connectionTimeoutMs(SESSION_TIMEOUT_MS)
         .ensembleTracker(false);
-    const first = builder(SESSION_TIMEOUT_MS);
-    this.client = (logger === undefined ? first : first.logger(logger))
+    this.client = (logger ? builder(SESSION_TIMEOUT_MS).logger(logger) : builder(SESSION_TIMEOUT_MS))
       .retryPolicy(retry)
       .zookeeperCompatibility(zookeeperCompatibility)
       .ports({ clock: this.#clock, transport: hasSurroundings ? this.surroundings : this.wire, random })
