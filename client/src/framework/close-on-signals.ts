@@ -4,9 +4,11 @@
  * What must always hold: all calls share one listener, also those of another copy of this package. So the process ends
  * after the last close.
  */
+import { printable } from 'zookeeper-protocol-ts';
 import { isAskedToStop } from '../drain/work.ts';
 import { type Workload, workloadOf } from '../drain/workload.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import { describeFailure, readFailure } from '../failure.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import { checkMs } from '../zookeeper/arguments.ts';
 import { closeAtExit } from './close-at-exit.ts';
@@ -160,7 +162,8 @@ async function close(closer: Closer, leftMs: number): Promise<void> {
     await Promise.race([closer.close(), overdue]);
   } catch (error) {
     // The others are closed all the same.
-    console.error(error);
+    const text = describeFailure(readFailure(error), { stack: true });
+    console.error('%s', printable(`${closer.name ?? 'a resource'} could not be closed: ${text}`, { keeps: '\n\t' }));
   }
   clearTimeout(timer);
 }

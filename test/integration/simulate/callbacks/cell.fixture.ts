@@ -154,7 +154,7 @@ function checkRepeats({ place, behaviour, instances }: Cell, calls: readonly num
 
 function checkReports(cell: Cell, { calls, entries }: Seen, output: string): void {
   const { place, behaviour } = cell;
-  if (place.printsFields === undefined) expect(output).not.toContain(SECRET);
+  expect(output).not.toContain(SECRET);
   const told = place.told?.[behaviour] ?? TOLD[place.kind]?.[behaviour];
   if (typeof told === 'string') return;
   if (told !== undefined) return expect(output).toMatch(told);

@@ -215,8 +215,7 @@ export const LISTENER_PLACES: Place[] = [
     name: 'a resource of closeOnSignals',
     covers: ['Resource', 'Resource.close'],
     kind: 'listener',
-    names: [],
-    printsFields: 'it goes to console.error as it is',
+    names: ['argument 1 of closeOnSignals'],
     told: {
       hangs: /waits no longer for argument 1 of closeOnSignals/,
       blocks: 'the process ends as soon as it goes on',

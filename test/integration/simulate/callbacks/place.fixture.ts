@@ -37,8 +37,6 @@ export interface Place {
   readonly pauseMs?: number;
   /** Its error is reported as an uncaught one. */
   readonly isUncaught?: true;
-  /** Why the other fields of its error are printed too. */
-  readonly printsFields?: string;
   readonly options?: (code: Code) => ConnectOptions;
   readonly ensemble?: (code: Code, hosts: string) => EnsembleProvider;
   /** Runs in each instance. What it throws has reached a caller. */

@@ -1,6 +1,6 @@
 /** The places whose work can pass from one instance to the next. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CuratorFramework, closeOnSignals } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   DistributedQueue,
   InterProcessMultiLock,
@@ -60,13 +60,13 @@ const message = (name: string, options: OnMessageOptions, more: Partial<Place>):
 const periodOf = (behaviour: Behaviour): number => (behaviour === 'hangs' ? 60_000 : 86_400_000);
 const cronOf = (behaviour: Behaviour): string => (behaviour === 'hangs' ? '* * * * *' : '10 0 0 * * *');
 
-const tick = (name: string, covers: string[], start: (...args: Parameters<Start>) => () => Promise<void>): Place => ({
+const tick = (name: string, covers: string[], start: Start): Place => ({
   name,
   covers,
   kind: 'work',
   names: ['schedule', PATH, '2026-01-01T00:00', 'attempt 1'],
   told: { hangs: /tick 2026\S+ of the schedule \/shop has been running/, blocks: TICK_CRASHES, kills: TICK_CRASHES },
-  start: (...args) => closeOnSignals(start(...args)),
+  start,
 });
 
 /** Its caller receives its error. The other instances wait for it, and log that. */
