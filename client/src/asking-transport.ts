@@ -6,7 +6,7 @@
  */
 import { toError } from 'zookeeper-protocol-ts';
 import { outsideLocks } from './async-scopes.ts';
-import type { Connection, Transport } from './session/transport.ts';
+import { type Connection, INNERMOST, type Transport } from './session/transport.ts';
 
 /**
  * A value, or a function that is asked for it before each connection.
@@ -61,6 +61,9 @@ export function askingTransport<T>(transport: Transport, { option, ask, connect,
           (cause) => waiting.delete(open) && fail(cause),
         );
       return {
+        get [INNERMOST]() {
+          return inner?.[INNERMOST] ?? inner;
+        },
         get waitsFor() {
           return inner === undefined ? what : inner.waitsFor;
         },

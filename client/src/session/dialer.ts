@@ -5,7 +5,14 @@
  */
 import { isError } from 'zookeeper-protocol-ts';
 import { hasCode, TlsError } from '../errors.ts';
-import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from './transport.ts';
+import {
+  type Clock,
+  type Connection,
+  type ConnectionHandler,
+  type HostAddress,
+  INNERMOST,
+  type Transport,
+} from './transport.ts';
 
 export interface DialHandler extends ConnectionHandler {
   /**
@@ -99,6 +106,10 @@ class Dial implements Connection {
       handler.onLookedUp?.();
       this.#connect(addresses);
     });
+  }
+
+  get [INNERMOST](): Connection | undefined {
+    return this.#connection?.[INNERMOST] ?? this.#connection;
   }
 
   get waitsFor(): string | undefined {

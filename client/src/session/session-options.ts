@@ -1,9 +1,16 @@
 /** The options and callbacks of a session. */
-import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
+import type {
+  KeeperState,
+  SaslClientMechanism,
+  SessionId,
+  SetWatches2Request,
+  WatcherEvent,
+  Zxid,
+} from 'zookeeper-protocol-ts';
 import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
 import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
-import type { HostAddress, Ports } from './transport.ts';
+import type { Connection, HostAddress, Ports, Transport } from './transport.ts';
 
 /** Callbacks to the owner of the session. */
 export interface SessionHandler {
@@ -36,6 +43,34 @@ export interface SessionKey {
   readonly id: SessionId;
   readonly password: Uint8Array;
 }
+
+/** The two ways to close a session when its process exits. See `exit/goodbye.ts`. */
+export interface Leaver {
+  /** Absent without a connection to a server that can close the session. */
+  readonly connection: Connection | undefined;
+  /** With TLS, and without the functions that renew the login. */
+  readonly transport: Transport;
+  /** The mechanism of the latest login. */
+  readonly sasl: SaslClientMechanism | undefined;
+  /** Whether others may wait for the session's end. */
+  readonly isAwaited: boolean;
+  /** Writes the request to the connection now. Requests that have not been sent stay behind. */
+  sendClose(): void;
+  /** Resumes the session with other ports, and closes it. `avoidsServer`: not on the present server, if there are more. */
+  closeAnew(
+    way: { readonly ports: Ports; readonly sasl: SaslClientMechanism | undefined; readonly avoidsServer: boolean },
+    onClosed: () => void,
+  ): void;
+}
+
+/** For a session that nobody watches. */
+export const DEAF: SessionHandler = {
+  onState: () => undefined,
+  onConnectionFailure: () => undefined,
+  onEvent: () => undefined,
+  watchesToRestore: () => [],
+  onPersistentWatchesAnswered: () => undefined,
+};
 
 export interface SessionOptions {
   /** Tried in turn, in an order shuffled once. At least one. */

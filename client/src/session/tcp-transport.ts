@@ -148,6 +148,10 @@ export class SocketConnection implements Connection {
       });
   }
 
+  get socket(): Socket {
+    return this.#socket;
+  }
+
   /** The socket buffers unsent bytes. They never exceed the requests that await a reply. */
   write(bytes: Uint8Array): void {
     if (!this.#closed) this.#socket.write(bytes);

@@ -49,8 +49,13 @@ export interface ConnectionHandler {
   onClose(error: Error | undefined): void;
 }
 
+/** @internal */
+export const INNERMOST: unique symbol = Symbol('innermost');
+
 /** An ordered stream of bytes. */
 export interface Connection {
+  /** @internal The connection that carries the bytes, if this one passes them on unchanged. */
+  readonly [INNERMOST]?: Connection | undefined;
   /** What it waits for before it begins to open, if anything. For messages. */
   readonly waitsFor?: string | undefined;
   /** Takes over the bytes: they must not be changed afterwards. */

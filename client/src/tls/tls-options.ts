@@ -57,13 +57,25 @@ export function toConnectionOptions(tls: TlsOptions): TlsOptions {
     if (type !== undefined && typeof value !== type) throw new InvalidArgumentError(`tls.${name}`, `not a ${type}`);
   }
   try {
-    return { ...Object.fromEntries(given), secureContext: tls.secureContext ?? loadTls().createSecureContext(tls) };
+    const secureContext = tls.secureContext ?? loadTls().createSecureContext(tls);
+    if (secureContext !== tls.secureContext) ownContexts.add(secureContext);
+    return { ...Object.fromEntries(given), secureContext };
   } catch (error) {
     const { message } = toError(error);
     const problem = PROBLEMS.find(([pattern]) => pattern.test(message))?.[1];
     throw new InvalidArgumentError('tls', problem ?? message.replace(/ Received .*/s, ''));
   }
 }
+
+/** The contexts that say no more than the other options do. */
+const ownContexts = new WeakSet<object>();
+
+/**
+ * A result of {@link toConnectionOptions} without its context, which belongs to one thread. Undefined if the program has
+ * made that context, or has a `pskCallback`: without them, other servers would be trusted.
+ */
+export const toCopyable = ({ secureContext, ...options }: TlsOptions): TlsOptions | undefined =>
+  secureContext !== undefined && ownContexts.has(secureContext) && !options.pskCallback ? options : undefined;
 
 const TYPES: Readonly<Record<string, string>> = {
   checkServerIdentity: 'function',

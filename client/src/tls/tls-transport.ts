@@ -8,7 +8,7 @@ import { isPromise } from '../event-source.ts';
 import { SocketConnection, simulatedPorts, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';
-import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions } from './tls-options.ts';
+import { type ClientTls, loadTls, type TlsOptions, toConnectionOptions, toCopyable } from './tls-options.ts';
 
 /**
  * The transport that the option `tls` asks for.
@@ -20,12 +20,12 @@ export function withTls(transport: Transport, tls: ClientTls | undefined): Trans
   if (transport.connect !== tcpTransport.connect) {
     throw new InvalidArgumentError('tls', 'it cannot be combined with a custom ports.transport');
   }
-  return askingTransport(transport, {
+  const secure = askingTransport(transport, {
     option: 'tls',
     ask: toAsk(tls),
     connect: (options, { host, port }, handler, name = host) => {
-      // SNI allows neither an IP address nor a final dot. Without a server name, Node checks `host`.
-      const named: TlsOptions = isIP(name) ? options : { servername: name.replace(/\.$/, ''), ...options };
+      latestOptions.set(secure, options);
+      const named = withServerName(options, name);
       const socket = loadTls()
         .connect({ ...named, host, port })
         .setNoDelay();
@@ -33,7 +33,20 @@ export function withTls(transport: Transport, tls: ClientTls | undefined): Trans
     },
     toFailure: (cause) => new TlsError(`the TLS options can't be used: ${toError(cause).message}`, { cause }),
   });
+  return secure;
 }
+
+const latestOptions = new WeakMap<Transport, TlsOptions>();
+
+/** The options of the latest connection of a transport from {@link withTls}, if another thread can use them. */
+export function copyableTlsOf(transport: Transport): TlsOptions | undefined {
+  const options = latestOptions.get(transport);
+  return options && toCopyable(options);
+}
+
+/** SNI allows neither an IP address nor a final dot. Without a server name, Node checks `host`. */
+export const withServerName = (options: TlsOptions, name: string): TlsOptions =>
+  isIP(name) ? options : { servername: name.replace(/\.$/, ''), ...options };
 
 function toAsk(tls: Exclude<ClientTls, false>): () => Promise<TlsOptions> {
   if (typeof tls !== 'function') {

@@ -52,9 +52,16 @@ export function toSaslMechanism(sasl: SaslCredentials): SaslClientMechanism {
   const problem = problemOfCredentials(sasl);
   if (problem !== undefined) throw new InvalidArgumentError('sasl', problem);
   checkOptions('the option sasl', sasl, OPTIONS);
-  return toClientMechanism(sasl, {
+  const mechanism = toClientMechanism(sasl, {
     port: 'client',
     md5: (bytes) => createHash('md5').update(bytes).digest(),
     randomBytes,
   });
+  if (sasl.mechanism === 'DIGEST-MD5') digestMechanisms.add(mechanism);
+  return mechanism;
 }
+
+const digestMechanisms = new WeakSet<SaslClientMechanism>();
+
+/** Whether a mechanism is known to need no event loop. */
+export const isSynchronous = (mechanism: SaslClientMechanism): boolean => digestMechanisms.has(mechanism);

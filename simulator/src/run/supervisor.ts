@@ -3,6 +3,7 @@
  * ends a process that has nothing left to do, and starts it again.
  */
 import { fileURLToPath } from 'node:url';
+import { ClientClosedError } from 'zookeeper-client-ts';
 import { codeOf } from 'zookeeper-protocol-ts';
 import type { SimulatedProcess, SimulatedProcessOptions } from '../api.ts';
 import type { Guest, Parent } from '../guest/guest.ts';
@@ -16,6 +17,8 @@ const GRACE_MS = 30_000;
 /** A process is starting for this long. */
 const START_MS = 1_000;
 const OUTAGE_CODES: readonly unknown[] = ['CONNECTION_LOSS', 'SESSION_EXPIRED', 'OPERATION_TIMEOUT'];
+/** What `close-at-exit.ts` of the client listens to. */
+const LAST_MOMENT = Symbol.for('curator-ts.last-moment');
 
 /** Node evaluates a module once for each URL. */
 let programCount = 0;
@@ -50,6 +53,7 @@ export class Supervisor implements Parent {
   readonly #options: SimulatedProcessOptions;
   readonly #isDisturbed: () => boolean;
   #state: State = { kind: 'exited' };
+  #isInLastMoment = false;
 
   /** @param isDisturbed whether any fault is going on */
   constructor(
@@ -113,10 +117,21 @@ export class Supervisor implements Parent {
 
   exit(guest: Guest, code: number): void {
     if (guest.isDead) return;
+    // As in a real process, the first code stays. A closed client reports no such error.
+    if (this.#isInLastMoment) throw new ClientClosedError('the process is exiting already');
     const listeners = guest.events.rawListeners('exit');
     guest.events.removeAllListeners('exit');
     for (const listener of listeners) listener(code);
-    if (!guest.isDead) this.#end(`exits with the code ${code}`, { isFinished: code === 0 });
+    if (guest.isDead) return;
+    this.#giveLastMoment(guest);
+    this.#end(`exits with the code ${code}`, { isFinished: code === 0 });
+  }
+
+  /** The clients of `closeOnSignals` close their sessions then. */
+  #giveLastMoment(guest: Guest): void {
+    this.#isInLastMoment = true;
+    guest.enter(() => guest.events.emit(LAST_MOMENT));
+    this.#isInLastMoment = false;
   }
 
   onSettled(): void {
@@ -176,8 +191,9 @@ export class Supervisor implements Parent {
   }
 
   #crash(error: unknown, restarts = false): void {
-    if (restarts) this.#end(`crashes with ${describeThrown(error)}`);
-    else this.#scene.fail(thrownFailure('CRASHED', `${this.name} crashes with`, error));
+    if (!restarts) return this.#scene.fail(thrownFailure('CRASHED', `${this.name} crashes with`, error));
+    if (this.#state.kind === 'alive') this.#giveLastMoment(this.#state.guest);
+    this.#end(`crashes with ${describeThrown(error)}`);
   }
 
   #end(how?: string, { isFinished = false } = {}): void {

@@ -73,6 +73,34 @@ describe('a fault by hand', () => {
   );
 });
 
+describe('a leader that uses closeOnSignals', () => {
+  it.each([
+    ['calls exit', () => process.exit(3), ['exit listener', 'signal'], true],
+    ['throws', () => JSON.parse('{'), ['signal'], true],
+    ['rejects', () => void Promise.reject(new Error('a bug')), ['signal'], true],
+    ['is killed', () => process.kill(process.pid, 'SIGKILL'), [], false],
+  ])('says goodbye unless it is killed: it %s', (_what, end, output, isPrompt) =>
+    once(async (world) => {
+      const hosts = await world.ensemble(3);
+      const lead = async () => {
+        const client = await connect(hosts);
+        closeOnSignals(client);
+        const { signal } = await new LeaderLatch(client, '/leader').start().leadership();
+        signal.addEventListener('abort', () => console.log('signal'));
+        process.on('exit', () => console.log('exit listener'));
+        setTimeout(end, 2000);
+      };
+      const a = world.process('a', lead, { restartOnCrash: true });
+      await sleep(1000);
+      await using client = await connect(hosts);
+      await using latch = new LeaderLatch(client, '/leader').start();
+      await latch.leadership();
+      const own = a.output.filter((line) => !line.includes('waiting at'));
+      expect([own, seconds() < 3]).toEqual([output, isPrompt]);
+    }),
+  );
+});
+
 describe('a process', () => {
   it('exits when only unreferenced timers are left, and starts again only if the test asks', () =>
     once(async (world) => {

@@ -75,7 +75,7 @@ const machine = [
   // It stands between users' code and the real machine.
   /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
-  /^(server\/src\/node|client\/src\/cli|(client|protocol)\/src\/tls)\//,
+  /^(server\/src\/node|client\/src\/(cli|exit)|(client|protocol)\/src\/tls)\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
@@ -112,7 +112,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'asking-transport',
     'diagnostics tls',
     'zookeeper',
-    'ensemble operations',
+    'ensemble exit operations',
     'cli connection gzip-compression-provider',
     'watch',
     'framework internal rx',

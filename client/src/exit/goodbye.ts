@@ -1,0 +1,92 @@
+/**
+ * Closes sessions without the event loop, side by side.
+ *
+ * 1. The request goes out on the session's own connection, which needs no login. A server answers it and hangs up. Until
+ *    then the process stays and reads: if it left unread bytes behind, the reset could cost the server the request.
+ * 2. If that connection is absent, clogged or silent, the session is resumed on a new one, and closed there.
+ *
+ * What must always hold: it ends within {@link GOODBYE_MS_MAX}, and sends no secret past a custom transport, or past a
+ * check of the program's TLS options. A session that it can't close expires.
+ */
+import type { Leaver } from '../session/session-options.ts';
+import { tcpTransport } from '../session/tcp-transport.ts';
+import { copyableTlsOf } from '../tls/tls-transport.ts';
+import { isSynchronous } from '../zookeeper/login-options.ts';
+import { BlockingLoop } from './blocking-loop.ts';
+import { StoppedSocket } from './stopped-socket.ts';
+import { ThreadSockets } from './thread-sockets.ts';
+
+/** How long the first step may take before the second begins beside it. */
+const OWN_CONNECTION_MS = 250;
+const GOODBYE_MS_MAX = 1250;
+
+/** One session's goodbye. Blocks nothing by itself: the loop drives it. */
+export class Goodbye {
+  isOver = false;
+  readonly #leaver: Leaver;
+  readonly #loop: BlockingLoop;
+  readonly #sockets: ThreadSockets;
+  #hasDialled = false;
+
+  /** Blocks the thread until each session is closed, or its time is up. */
+  static sayAll(leavers: readonly Leaver[]): void {
+    const loop = new BlockingLoop();
+    const sockets = new ThreadSockets(loop);
+    const goodbyes = leavers.map((leaver) => new Goodbye(leaver, loop, sockets));
+    loop.runUntil(() => goodbyes.every(({ isOver }) => isOver));
+  }
+
+  private constructor(leaver: Leaver, loop: BlockingLoop, sockets: ThreadSockets) {
+    this.#leaver = leaver;
+    this.#loop = loop;
+    this.#sockets = sockets;
+    loop.clock.soon(() => this.#begin());
+    loop.clock.after(GOODBYE_MS_MAX, this.#end);
+  }
+
+  #begin(): void {
+    const { connection, sendClose } = this.#leaver;
+    const socket = connection && StoppedSocket.of(connection);
+    // An end that has come before the request is no answer to it.
+    if (socket !== undefined && (socket.isClogged || socket.drain().hasEnded))
+      return this.#dial({ avoidsServer: false });
+    sendClose();
+    if (socket === undefined) this.#dial({ avoidsServer: false });
+    else this.#awaitHangUp(socket);
+  }
+
+  #awaitHangUp(socket: StoppedSocket): void {
+    let isAnswered = false;
+    this.#loop.clock.after(OWN_CONNECTION_MS, () => this.#dial({ avoidsServer: !isAnswered }));
+    const stop = this.#loop.poll(() => {
+      const { hasRead, hasEnded } = socket.drain();
+      isAnswered ||= hasRead;
+      if (!hasEnded) return;
+      stop();
+      if (isAnswered) this.#end();
+      else this.#dial({ avoidsServer: false });
+    });
+  }
+
+  #dial({ avoidsServer }: { readonly avoidsServer: boolean }): void {
+    if (this.isOver || this.#hasDialled) return;
+    this.#hasDialled = true;
+    const { clock } = this.#loop;
+    const { transport, isAwaited, sasl } = this.#leaver;
+    const tls = copyableTlsOf(transport);
+    if (!isAwaited || (tls === undefined && transport.connect !== tcpTransport.connect)) return this.#end();
+    const ports = { clock, transport: this.#sockets.transport(tls), random: Math.random };
+    // No promise settles any more. A server that requires Kerberos refuses, and any other closes the session.
+    const way = { ports, avoidsServer, sasl: sasl && isSynchronous(sasl) ? sasl : undefined };
+    try {
+      this.#leaver.closeAnew(way, this.#end);
+    } catch {
+      // Node's permissions allow no thread.
+      this.#end();
+    }
+  }
+
+  readonly #end = (): void => {
+    this.isOver = true;
+  };
+}
