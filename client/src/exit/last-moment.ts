@@ -18,6 +18,7 @@ const node = process as NodeJS.Process & { reallyExit(code?: number): never };
 /** Calls `run` at most once. Its errors are dropped: the process has a reason to end already. Returns the undo. */
 export function atLastMoment(run: () => void): () => void {
   let state: 'alive' | 'exiting' | 'running' | 'done' = 'alive';
+  let hasWrappedEmit = false;
 
   const runOnce = (): void => {
     if (state === 'running' || state === 'done') return;
@@ -50,6 +51,9 @@ export function atLastMoment(run: () => void): () => void {
     if (isHandled) return;
     // An `exit` listener has thrown, and Node emits `exit` only once.
     if (state === 'exiting') return runOnce();
+    // A later monitor may still save the process, again and again.
+    if (hasWrappedEmit) return;
+    hasWrappedEmit = true;
     process.emit = function (this: unknown, event: string, ...args: unknown[]) {
       if (event === 'exit') onExit();
       try {
