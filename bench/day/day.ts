@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- day`: what restarts, lost connections and frozen servers cost a running service. Three instances
  * run `service.ts`, on our servers or on Redis. Each event of `events.ts` gets new servers and instances, so that it
- * inherits no harm from the one before. `--overload` measures slow servers instead: see `overload.ts`.
+ * inherits no harm from the one before. In the events of `stops.ts`, the instances stop and the servers stay.
+ * `--overload` measures slow servers instead: see `overload.ts`.
  *
  * The exit code is 1 if our system misses a goal.
  */
@@ -9,9 +10,11 @@ import { loadavg } from 'node:os';
 import { watchNoise } from '../machine.ts';
 import { hasPeer } from '../rates.ts';
 import { cleanUpAtExit } from './clean-up.ts';
-import { EVENTS } from './events.ts';
+import { EVENTS, type EventName } from './events.ts';
 import { type Options, readOptions, USAGE } from './options.ts';
 import { overload } from './overload.ts';
+import { isStop, measureStops } from './stops.ts';
+import type { SystemName } from './system.ts';
 import { missesOf, printResults, type Result } from './table.ts';
 import { runTrial } from './trial.ts';
 
@@ -34,7 +37,13 @@ export async function day(args: string[]): Promise<void> {
 
 async function ordinaryDay(options: Options): Promise<void> {
   const systems = options.systems.filter((system) => system !== 'redis' || hasPeer('Redis'));
-  const results = options.events.flatMap((name) =>
+  const [outages, stops] = [options.events.filter((name) => !isStop(name)), options.events.filter(isStop)];
+  if (outages.length > 0) await measureOutages(outages, systems, options);
+  if (stops.length > 0) await measureStops(stops, systems, options);
+}
+
+async function measureOutages(names: EventName[], systems: SystemName[], options: Options): Promise<void> {
+  const results = names.flatMap((name) =>
     systems.map((system): Result => ({ name, event: EVENTS[name], system, trials: [] })),
   );
   for (let run = 1; run <= options.runs; run++) {

@@ -7,8 +7,8 @@ import { recommended } from 'zookeeper-client-ts';
 import { peer } from '../clients.ts';
 import type { Placement, Remark, System, Work } from './system.ts';
 
-const LOCK_MS = recommended.sessionTimeoutMs;
-const LOCK_SETTINGS = {
+export const LOCK_MS = recommended.sessionTimeoutMs;
+export const LOCK_SETTINGS = {
   retryCount: -1,
   retryDelay: 50,
   retryJitter: 50,
@@ -19,7 +19,7 @@ const VALUE = 'value';
 
 // The peers are not installed at build time, so their types are declared here.
 
-type Class<T> = new (...args: unknown[]) => T;
+export type Class<T> = new (...args: unknown[]) => T;
 
 interface Emitter {
   on(event: 'error', listener: Remark): unknown;
@@ -31,7 +31,7 @@ interface Connection {
   subscribe(channel: string): Promise<unknown>;
 }
 
-interface Redlock {
+export interface Redlock {
   using(names: string[], ms: number, settings: typeof LOCK_SETTINGS, work: Work): Promise<unknown>;
 }
 

@@ -1,14 +1,16 @@
 /** The command line of `npm run bench -- day`. */
 import { parseArgs } from 'node:util';
 import { EVENT_NAMES } from './events.ts';
+import { STOP_NAMES } from './stops.ts';
 import { SYSTEMS } from './system.ts';
 
+const ALL_EVENTS = [...EVENT_NAMES, ...STOP_NAMES];
 const SLOW_SERVERS = ['all', 'leader', 'follower'] as const;
 export type SlowServers = (typeof SLOW_SERVERS)[number];
 
 export const USAGE = `npm run bench -- day [options]
   --runs N        repeats everything (1)
-  --events A,B    of ${EVENT_NAMES.join(', ')} (all)
+  --events A,B    of ${ALL_EVENTS.join(', ')} (all)
   --systems A,B   of ${SYSTEMS.join(', ')} (recommended,redis)
   --defaults      connects with the released defaults instead of recommended
   --tail S        seconds to keep counting after the service has recovered (2)
@@ -33,7 +35,7 @@ export function readOptions(args: string[]) {
     options: {
       help: flag,
       runs: text('1'),
-      events: text(EVENT_NAMES.join()),
+      events: text(ALL_EVENTS.join()),
       systems: text('recommended,redis'),
       defaults: flag,
       tail: text('2'),
@@ -50,7 +52,7 @@ export function readOptions(args: string[]) {
   return {
     help: values.help,
     runs: toCount('runs', values.runs),
-    events: toChoices('events', values.events, EVENT_NAMES),
+    events: toChoices('events', values.events, ALL_EVENTS),
     systems: [...new Set(systems.map((system) => (values.defaults && system === 'recommended' ? 'defaults' : system)))],
     tailMs: toMs('tail', values.tail),
     verbose: values.verbose,

@@ -13,7 +13,7 @@ export interface Result {
   readonly trials: Trial[];
 }
 
-const SYSTEM_TITLES: Record<SystemName, string> = {
+export const SYSTEM_TITLES: Record<SystemName, string> = {
   recommended: 'ours, recommended',
   defaults: 'ours, defaults',
   redis: 'BullMQ, redlock',
@@ -79,5 +79,5 @@ function notesOf({ event, system, trials }: Result): string[] {
   return notes.map((note) => `- ${event.title}, ${system === 'redis' ? 'Redis' : SYSTEM_TITLES[system]}: ${note}.`);
 }
 
-const toSeconds = (valuesMs: readonly number[]): string =>
+export const toSeconds = (valuesMs: readonly number[]): string =>
   valuesMs.map((ms) => (Number.isFinite(ms) ? (ms / 1000).toFixed(2) : 'never')).join('; ');
