@@ -66,9 +66,9 @@ export class ThreadSockets {
   #open(request: object): MessagePort {
     const { MessageChannel, Worker } = loadThreads();
     const { port1, port2: port } = new MessageChannel();
-    // Without the program's flags, so that it loads none of their modules.
+    // Without the program's flags, it loads none of their modules. Its own streams leave those of the process as they are.
     const { NODE_OPTIONS: _, ...env } = process.env;
-    this.#worker ??= new Worker(PROGRAM, { eval: true, execArgv: [], env });
+    this.#worker ??= new Worker(PROGRAM, { eval: true, execArgv: [], env, stdout: true, stderr: true });
     this.#worker.postMessage({ ...request, port }, [port]);
     return port1;
   }

@@ -6,7 +6,7 @@ import { connect } from 'zookeeper-client-ts';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { CLOG, type Leader, startLeader, THROW } from '../../support/client/exiting-leader.fixture.ts';
+import { CLOG, type Leader, library, startLeader, THROW } from '../../support/client/exiting-leader.fixture.ts';
 import { TcpProxy } from '../../support/client/tcp-proxy.fixture.ts';
 import { eventually } from '../../support/process/program.fixture.ts';
 
@@ -84,6 +84,31 @@ it('an error that the program handles ends nothing', async () => {
     process.exit(4);
   });`;
   expect(await run({ setUp })).toEqual({ code: 4, stdout: '/alive\n', stderr: '', sessions: 0 });
+});
+
+it('closeAtExit: false leaves the session to expire', async () => {
+  const setUp = 'undo(); api.closeOnSignals(client, { closeAtExit: false });';
+  expect(await run({ setUp })).toMatchObject({ code: 1, sessions: 1 });
+});
+
+it.each([
+  ['throws', THROW, 1],
+  ['exits', 'process.exit(3);', 3],
+])('a worker thread that %s ends its own session, and no other', async (_, end, code) => {
+  const { server, connectString } = await start();
+  const program = `import('${library}').then(async (api) => {
+    const client = await api.connect('${connectString}', { sessionTimeoutMs: 60000 });
+    api.closeOnSignals(client);
+    await client.create('/thread', { mode: 'EPHEMERAL' });
+    ${end}
+  });`;
+  const setUp = `
+    const { Worker } = await import('node:worker_threads');
+    const thread = new Worker(${JSON.stringify(program)}, { eval: true, execArgv: [] }).on('error', () => undefined);
+    say(await new Promise((resolve) => thread.on('exit', resolve)));`;
+  const leader = await startLeader({ connectString, setUp, end: 'say(leadership.isHeld()); process.exit();' });
+  expect(server.sessions).toHaveLength(1);
+  expect(await leader.end()).toEqual({ code: 0, stdout: `${code}\ntrue\n`, stderr: '' });
 });
 
 it('all of a dozen clients say goodbye, after all their signals', async () => {

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
 
-const library = new URL('../../../dist/index.js', import.meta.url);
+export const library = new URL('../../../dist/index.js', import.meta.url);
 
 export interface Leader {
   readonly connectString: string;
