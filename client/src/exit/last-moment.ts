@@ -54,10 +54,11 @@ export function atLastMoment(run: () => void): () => void {
     // A later monitor may still save the process, again and again.
     if (hasWrappedEmit) return;
     hasWrappedEmit = true;
-    process.emit = function (this: unknown, event: string, ...args: unknown[]) {
+    process.emit = function (this: unknown, ...args: unknown[]) {
+      const [event] = args;
       if (event === 'exit') onExit();
       try {
-        return Reflect.apply(emit, this, [event, ...args]);
+        return Reflect.apply(emit, this, args);
       } finally {
         if (event === 'exit') runOnce();
       }
