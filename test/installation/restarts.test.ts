@@ -35,7 +35,7 @@ const CASES = [
 
 const QUEUES = ['mail', 'images', 'reports'];
 
-/** Its jobs outlast pm2's default. Its session outlasts the test's patience. */
+/** Its jobs end 2.2 s after the signal, which is later than pm2 kills by default. Its session outlasts the test's patience. */
 const toService = (timeoutMs: string, extra: string): string => `
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -43,11 +43,12 @@ import { closeOnSignals, connect, JobQueue, LeaderLatch, recommended } from 'cur
 
 const note = (what) => appendFileSync(process.env.JOURNAL, process.pid + ' ' + what + '\\n');
 const client = await connect(process.env.CONNECT, { ...recommended, sessionTimeoutMs: 120_000 });
-closeOnSignals(client, { timeoutMs: ${timeoutMs} });
+const signalled = new Promise((resolve) => closeOnSignals(client, resolve, { timeoutMs: ${timeoutMs} }));
 ${extra}
 for (const name of ${JSON.stringify(QUEUES)}) {
   new JobQueue(client, '/jobs/' + name).work(async ({ id, signal }) => {
     note('starts ' + id);
+    await signalled;
     await sleep(2200, undefined, { signal });
     note('ends ' + id);
   });
