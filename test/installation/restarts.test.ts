@@ -99,9 +99,7 @@ it.each(CASES)(
     await eventually(() => expect(server.sessions).toHaveLength(2));
     const { stdout, stderr } = service.printed();
     expect(stdout).not.toMatch(/error|crash|fail|kill/i);
-    expect(
-      stderr.replace(/^.*(the shutdown still waits for|Watch mode is an experimental|--trace-warnings).*\n/gm, ''),
-    ).toBe('');
+    expect(stderr.replace(/^.*(Watch mode is an experimental|--trace-warnings).*\n/gm, '')).toBe('');
   },
 );
 

@@ -27,7 +27,7 @@ export const CLEAN_UP_MS = { job: 2000, callback: 4000, handle: 1000 } as const;
 const CLEAN_UP_SHARE = 1 / 4;
 /** How long the servers have to confirm what was given up. */
 const GIVE_UP_MS = 750;
-/** pm2 kills a process after 1.6 s, and its user should learn what for. Each later line comes four times as late. */
+/** pm2 kills a process after 1.6 s. So a line comes before that, but as no warning. Each later one comes four times as late. */
 const FIRST_NOTICE_MS = 1000;
 const NAMES_MAX = 10;
 
@@ -46,7 +46,7 @@ export class Workload {
   /** What else the shutdown is waiting for. */
   alsoWaitsFor: string | undefined;
   readonly #clock: Clock;
-  readonly #notice: (line: string) => void;
+  readonly #log: (level: 'info' | 'warn', line: string) => void;
   readonly #takers = new ListenerList<Taker>();
   readonly #work = new ListenerList<Work>();
   readonly #counts: Record<WorkKind, number> = { job: 0, tick: 0, callback: 0, handle: 0 };
@@ -59,9 +59,9 @@ export class Workload {
   readonly #drained: Promise<void>;
   #onDrained: (() => void) | undefined;
 
-  constructor(clock: Clock, notice: (line: string) => void) {
+  constructor(clock: Clock, log: (level: 'info' | 'warn', line: string) => void) {
     this.#clock = clock;
-    this.#notice = notice;
+    this.#log = log;
     this.#drained = new Promise((resolve) => (this.#onDrained = resolve));
   }
 
@@ -90,7 +90,7 @@ export class Workload {
   addTaker(taker: Taker): () => void {
     const entry = this.#takers.add(taker);
     if (this.#phase.kind === 'drained' && taker.name !== undefined)
-      this.#notice(`${taker.name} takes no work: its client was drained`);
+      this.#log('warn', `${taker.name} takes no work: its client was drained`);
     if (this.isStopped) taker.stopTaking();
     return () => void entry.remove();
   }
@@ -205,7 +205,7 @@ export class Workload {
     this.#noticeTimer?.cancel();
     // A program may hold a lock for as long as it lives, so that alone is not worth a line.
     if (left.some(({ kind }) => kind !== 'handle'))
-      this.#notice(`the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
+      this.#log('warn', `the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
     const giveUp = (isTurn: (work: Work) => boolean) => {
       const chosen = left.filter(isTurn);
       left = left.filter((work) => !isTurn(work));
@@ -235,7 +235,10 @@ export class Workload {
       this.#noticeAt(afterMs * 4);
       const isBrief = this.#deadline === undefined && this.#cleanUpMs <= CLEAN_UP_MS.handle;
       if (this.alsoWaitsFor === undefined && (isBrief || this.#work.isEmpty)) return;
-      this.#notice(`after ${afterMs / 1000} s, the shutdown still waits for ${this.#describe()}`);
+      this.#log(
+        afterMs === FIRST_NOTICE_MS ? 'info' : 'warn',
+        `after ${afterMs / 1000} s, the shutdown still waits for ${this.#describe()}`,
+      );
     });
   }
 

@@ -25,11 +25,20 @@ export interface ScheduleStatus {
    */
   readonly nextRun: Date | undefined;
   /** What the work last threw, or why the schedule stands still. The next finished run clears it. */
-  readonly lastError: (JobFailure & { readonly at: Date; readonly by: string }) | undefined;
+  readonly lastError:
+    | (Partial<JobFailure> & { readonly message: string; readonly at: Date; readonly by: string })
+    | undefined;
   /** The `id` of the instance that runs the ticks; undefined if no instance is up. */
   readonly leader: string | undefined;
   /** The tick that the leader is working on. */
   readonly running: { readonly tick: Date; readonly startedAt: Date } | undefined;
+}
+
+/**
+ * Apart from {@link ScheduleStatus}, because programs make values of that type.
+ * @inline
+ */
+interface ScheduleAttempts {
   /** The tick that pauses after a failure, and when its next attempt is due. A later tick may replace it before. */
   readonly retry: { readonly tick: Date; readonly attempt: number; readonly at: Date } | undefined;
   readonly isPaused: boolean;
@@ -58,7 +67,7 @@ export async function readSchedule(
   client: CuratorFramework,
   path: string,
   options: CallLimit = {},
-): Promise<ScheduleStatus | undefined> {
+): Promise<(ScheduleStatus & ScheduleAttempts) | undefined> {
   checkRecipe(client, path);
   return await new LimitedCalls(client, path).run('readSchedule(client, path, options)', options, (signal) =>
     statusOf(client, path, signal),
@@ -69,7 +78,7 @@ async function statusOf(
   client: CuratorFramework,
   path: string,
   signal: AbortSignal,
-): Promise<ScheduleStatus | undefined> {
+): Promise<(ScheduleStatus & ScheduleAttempts) | undefined> {
   const { hasRecord, lastTick, state } = await readStored(client, path, signal);
   if (!hasRecord && state === undefined) return undefined;
   const { begun, finished, error, open, runs = [] } = state ?? {};

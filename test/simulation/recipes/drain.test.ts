@@ -110,7 +110,14 @@ const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEven
 
 async function stage() {
   const warnings: string[] = [];
-  const run = await connected({ logger: { debug() {}, info() {}, warn: (line) => warnings.push(line), error() {} } });
+  const run = await connected({
+    logger: {
+      debug() {},
+      info: (line) => line.includes('shutdown') && warnings.push(`info: ${line}`),
+      warn: (line) => warnings.push(line),
+      error() {},
+    },
+  });
   const errors: unknown[] = [];
   run.client.on('error', (error) => errors.push(error));
   const sleep = (ms: number) => new Promise<void>((resolve) => run.client.clock.after(ms, resolve));
@@ -413,7 +420,7 @@ describe('a drain', () => {
     await run.runFor(500);
     const all = 'the holder of the lock /lock; the work of /w (a, b, c and 1 more)';
     expect(warnings).toEqual([
-      `after 1 s, the shutdown still waits for ${all}`,
+      `info: after 1 s, the shutdown still waits for ${all}`,
       `after 4 s, the shutdown still waits for ${all}`,
       `the shutdown's time is up, and it waits no longer for ${all}`,
       'a consumer of /w takes no work: its client was drained',
