@@ -1,5 +1,5 @@
 import { joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
-import { readSchedule, type ScheduleStatus } from 'zookeeper-recipes-ts';
+import { readSchedule } from 'zookeeper-recipes-ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
 import { lineAt, lossInLine } from '../site/line.ts';
 import { hasSibling, isBeside, NOBODY, siblingWithout, toLabel } from '../site/site.ts';
@@ -25,7 +25,7 @@ export interface ScheduleDetails {
   readonly runs: readonly {
     readonly tick: number;
     readonly attempt: number;
-    readonly outcome: ScheduleStatus['runs'][number]['outcome'];
+    readonly outcome: NonNullable<Awaited<ReturnType<typeof readSchedule>>>['runs'][number]['outcome'];
     readonly startedAt: number;
     readonly durationMs: number | undefined;
     readonly by: string;

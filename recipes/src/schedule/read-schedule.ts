@@ -6,7 +6,7 @@ import { leaderOf } from '../election/participant.ts';
 import type { JobFailure } from '../work/stored-failure.ts';
 import { isPausedAt } from './controls.ts';
 import { firstOwedTick } from './next-step.ts';
-import { type RunOutcome, readStored } from './schedule-znodes.ts';
+import { readStored } from './schedule-znodes.ts';
 
 /** Times are the servers'. The settings are those of the latest leader that has stored any. */
 export interface ScheduleStatus {
@@ -38,7 +38,7 @@ export interface ScheduleStatus {
  * Apart from {@link ScheduleStatus}, because programs make values of that type.
  * @inline
  */
-interface ScheduleAttempts {
+type ScheduleAttempts = {
   /** The tick that pauses after a failure, and when its next attempt is due. A later tick may replace it before. */
   readonly retry: { readonly tick: Date; readonly attempt: number; readonly at: Date } | undefined;
   readonly isPaused: boolean;
@@ -47,7 +47,8 @@ interface ScheduleAttempts {
     readonly tick: Date;
     /** Counts from 1. Crashes and interruptions don't raise it. */
     readonly attempt: number;
-    readonly outcome: RunOutcome;
+    /** `skipped`: the last job was unfinished. `interrupted`: it was stopped, and does not count. */
+    readonly outcome: 'done' | 'skipped' | 'failed' | 'crashed' | 'interrupted';
     readonly startedAt: Date;
     /** Unknown after a crash. */
     readonly durationMs: number | undefined;
@@ -57,7 +58,7 @@ interface ScheduleAttempts {
     /** Whether `runNow` made this tick. */
     readonly isManual: boolean;
   }[];
-}
+};
 
 /**
  * Reads the state of a `schedule` or a `oncePerPeriod`. Resolves to undefined if none has ever led at this path.
