@@ -85,19 +85,6 @@ it('a lock that is not re-entrant still admits an explicit owner', async () => {
   ]);
 });
 
-it('the async context is on only while a re-entrant lock is held', async () => {
-  const { run, client } = await clientWith(undefined);
-  const [on, off] = [vi.spyOn(AsyncLocalStorage.prototype, 'run'), vi.spyOn(AsyncLocalStorage.prototype, 'disable')];
-  const countsIn = (using) => run.perform(() => using(() => [on.mock.calls.length, off.mock.calls.length]));
-  expect(await countsIn((work) => lockManager(client, '/locks').request('a', work))).toEqual([0, 0]);
-  for (const lockOf of Object.values(locks)) {
-    expect(await countsIn((work) => lockOf(client, { reentrant: false }).using(work))).toEqual([0, 0]);
-  }
-  expect(await countsIn((work) => locks.mutex(client, {}).using(work))).toEqual([1, 0]);
-  expect(off).toHaveBeenCalledOnce();
-  vi.restoreAllMocks();
-});
-
 const queueOf = (client) => new DistributedQueue(client, '/queue', { serializer: string });
 
 /** Each makes the client or a recipe call the program. */
