@@ -12,7 +12,6 @@ import {
   InterProcessSemaphoreMutex,
   LeaderLatch,
   LeaderSelector,
-  lockManager,
   oncePerPeriod,
   SharedCount,
   string,
