@@ -27,6 +27,9 @@ export class Goodbye {
   readonly #loop: BlockingLoop;
   readonly #sockets: ThreadSockets;
   #hasDialled = false;
+  #cannotDial = false;
+  /** The request is on the session's own connection, and the server has not hung up. */
+  #isOnItsWay = false;
 
   /** Blocks the thread until each session is closed, or its time is up. */
   static sayAll(leavers: readonly Leaver[]): void {
@@ -57,13 +60,15 @@ export class Goodbye {
 
   #awaitHangUp(socket: StoppedSocket): void {
     let isAnswered = false;
+    this.#isOnItsWay = true;
     this.#loop.clock.after(OWN_CONNECTION_MS, () => this.#dial({ avoidsServer: !isAnswered }));
     const stop = this.#loop.poll(() => {
       const { hasRead, hasEnded } = socket.drain();
       isAnswered ||= hasRead;
       if (!hasEnded) return;
       stop();
-      if (isAnswered) this.#end();
+      this.#isOnItsWay = false;
+      if (isAnswered || this.#cannotDial) this.#end();
       else this.#dial({ avoidsServer: false });
     });
   }
@@ -74,7 +79,8 @@ export class Goodbye {
     const { clock } = this.#loop;
     const { transport, isAwaited, sasl } = this.#leaver;
     const tls = copyableTlsOf(transport);
-    if (!isAwaited || (tls === undefined && transport.connect !== tcpTransport.connect)) return this.#end();
+    if (!isAwaited) return this.#end();
+    if (tls === undefined && transport.connect !== tcpTransport.connect) return this.#doWithoutDialling();
     const ports = { clock, transport: this.#sockets.transport(tls), random: Math.random };
     // No promise settles any more. A server that requires Kerberos refuses, and any other closes the session.
     const way = { ports, avoidsServer, sasl: sasl && isSynchronous(sasl) ? sasl : undefined };
@@ -82,8 +88,14 @@ export class Goodbye {
       this.#leaver.closeAnew(way, this.#end);
     } catch {
       // Node's permissions allow no thread.
-      this.#end();
+      this.#doWithoutDialling();
     }
+  }
+
+  /** A busy server may need longer to reach the request, behind many replies. */
+  #doWithoutDialling(): void {
+    this.#cannotDial = true;
+    if (!this.#isOnItsWay) this.#end();
   }
 
   readonly #end = (): void => {

@@ -59,6 +59,8 @@ const shared = process as { [KEY]?: Shutdown | undefined };
 
 /** After the deadline, each remaining resource has this long. */
 const OVERDUE_MS = 250;
+/** As the first warning of a drain. */
+const SLOW_MS = 4000;
 
 /**
  * Shuts the program down on SIGINT, SIGTERM, SIGHUP, and on SIGUSR2 unless the program listens to that. At once, the
@@ -144,11 +146,17 @@ async function shutDown(closers: readonly Closer[]): Promise<void> {
   for (const closer of closers.toReversed()) {
     const waiting = workloads.find(({ isDraining }) => isDraining);
     if (waiting !== undefined) waiting.alsoWaitsFor = closer.workload ? undefined : closer.name;
+    // A drain logs what the shutdown waits for, but there may be none.
+    const slow = setTimeout(() => {
+      if (closer.workload || workloads.some(({ isDraining }) => isDraining)) return;
+      console.error(`the shutdown still waits for ${closer.name ?? 'a resource'}`);
+    }, SLOW_MS).unref();
     // A client keeps the deadline by itself, and its session must end.
     await close(
       closer,
       closer.workload ? Number.POSITIVE_INFINITY : Math.max(endAt - performance.now(), 0) + OVERDUE_MS,
     );
+    clearTimeout(slow);
   }
   process.off('uncaughtExceptionMonitor', spareInterruption);
 }

@@ -33,7 +33,7 @@ const NOT_CALLED = [
   // Only the library constructs these, from its own parts.
   /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|TestingFault|CertificateAuthority)$/,
   // Their argument is a record that the library has made.
-  /\.(nextDelayMs|restore|onAppended)$/,
+  /\.(nextDelayMs|restore|onAppended|reportError|__@REPORT@\d+)$/,
   // Interfaces and base classes: their implementations are called.
   /\b(InterProcessLock|FairLock|LineLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
   // They are checks themselves.
