@@ -32,7 +32,12 @@ it.each([
   const clock = new TestingClock();
   const lines: string[] = [];
   const ignore = () => undefined;
-  const info = (line) => line.startsWith('waiting') && lines.push(line);
+  let loggedAt = 0;
+  const info = (line) => {
+    if (!line.startsWith('waiting')) return;
+    lines.push(line);
+    loggedAt = clock.now();
+  };
   await using server = await orKeeper(TestingServer.start({ clock }));
   await using holder = await connect(server.connectString, { clock, defaultData: 'holder' });
   await using waiter = await connect(server.connectString, {
@@ -40,12 +45,13 @@ it.each([
     logger: { debug: ignore, info, warn: ignore, error: ignore },
   });
   await take(holder);
+  const askedAt = clock.now();
   take(waiter).catch(ignore);
   // Each round trip lets the waiter take at least one step.
   for (let step = 0; step < 20; step++) await waiter.sync('/');
-  await clock.advance(2_900);
-  expect(lines).toEqual([]);
-  await clock.advance(200);
+  // The clock also follows real time, so the line may come during any step.
+  await clock.advance(3_100);
+  expect(loggedAt - askedAt).toBeGreaterThan(2_900);
   expect(lines).toEqual([expect.stringMatching(expected)]);
   await clock.advance(10_000);
   expect(lines).toHaveLength(1);
