@@ -7,7 +7,7 @@
 import { printable } from 'zookeeper-protocol-ts';
 import { isAskedToStop } from '../drain/work.ts';
 import { type Workload, workloadOf } from '../drain/workload.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { hasCode, InvalidArgumentError, type ZooKeeperError } from '../errors.ts';
 import { describeFailure, readFailure } from '../failure.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import { checkMs } from '../zookeeper/arguments.ts';
@@ -158,7 +158,8 @@ async function shutDown(closers: readonly Closer[]): Promise<void> {
     );
     clearTimeout(slow);
   }
-  process.off('uncaughtExceptionMonitor', spareInterruption);
+  // The calls that the last close has ended reject in this turn.
+  setImmediate(() => process.off('uncaughtExceptionMonitor', spareInterruption));
 }
 
 async function close(closer: Closer, leftMs: number): Promise<void> {
@@ -176,7 +177,11 @@ async function close(closer: Closer, leftMs: number): Promise<void> {
   clearTimeout(timer);
 }
 
-/** Work that stops by throwing its signal's reason may have no `catch` above it. That must not cut off all other work. */
+/**
+ * Work may stop by throwing its signal's reason, and a wait rejects when its recipe or client is closed. If there is no
+ * `catch` above it, that must not cut off all other work.
+ */
 function spareInterruption(error: unknown): void {
-  if (isAskedToStop(error)) process.once('uncaughtException', () => undefined);
+  if (isAskedToStop(error) || hasCode<ZooKeeperError>(error, 'CLIENT_CLOSED', 'RECIPE_STATE'))
+    process.once('uncaughtException', () => undefined);
 }

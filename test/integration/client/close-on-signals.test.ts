@@ -174,6 +174,25 @@ describe('closeOnSignals', () => {
     ]);
   });
 
+  it.each([
+    ['a closed latch', 'latch', 'await latch.leadership();'],
+    ['the closed client', '() => undefined', 'await latch.leadership();'],
+    [
+      'a loop',
+      '() => undefined',
+      "for (;;) for await (const _ of new recipes.DistributedQueue(client, '/q').consume());",
+    ],
+  ])('reports no error if %s ends a wait with no catch above it', async (_, resource, wait) => {
+    const closing = `
+      await new recipes.LeaderLatch(await connect(process.env.CONNECT), '/l').start().leadership();
+      const latch = new recipes.LeaderLatch(client, '/l').start();
+      closeOnSignals(client, ${resource});
+      setImmediate(console.log, 'waiting');
+      ${wait}`;
+    const result = await stop(closing, 'SIGINT');
+    expect([result, logged]).toEqual([{ code: null, endedBy: 'SIGINT', output: 'waiting\n', isAlive: false }, '']);
+  });
+
   it('undoes one call and keeps the other', async () => {
     const result = await stop(`closeOnSignals(client); closeOnSignals(${slow})();`, 'SIGTERM');
     expect(result).toMatchObject({ endedBy: 'SIGTERM', output: 'ready\n', isAlive: false });
