@@ -18,7 +18,11 @@ import { ThreadSockets } from './thread-sockets.ts';
 
 /** How long the first step may take before the second begins beside it. */
 const OWN_CONNECTION_MS = 250;
-const GOODBYE_MS_MAX = 1250;
+/** Without a sign of life on a new connection, it ends after this time. */
+const SILENT_MS = 1250;
+/** A busy machine needs most of that time for the thread and for TLS. So each sign of life gives it this long again. */
+const NEXT_STEP_MS = 750;
+const GOODBYE_MS_MAX = 2500;
 
 /** One session's goodbye. Blocks nothing by itself: the loop drives it. */
 export class Goodbye {
@@ -44,7 +48,11 @@ export class Goodbye {
     this.#loop = loop;
     this.#sockets = sockets;
     loop.clock.soon(() => this.#begin());
-    loop.clock.after(GOODBYE_MS_MAX, this.#end);
+    const startedAt = loop.clock.now();
+    loop.poll(() => {
+      const endAt = Math.max(startedAt + SILENT_MS, sockets.heardAt + NEXT_STEP_MS);
+      if (loop.clock.now() >= Math.min(endAt, startedAt + GOODBYE_MS_MAX)) this.#end();
+    });
   }
 
   #begin(): void {

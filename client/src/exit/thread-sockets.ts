@@ -18,15 +18,18 @@ const PROGRAM = `
 require('node:worker_threads').parentPort.on('message', ({ port, address, tls, leavesName }) => {
   if (leavesName) tls.checkServerIdentity = () => undefined;
   const socket = require(tls ? 'node:tls' : 'node:net').connect({ ...tls, ...address }).setNoDelay();
+  port.postMessage('dials');
   socket.on(tls ? 'secureConnect' : 'connect', () => port.postMessage({ peer: tls && socket.getPeerCertificate(true) }));
   socket.on('data', (bytes) => port.postMessage({ bytes }));
   socket.on('error', () => undefined).on('close', () => port.postMessage(null));
   port.on('message', (bytes) => (bytes === null ? socket.destroySoon() : socket.write(bytes)));
 });`;
 
-type Report = { readonly peer: PeerCertificate | undefined } | { readonly bytes: Uint8Array } | null;
+type Report = { readonly peer: PeerCertificate | undefined } | { readonly bytes: Uint8Array } | 'dials' | null;
 
 export class ThreadSockets {
+  /** When the thread last dialled, or a connection opened or received bytes. On the loop's clock. */
+  heardAt = Number.NEGATIVE_INFINITY;
   readonly #loop: BlockingLoop;
   #worker: Worker | undefined;
 
@@ -49,6 +52,8 @@ export class ThreadSockets {
         const stop = this.#loop.poll(() => {
           const report: Report | undefined = receiveMessageOnPort(port)?.message;
           if (report === undefined) return;
+          if (report !== null) this.heardAt = this.#loop.clock.now();
+          if (report === 'dials') return;
           if (report !== null && 'bytes' in report) return handler.onBytes(report.bytes);
           if (report !== null && !isRefused(report.peer)) return handler.onOpen();
           close();
