@@ -28,7 +28,7 @@ require('node:worker_threads').parentPort.on('message', ({ port, address, tls, l
 type Report = { readonly peer: PeerCertificate | undefined } | { readonly bytes: Uint8Array } | 'dials' | null;
 
 export class ThreadSockets {
-  /** When the thread last dialled, or a connection opened or received bytes. On the loop's clock. */
+  /** When the thread began to dial, or a connection last opened or received bytes. On the loop's clock. */
   heardAt = Number.NEGATIVE_INFINITY;
   readonly #loop: BlockingLoop;
   #worker: Worker | undefined;
@@ -52,7 +52,9 @@ export class ThreadSockets {
         const stop = this.#loop.poll(() => {
           const report: Report | undefined = receiveMessageOnPort(port)?.message;
           if (report === undefined) return;
-          if (report !== null) this.heardAt = this.#loop.clock.now();
+          // The first dial shows that the thread runs. Later ones show only that no server is there.
+          const isProgress = report === 'dials' ? !Number.isFinite(this.heardAt) : report !== null;
+          if (isProgress) this.heardAt = this.#loop.clock.now();
           if (report === 'dials') return;
           if (report !== null && 'bytes' in report) return handler.onBytes(report.bytes);
           if (report !== null && !isRefused(report.peer)) return handler.onOpen();
