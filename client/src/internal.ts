@@ -19,7 +19,7 @@ export {
   toDeserializationError,
 } from './deserialization-error.ts';
 export { publisher } from './diagnostics.ts';
-export { isAskedToStop, type Taker, type Work } from './drain/work.ts';
+export { isAskedToStop, type Work } from './drain/work.ts';
 export { CLEAN_UP_MS, JOBS_MS, workloadOf } from './drain/workload.ts';
 export {
   type EventArguments,

@@ -45,7 +45,7 @@ export class LeaderWork {
   }
 
   /** Calls a listener. One that only throws the reason of its signal has not failed. */
-  run(listener: (leadership: Ownership) => unknown): Promise<void> | undefined {
+  run(listener: (leadership: Ownership) => unknown): Promise<void> {
     const call: Call = { hasSeenEnd: false };
     let thrown: { readonly error: unknown } | undefined;
     // Other listeners and timers of the client get no such scope, even if this listener has caused them.
