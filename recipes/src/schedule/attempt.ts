@@ -155,8 +155,10 @@ export class Attempt {
       }
       return sleepFor(Math.min(Math.max(overruns.limitMs(begun.startedAt) - this.#elapsedMs, 1), SLEEP_MS_MAX));
     };
-    // The loop rejects when the attempt has ended, or the client is closed.
-    await new RecipeLoop(client, path).run(step, { signal, needs: 'nothing' }).catch(() => undefined);
+    // The loop also rejects when the client is closed, which `reportError` ignores.
+    await new RecipeLoop(client, path).run(step, { signal, needs: 'nothing' }).catch((error: unknown) => {
+      if (error !== signal.reason) client.reportError(error, { recipe: 'schedule', path });
+    });
   }
 }
 
