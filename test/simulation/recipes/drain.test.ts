@@ -299,15 +299,15 @@ describe('a drain', () => {
 
   it('ends although loops take their locks again and again', async () => {
     const { run, sleep, drain } = await stage();
-    for (const name of ['a', 'b', 'c']) {
-      const locks = lockManager(run.client, '/locks');
-      void (async () => {
-        for (;;) await locks.request(name, ({ signal }) => Promise.race([aborted(signal), sleep(60_000)]));
-      })().catch(() => undefined);
-    }
+    const locks = lockManager(run.client, '/locks');
+    const loops = ['a', 'b', 'c'].map(async (name) => {
+      for (;;) await locks.request(name, ({ signal }) => Promise.race([aborted(signal), sleep(60_000)]));
+    });
+    const ends = Promise.all(loops.map((loop) => loop.catch(({ code }) => code)));
     await run.runFor(500);
+    expect((await run.perform(() => locks.query())).held).toHaveLength(3);
     expect(await drain()).toBeLessThan(500);
-    await run.perform(() => run.client.close());
+    expect(await run.perform(() => run.client.close().then(() => ends))).toEqual(Array(3).fill('CLIENT_CLOSED'));
   });
 
   it('leaves elections at once, and keeps calls and loops waiting until it is over', async () => {
