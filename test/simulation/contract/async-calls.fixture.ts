@@ -3,30 +3,19 @@
  * Observable. It reads the types that `npm run build` made, and follows results, properties and callbacks from the entry
  * points. So it also finds the methods of handles and builders that no entry point exports.
  */
-import { fileURLToPath } from 'node:url';
 import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+import { isHidden, nameOf, readPublishedTypes } from '../../support/published-types.fixture.ts';
 
-const ENTRIES = ['client/dist/index', 'client/dist/rx', 'recipes/dist/index', 'recipes/dist/rx'];
 const LATER = /^(Promise|AsyncIterable|AsyncIterableIterator|AsyncGenerator|Observable)$/;
-const OURS = /\/(client|recipes)\/dist\//;
 
 /** @returns names such as `Class.method` and `function`. An inherited method is listed once, for its declarer. */
 export function asyncCalls(): Set<string> {
-  const files = ENTRIES.map((entry) => fileURLToPath(new URL(`../../../${entry}.d.ts`, import.meta.url)));
-  const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
-  const host = ts.createCompilerHost(options);
-  // Only our own declarations matter, and reading the others takes seconds.
-  const program = ts.createProgram(files, options, {
-    ...host,
-    getSourceFile: (file, ...rest) => (OURS.test(file) ? host.getSourceFile(file, ...rest) : undefined),
-  });
-  const checker = program.getTypeChecker();
+  const { checker, declarationsOf, exported } = readPublishedTypes();
   const calls = new Set<string>();
   const seen = new Set<ts.Node>();
 
   function follow(symbol: ts.Symbol | undefined): void {
-    const target = symbol && symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-    for (const node of target?.declarations ?? []) if (OURS.test(node.getSourceFile().fileName)) visit(node);
+    for (const node of declarationsOf(symbol)) visit(node);
   }
 
   function visit(node: ts.Node): void {
@@ -41,22 +30,9 @@ export function asyncCalls(): Set<string> {
     ts.forEachChild(node, visit);
   }
 
-  for (const file of files) {
-    const source = program.getSourceFile(file);
-    const module = source && checker.getSymbolAtLocation(source);
-    if (module === undefined) throw new Error(`${file} has not been built`);
-    checker.getExportsOfModule(module).forEach(follow);
-  }
+  for (const node of exported) visit(node);
   return calls;
 }
-
-const nameOf = (node: ts.Node): string | undefined => ts.getNameOfDeclaration(node as ts.Declaration)?.getText();
-
-/** `watchScope` is the one internal property that an exported interface names. */
-const isHidden = (node: ts.Node): boolean =>
-  (ts.getCombinedModifierFlags(node as ts.Declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0 ||
-  ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal') ||
-  (ts.isPropertySignature(node) && nameOf(node) === 'watchScope');
 
 /** Also a function that returns such a function, as `onMessage` does. */
 function endsLater(type: ts.TypeNode | undefined): boolean {

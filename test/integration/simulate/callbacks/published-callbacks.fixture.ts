@@ -2,30 +2,14 @@
  * Lists where client and recipes take a program's code. It reads the types that `npm run build` made, and follows them
  * from the entry points. A function in a parameter is the program's, and what that function receives is ours again.
  */
-import { fileURLToPath } from 'node:url';
 import ts from '../../../../docs/api/node_modules/typescript/lib/typescript.js';
-
-const ENTRIES = ['client/dist/index', 'client/dist/rx', 'recipes/dist/index', 'recipes/dist/rx'];
-const OURS = /\/(client|recipes)\/dist\//;
+import { isHidden, nameOf, readPublishedTypes } from '../../../support/published-types.fixture.ts';
 
 /** @returns names such as `Interface.member`, `Class.method(parameter)` and `Class.on(event)` */
 export function publishedCallbacks(): Set<string> {
-  const files = ENTRIES.map((entry) => fileURLToPath(new URL(`../../../../${entry}.d.ts`, import.meta.url)));
-  const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
-  const host = ts.createCompilerHost(options);
-  // Only our own declarations matter, and reading the others takes seconds.
-  const program = ts.createProgram(files, options, {
-    ...host,
-    getSourceFile: (file, ...rest) => (OURS.test(file) ? host.getSourceFile(file, ...rest) : undefined),
-  });
-  const checker = program.getTypeChecker();
+  const { checker, declarationsOf, exported } = readPublishedTypes();
   const found = new Set<string>();
   const seen = { ours: new Set<ts.Node>(), theirs: new Set<ts.Node>() };
-
-  function declarationsOf(symbol: ts.Symbol | undefined): ts.Declaration[] {
-    const target = symbol && symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-    return (target?.declarations ?? []).filter((node) => OURS.test(node.getSourceFile().fileName));
-  }
 
   function visit(node: ts.Node, whose: 'ours' | 'theirs'): void {
     if (seen[whose].has(node) || isHidden(node)) return;
@@ -52,21 +36,9 @@ export function publishedCallbacks(): Set<string> {
     for (const name of names) found.add(`${nameOf(on.parent)}.on(${name})`);
   }
 
-  for (const file of files) {
-    const source = program.getSourceFile(file);
-    const module = source && checker.getSymbolAtLocation(source);
-    if (module === undefined) throw new Error(`${file} has not been built`);
-    for (const node of checker.getExportsOfModule(module).flatMap(declarationsOf)) visit(node, 'ours');
-  }
+  for (const node of exported) visit(node, 'ours');
   return found;
 }
-
-const nameOf = (node: ts.Node): string | undefined => ts.getNameOfDeclaration(node as ts.Declaration)?.getText();
-
-const isHidden = (node: ts.Node): boolean =>
-  (ts.getCombinedModifierFlags(node as ts.Declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0 ||
-  ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal') ||
-  (ts.isPropertySignature(node) && nameOf(node) === 'watchScope');
 
 function placeOf(node: ts.Node): string {
   if (ts.isSourceFile(node)) return '';
