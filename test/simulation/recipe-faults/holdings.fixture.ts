@@ -55,7 +55,7 @@ interface Tokens {
 }
 
 /** Timers are of whole microseconds. */
-const ROUNDING_MS = 0.002;
+export const ROUNDING_MS = 0.002;
 
 export class Holdings {
   readonly #run: RecipeWorld;

@@ -15,6 +15,7 @@ import {
 import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
+import { bursts, knownNames, lists, newNames, queries, runLockManager } from './lock-manager.fixture.ts';
 import {
   acquired,
   LOCK_MARKS,
@@ -95,14 +96,10 @@ async function runReadWriteLock(life: Life, callers = 1): Promise<Marks> {
   };
   await run.play(async (actor) => {
     const lock = new InterProcessReadWriteLock(actor.client, '/catalog');
-    // The writer of `lockManager`, whose handle the checks need.
-    const Writer = lock.writeLock.constructor as typeof FairLock;
-    const finalWriter = new Writer(actor.client, '/catalog', { lineName: '__WRIT__', neverDowngrades: true });
     await inEachCall(callers, async () => {
       while (run.isWorking) {
         if (actor.chance(0.15)) await downgrade(actor, lock);
-        else if (actor.chance(0.2)) await takeTurn(run, actor, holdings, lock.writeLock, 'write');
-        else if (actor.chance(0.25)) await takeTurn(run, actor, holdings, finalWriter, 'write');
+        else if (actor.chance(0.4)) await takeTurn(run, actor, holdings, lock.writeLock, 'write');
         else await takeTurn(run, actor, holdings, lock.readLock, 'read');
         await actor.pause([0, 300]);
       }
@@ -356,5 +353,35 @@ describe('in every seed', seeded(), () => {
 
   it('a release of a mutex wakes one of those who wait', async () => {
     await runLives({ name: 'a release of', file, covers: ['one waits behind one'], run: runHerd });
+  });
+});
+
+describe('in every seed of lockManager', seeded(), () => {
+  const calls = ['granted', 'held together', 'not available', 'timed out', 'gave up', 'asked behind an own request'];
+  const met = [...calls, ...FAULTS, 'frozen while holding', 'lost while holding'];
+
+  it('new names that several clients want at once have one holder each', async () => {
+    const run = (life: Life) => runLockManager(life, [newNames, newNames]);
+    await runLives({ name: 'new names that', file, covers: [...met, 'raced for a new name'], run });
+  });
+
+  it('known names go to the callers of a client in order, beside a read-write lock', async () => {
+    const run = (life: Life) => runLockManager(life, [knownNames, knownNames, knownNames]);
+    await runLives({ name: 'known names go', file, covers: [...met, 'downgraded'], run });
+  });
+
+  it('many requests of one turn each get their own lock', async () => {
+    const run = (life: Life) => runLockManager(life, [bursts]);
+    await runLives({ name: 'many requests of one turn', file, covers: [...met, 'raced for a new name'], run });
+  });
+
+  it('lists in any order hold each of their names, without deadlock', async () => {
+    const run = (life: Life) => runLockManager(life, [lists, lists]);
+    await runLives({ name: 'lists in any order', file, covers: [...met, 'held as one'], run });
+  });
+
+  it('without faults, a name that was used once leaves no folder, and a query shows earlier requests', async () => {
+    const run = (life: Life) => runLockManager(life, [newNames, bursts, lists, queries], { isCalm: true });
+    await runLives({ name: 'without faults, a name', file, covers: [...calls, 'used once', 'queried'], run });
   });
 });
