@@ -1,29 +1,34 @@
 /**
- * `npm run bench -- locks`: what each form of a lock costs, beside its requests by hand and beside `redlock`. Redis needs
- * `redis-server` on the PATH, and `ioredis` and `redlock` in the folder PEERS. Both servers sync each write to disk.
+ * `npm run bench -- locks`: the shapes of `lock-shapes.ts`, and then what each form of a lock costs, beside its requests by
+ * hand and beside `redlock`. Redis needs `redis-server` on the PATH, and `ioredis` and `redlock` in the folder PEERS. Both
+ * servers sync each write to disk. RECIPES selects shapes by a regular expression, and the second table by `forms`.
  *
  * Each form has a process of its own and the same warm-up. Their rounds alternate, so a noisy moment spoils one of each.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { printShapes } from './lock-shapes.ts';
 import { ClientProcesses, median, printTable, runRound, startPeer } from './rates.ts';
 import type { SystemName } from './rates-systems.ts';
 import { MeasuredServer } from './servers.ts';
+import { ROUND_TRIP_MS, startSlowLink } from './slow-link-start.ts';
 
 const FORMS = ['by hand', 'by hand, with a read', 'ours', 'using', 'lockManager', 'Redis'] as const;
 const TITLES: Partial<Record<SystemName, string>> = { ours: 'acquire', Redis: 'redlock' };
 const FREE = { title: 'free', processes: 1, inFlight: 100 };
 const CONTENDED = { title: 'contended', processes: 8, inFlight: 1, roundMs: 3_000 };
-const WARM_UP_ROUNDS = 10;
-/** Far longer than a disk sync, so that a hand-over's time counts its round trips. */
-const ROUND_TRIP_MS = 40;
+const WARM_UP_ROUNDS = 8;
+const SELECTED = new RegExp(process.env.RECIPES ?? '');
 
 export async function locks(rounds: number): Promise<void> {
-  await using ours = await MeasuredServer.start('ours');
   await using redis = await startPeer('Redis');
+  await printShapes(redis, rounds, SELECTED);
+  if (SELECTED.test('forms')) await printForms(redis, rounds);
+}
+
+async function printForms(redis: Awaited<ReturnType<typeof startPeer>>, rounds: number): Promise<void> {
+  await using ours = await MeasuredServer.start('ours');
   const columns = [];
   for (const form of FORMS) {
     const server = form === 'Redis' ? redis : ours;
@@ -31,7 +36,7 @@ export async function locks(rounds: number): Promise<void> {
     const clients = await ClientProcesses.start(form, server.port, 1);
     columns.push({ form, server, clients, results: [] as Awaited<ReturnType<typeof runRound>>[] });
   }
-  for (let round = -WARM_UP_ROUNDS; round < 3 * rounds; round++) {
+  for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
     for (const { server, clients, results } of columns) {
       const result = await runRound(FREE, server, clients);
       if (round >= 0) results.push(result);
@@ -54,7 +59,7 @@ export async function locks(rounds: number): Promise<void> {
       return digits === 0 || Number.isNaN(value) ? value : value.toFixed(digits);
     }),
   ];
-  console.log(`Medians of ${3 * rounds} rounds, with 100 free locks at once.\n`);
+  console.log(`Medians of ${rounds} rounds, with 100 free locks at once. Only using and lockManager have signals.\n`);
   printTable(
     ['', ...[...figures.keys()].map((form) => TITLES[form] ?? form)],
     [
@@ -63,7 +68,6 @@ export async function locks(rounds: number): Promise<void> {
       row('over by hand', 'cpuUs', { over: 'by hand' }),
       row('over by hand, with a read', 'cpuUs', { over: 'by hand, with a read' }),
       row('pairs per second', 'rate', { digits: 0 }),
-      row('over redlock', 'rate', { over: 'Redis' }),
       row('round trips of a hand-over', 'roundTrips', { digits: 1 }),
     ],
   );
@@ -73,16 +77,10 @@ export async function locks(rounds: number): Promise<void> {
 
 /** Eight processes contend for one lock, behind a slow link. */
 async function handOverRoundTrips(form: SystemName, port: number): Promise<number> {
-  const program = fileURLToPath(new URL('slow-link.js', import.meta.url));
-  const link = spawn(process.execPath, [program, `${port}`, `${ROUND_TRIP_MS / 2}`]);
-  try {
-    const linkPort = Number(`${(await once(link.stdout, 'data'))[0]}`);
-    await using clients = await ClientProcesses.start(form, linkPort, CONTENDED.processes);
-    await runRound({ ...CONTENDED, roundMs: 1_000 }, {}, clients);
-    return 1000 / (await runRound(CONTENDED, {}, clients)).rate / ROUND_TRIP_MS;
-  } finally {
-    link.kill();
-  }
+  using link = await startSlowLink(port);
+  await using clients = await ClientProcesses.start(form, link.port, CONTENDED.processes);
+  await runRound({ ...CONTENDED, roundMs: 1_000 }, {}, clients);
+  return 1000 / (await runRound(CONTENDED, {}, clients)).rate / ROUND_TRIP_MS;
 }
 
 async function printBundles(hasRedis: boolean): Promise<void> {

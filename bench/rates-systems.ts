@@ -11,6 +11,8 @@ interface Held {
 export interface System {
   /** Takes a lock, and releases it. */
   lock(name: string): Promise<unknown>;
+  /** Runs `work` under a lock. With signals, it also looks whether it still has the lock. */
+  hold?(name: string, work: () => unknown, hasSignals: boolean): Promise<unknown>;
   readonly queue?: {
     fill(name: string, count: number): Promise<unknown>;
     consume(name: string, inFlight: number, onJob: () => void): { close(): Promise<unknown> };
@@ -44,6 +46,11 @@ async function ours(port: number): Promise<System> {
 const limit = { timeoutMs: LOCK_MS, signal: new AbortController().signal };
 const work = ({ signal }: { readonly signal: AbortSignal }) => signal.throwIfAborted();
 
+function runUnlessAborted(run: () => unknown, signal: AbortSignal): unknown {
+  signal.throwIfAborted();
+  return run();
+}
+
 async function using(port: number): Promise<System> {
   const client = await connect(`${host}:${port}`, { reentrant: false });
   return { lock: (name) => new InterProcessMutex(client, `/${name}`).using(work, limit) };
@@ -51,7 +58,11 @@ async function using(port: number): Promise<System> {
 
 async function webLocks(port: number): Promise<System> {
   const locks = lockManager(await connect(`${host}:${port}`), '/');
-  return { lock: (name) => locks.request(name, limit, work) };
+  return {
+    lock: (name) => locks.request(name, limit, work),
+    hold: (name, run, hasSignals) =>
+      hasSignals ? locks.request(name, limit, (lock) => runUnlessAborted(run, lock.signal)) : locks.request(name, run),
+  };
 }
 
 /**
@@ -124,7 +135,12 @@ async function byHand(port: number, readsOwn = false): Promise<System> {
 
 async function Redis(port: number): Promise<System> {
   const Connection = peer('ioredis') as Class<unknown>;
-  const redlock = peer('redlock') as { default: Class<{ acquire(names: string[], ms: number): Promise<Held> }> };
+  const redlock = peer('redlock') as {
+    default: Class<{
+      acquire(names: string[], ms: number): Promise<Held>;
+      using(names: string[], ms: number, work: (signal: AbortSignal) => unknown): Promise<unknown>;
+    }>;
+  };
   const { Queue, Worker } = peer('bullmq') as {
     Queue: Class<{ addBulk(jobs: unknown[]): Promise<unknown> }>;
     Worker: Class<{ close(): Promise<unknown> }>;
@@ -134,6 +150,12 @@ async function Redis(port: number): Promise<System> {
   const job = { name: 'job', data: 'job', opts: { removeOnComplete: true } };
   return {
     lock: async (name) => (await locks.acquire([name], LOCK_MS)).release(),
+    async hold(name, run, hasSignals) {
+      if (hasSignals) return locks.using([name], LOCK_MS, (signal) => runUnlessAborted(run, signal));
+      const held = await locks.acquire([name], LOCK_MS);
+      await run();
+      return held.release();
+    },
     queue: {
       fill: (name, length) => new Queue(name, { connection }).addBulk(Array.from({ length }, () => job)),
       consume: (name, concurrency, onJob) => new Worker(name, async () => onJob(), { connection, concurrency }),

@@ -48,6 +48,7 @@ interface Server extends AsyncDisposable {
   requestCount?(): Promise<number>;
 }
 
+type Count = Exclude<keyof Report, 'waitsMs'>;
 type Round = Record<'rate' | 'cpuUs' | 'requests' | 'share', number>;
 
 const SYSTEMS = ['ours', 'by hand', 'Redis', 'etcd'] as const;
@@ -128,8 +129,8 @@ export async function runRound(
     processes,
     jobs === undefined ? { kind: 'lock', name, inFlight, ms: roundMs } : { kind: 'consume', name, inFlight },
   );
-  const sum = (field: keyof Report) => reports.reduce((total, report) => total + report[field], 0);
-  const max = (field: keyof Report) => Math.max(...reports.map((report) => report[field]));
+  const sum = (field: Count) => reports.reduce((total, report) => total + report[field], 0);
+  const max = (field: Count) => Math.max(...reports.map((report) => report[field]));
   if (jobs !== undefined) {
     while (sum('operations') < jobs) {
       await sleep(100);

@@ -137,6 +137,10 @@ export class MeasuredServer implements AsyncDisposable {
     return Number(/zk_watch_count\t(\d+)/.exec((await ask(this.port, 'mntr')) ?? '')?.[1]);
   }
 
+  async znodeCount(): Promise<number> {
+    return Number(/zk_znode_count\t(\d+)/.exec((await ask(this.port, 'mntr')) ?? '')?.[1]);
+  }
+
   /** How many packets its clients have sent so far. */
   async requestCount(): Promise<number> {
     return Number(/Received: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
