@@ -53,6 +53,7 @@ export {
   tryTransaction,
 } from './operations/try-transaction.ts';
 export { startLimit } from './session/transport.ts';
+export { type CreatedTogether, type NewChild, TOGETHER, type Together } from './together.ts';
 export {
   checkFlag,
   checkOptions,

@@ -14,13 +14,18 @@ interface Creation {
   readonly dataLength: number;
 }
 
+/** A delete and another create take two zxids. The czxid of that znode would be somebody else's fencing token. */
+const isCreatedBy = (zxid: Zxid, found: Stat): boolean => found.czxid < zxid + 2n;
+
+/** The czxid of {@link toCreatedStat}. */
+export const toCreatedZxid = (zxid: Zxid, found: Stat): Zxid => (isCreatedBy(zxid, found) ? found.czxid : zxid);
+
 /**
  * The stat as it was at the creation, whatever others have done to the znode since.
  * @param found what a later read has found at its path
  */
 export function toCreatedStat({ zxid, time, owner, dataLength }: Creation, found: Stat | undefined): Stat {
-  // A delete and another create take two zxids. The czxid of that znode would be somebody else's fencing token.
-  const { czxid, ctime } = found !== undefined && found.czxid < zxid + 2n ? found : { czxid: zxid, ctime: time };
+  const { czxid, ctime } = found !== undefined && isCreatedBy(zxid, found) ? found : { czxid: zxid, ctime: time };
   return withJson({
     czxid,
     mzxid: czxid,

@@ -8,6 +8,7 @@ import {
   type Stat,
   type MultiOperation as WireOperation,
   type MultiResult as WireResult,
+  type Zxid,
 } from 'zookeeper-protocol-ts';
 import { errorFromCode, InvalidArgumentError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import type { Chroot } from '../session/chroot.ts';
@@ -33,6 +34,12 @@ export type MultiResult =
   | { readonly kind: 'create'; readonly path: string; readonly stat: Stat | undefined }
   | { readonly kind: 'setData'; readonly stat: Stat }
   | { readonly kind: 'delete' | 'check' };
+
+/** @internal */
+export interface AppliedMulti {
+  readonly results: readonly MultiResult[];
+  readonly zxid: Zxid;
+}
 
 /** One read of a multiRead. */
 export type MultiReadOperation = { readonly kind: 'getData' | 'getChildren'; readonly path: string };

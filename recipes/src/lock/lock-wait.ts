@@ -8,6 +8,7 @@ import {
   toContender,
   withinTime,
 } from '../call/acquire-timeout.ts';
+import { Line } from '../ownership/line.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 
@@ -50,6 +51,16 @@ export async function tryForLock<Grant>(
     const message = `no server said within ${ATTEMPT_MS} ms whether ${path} is free`;
     throw new ConnectionLossError(message, { path, cause, failures });
   }
+}
+
+/** The first contender of one of the lines, of another session if there is one: ours may be the waiter itself. */
+export async function findFirstInLines(
+  client: CuratorFramework,
+  paths: readonly string[],
+): Promise<FirstInLine | undefined> {
+  const read = (path: string) => Line.of(client, path)?.readFirst((name) => readContender(client, path, name));
+  const firsts = (await Promise.all(paths.map(read))).filter((first) => first !== undefined);
+  return firsts.find(({ sessionId }) => sessionId !== client.sessionId) ?? firsts[0];
 }
 
 /** Undefined if there is no name, or its znode is gone. */

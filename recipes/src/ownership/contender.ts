@@ -6,18 +6,25 @@
  * the place over a reconnect), 45, 79, 205 (a cancelled wait leaves nothing behind), 41 (the first error is the one
  * thrown), 307 and 211 (not being in the list is a case).
  */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
 import { CLEAN_UP } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
-import { BlockerWatch } from './blocker-watch.ts';
-import { Line, type Place } from './line.ts';
+import { turnToStart } from '../waiting/starts.ts';
+import { Entrance } from './entrance.ts';
 import { type Naming, type NamingOptions, namingOf } from './naming.ts';
-import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
+import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
-import { SiblingWatch } from './sibling-watch.ts';
+import { Standing } from './standing.ts';
 
-export type ContenderOptions = NamingOptions & Pick<OwnedZnodeOptions, 'id' | 'onData'>;
+export interface ContenderOptions extends NamingOptions, Pick<OwnedZnodeOptions, 'id' | 'onData'> {
+  /**
+   * For locks by name. It joins through the {@link Entrance}, and this client's next contender follows it without waiting
+   * for the server. The recipe promises Curator's names, and that its handles never downgrade or make a `transaction`: a
+   * resent one could still find the znode that was given up.
+   */
+  readonly takesShortcuts?: boolean | undefined;
+}
 
 interface Request {
   readonly signal: AbortSignal;
@@ -26,141 +33,161 @@ interface Request {
   readonly onRefusal?: ((error: unknown) => void) | undefined;
 }
 
-/** One contender, with at most one znode and one `acquire` at a time. */
+/** One contender, with one `acquire` at a time, and at most one znode in each of its lines. */
 export class Contender {
   readonly #client: CuratorFramework;
-  readonly #path: string;
   readonly #options: ContenderOptions;
-  readonly #naming: Naming;
+  readonly #lines: readonly { readonly path: string; readonly naming: Naming }[];
+  readonly #entrance: Entrance | undefined;
   readonly #loop: RecipeLoop;
-  /** Our znode. It is kept during outages and while we own. */
-  #znode: OwnedZnode | undefined;
-  /** Present while our znode waits. */
-  #place: Place | undefined;
-  /** Present from the first blocker until the end of an acquire. */
-  #blockers: BlockerWatch | undefined;
+  /** Those of the latest acquire, one for each line. Either all have a znode, or none. */
+  #standings: readonly Standing[] = [];
 
-  constructor(client: CuratorFramework, path: string, options: ContenderOptions) {
+  /** @param paths several need `takesShortcuts`, and must differ */
+  constructor(client: CuratorFramework, paths: string | readonly string[], options: ContenderOptions) {
+    const all = typeof paths === 'string' ? [paths] : paths;
     this.#client = client;
-    this.#path = path;
     this.#options = options;
-    this.#naming = namingOf(client, path, options);
-    this.#loop = new RecipeLoop(client, path);
+    this.#lines = all.map((path) => ({ path, naming: namingOf(client, path, options) }));
+    this.#entrance = options.takesShortcuts ? Entrance.of(client) : undefined;
+    this.#loop = new RecipeLoop(client, all[0] ?? '');
+    if (all.length > 1 && this.#entrance === undefined) {
+      throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');
+    }
   }
 
   /**
    * Each contender creates an ephemeral sequential znode. Sorted by number, these znodes form the line. A contender
    * owns when no earlier one blocks it. This is safe:
-   * 1. Numbers only rise. So a list that shows our znode shows all that can ever block it.
-   * 2. A blocker is struck off only when the server has said that it is gone. A wake-up grants nothing.
-   * 3. Our znode is watched, and events arrive in order. So it still existed when its last blocker went.
+   * 1. Numbers only rise. So a list that shows our znode shows all that can ever block it. A new folder has no others.
+   * 2. A blocker is struck off only when the server has said that it is gone, or when it is this client's own and can
+   *    never grant again. A wake-up grants nothing.
+   * 3. Our znode is watched, and events arrive in order, so it existed when its last blocker went. Or it was just made.
    * 4. The handle holds only in the znode's own session, and only while that session is certain to live.
+   *
+   * A contender joins all its lines in one transaction. So it waits only for older ones, and no cycle of waits arises.
    */
-  async #step(line: Line, { signal, mayWait }: Request): Promise<Next<Ownership | undefined>> {
-    const znode = this.#znode ?? (await this.#join(line, signal));
-    this.#place ??= line.join(znode.name, this.#naming);
-    const blockers = znode.isOfThisSession ? await this.#place.blockers(signal) : undefined;
-    if (blockers === undefined) return this.#startOver();
-    if (blockers.length > 0) return mayWait ? this.#waitFor(blockers, znode, signal) : done(undefined);
-    const ownership = znode.isConfirmed ? znode.grant() : await znode.claim({ signal });
-    if (ownership === undefined) return this.#startOver();
-    return ownership.isHeld() ? done(ownership) : PAUSE;
+  async #step({ signal, mayWait }: Request): Promise<Next<Ownership[] | undefined>> {
+    const standings = this.#standings;
+    if (this.znode === undefined) {
+      if (!standings.every((standing) => standing.mayJoin())) return SLEEP;
+      if (!(await this.#join(signal, mayWait))) return PAUSE;
+    }
+    const places = standings.map((standing) => standing.takePlace(mayWait));
+    if (places.includes('lost')) return this.#startOver();
+    if (places.includes('unknown')) return SLEEP;
+    for (const standing of standings) {
+      const blockers = standing.isFirst ? [] : await standing.blockers(signal);
+      if (blockers === undefined) return this.#startOver();
+      if (blockers.length === 0) continue;
+      if (!mayWait) return done(undefined);
+      return (await standing.watch(blockers, signal)) ? SLEEP : this.#startOver();
+    }
+    // Without the server, hand-overs would never let the event loop turn.
+    if (this.#entrance !== undefined) await turnToStart(this.#client.clock);
+    const isConfirmed = standings.every(({ znode }) => znode?.isConfirmed) || (await this.#confirm(signal));
+    const handles = isConfirmed ? standings.flatMap(({ znode }) => znode?.grant() ?? []) : [];
+    if (handles.length < standings.length) return this.#startOver();
+    return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
   }
 
-  /** The server executes requests in order, so the list that follows our create shows our znode in one round trip. */
-  async #join(line: Line, signal: AbortSignal): Promise<OwnedZnode> {
-    const creating = this.#naming.create(signal);
-    const siblings = line.isForOne ? new SiblingWatch(this.#client, this.#path) : undefined;
-    if (siblings !== undefined) void line.list(siblings);
+  /** False if the server is too busy. */
+  async #join(signal: AbortSignal, mayWait: boolean): Promise<boolean> {
+    const [standings, options] = [this.#standings, this.#options];
+    // A znode that this client has given up, and is still deleting, would pass for another contender.
+    const cleanUp = mayWait ? undefined : this.#client[CLEAN_UP];
+    if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
+    for (const standing of standings) standing.noteJoining();
     try {
-      this.#znode = new OwnedZnode(this.#client, await creating, this.#options, siblings);
+      if (this.#entrance === undefined) await standings[0]?.join(options, signal);
+      else {
+        const joined = await this.#entrance.join({ lines: standings, options, signal, wake: this.#loop.wake });
+        for (const [index, each] of joined.entries()) standings[index]?.noteJoined(each);
+      }
+      return true;
     } catch (error) {
-      siblings?.stop();
+      for (const standing of standings) standing.leave();
+      if (hasCode(error, 'THROTTLED_OP')) return false;
       throw error;
     }
-    return this.#znode;
   }
 
-  async #waitFor(blockers: readonly string[], znode: OwnedZnode, signal: AbortSignal): Promise<Next<never>> {
-    this.#blockers ??= new BlockerWatch(this.#client, this.#path, this.#naming.warnings, (gone) => {
-      if (gone !== undefined) this.#place?.noteGone(gone);
-      this.#loop.wake();
-    });
-    const [isThere] = await Promise.all([znode.confirm({ signal }), this.#blockers.watch(blockers, signal)]);
-    return isThere ? SLEEP : this.#startOver();
+  /** False if one of our znodes is gone. */
+  async #confirm(signal: AbortSignal): Promise<boolean> {
+    return (await Promise.all(this.#standings.map(({ znode }) => znode?.confirm({ signal })))).every(Boolean);
   }
 
-  /** Our znode is gone, or belongs to an earlier session. */
   async #startOver(): Promise<Next<never>> {
     await this.leave().catch(this.#options.report);
     return AGAIN;
   }
 
+  /** That of the first line. */
   get znode(): OwnedZnode | undefined {
-    return this.#znode;
+    return this.#standings[0]?.znode;
   }
 
   /**
-   * Joins the line if necessary, and waits for our turn. Also waits for the client to start and connect. After a lost
-   * ownership, a znode that has survived is granted again at once.
+   * Joins the line if necessary, and waits for our turn. Also waits for the client to start and connect. The calls of
+   * one client keep their order. After a lost ownership, a znode that has survived is granted again at once.
    *
    * Rejects with `signal.reason`, with `ClientClosedError`, or with a server's refusal. Our znode has then been deleted,
    * or will be as soon as a server is there.
    */
-  acquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership> {
+  async acquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership> {
     // Only a call that may not wait ends without a grant.
-    return this.#contend({ signal, mayWait: true }) as Promise<Ownership>;
+    return (await this.acquireAll({ signal, mayWait: true }))?.[0] as Ownership;
   }
 
   /** Like {@link acquire}, but leaves and resolves to undefined if another contender blocks it. */
   async tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
-    // A znode that this client has given up, and is still deleting, would pass for another contender.
-    const cleanUp = this.#client[CLEAN_UP];
-    if (cleanUp !== undefined && !signal.aborted) await unlessAborted(cleanUp, signal);
-    return await this.#contend({ signal, mayWait: false });
+    return (await this.acquireAll({ signal, mayWait: false }))?.[0];
   }
 
   /**
    * Like {@link acquire}, for long-lived participants. A refusal, such as a missing permission, goes to `onRefusal`.
-   * The contender then joins again, because an operator may fix the cause.
+   * The contender then joins again, because an operator may fix the cause. No other call waits for that.
    */
-  acquireWithRetries({ signal, onRefusal }: Omit<Request, 'mayWait'>): Promise<Ownership> {
+  async acquireWithRetries({ signal, onRefusal }: Omit<Request, 'mayWait'>): Promise<Ownership> {
     const leaveAndTell = (error: unknown): void => {
       this.leave().catch(this.#options.report);
       onRefusal?.(error);
     };
-    return this.#contend({ signal, mayWait: true, onRefusal: leaveAndTell }) as Promise<Ownership>;
+    return (await this.acquireAll({ signal, mayWait: true, onRefusal: leaveAndTell }))?.[0] as Ownership;
   }
 
-  /** Leaves the line and gives up what is held. Can't be cancelled. Settles as {@link Ownership.release} does. */
-  async leave(): Promise<void> {
-    const znode = this.#znode;
-    this.#znode = undefined;
-    this.#stopWaiting({ isGranted: false });
-    await znode?.delete();
-  }
-
-  async #contend(request: Request): Promise<Ownership | undefined> {
-    const line = Line.enter(this.#client, this.#path, this.#naming);
+  /** Like {@link acquire} or {@link tryAcquire}, with a handle for each line. */
+  async acquireAll(request: Request): Promise<Ownership[] | undefined> {
+    const standings = this.#enterLines(request);
     try {
-      const ownership = await this.#loop.run(() => this.#step(line, request), request);
+      const handles = await this.#loop.run(() => this.#step(request), request);
       request.signal.throwIfAborted();
-      if (ownership === undefined) await this.leave();
-      else this.#stopWaiting({ isGranted: true });
-      return ownership;
+      for (const standing of standings) standing.endCall();
+      if (handles === undefined) await this.leave();
+      else for (const standing of standings) standing.stopWaiting({ isGranted: true });
+      return handles;
     } catch (error) {
+      for (const standing of standings) standing.endCall();
       // The caller must see the first error, not one from the clean-up.
       await this.leave().catch(this.#options.report);
       throw error;
     } finally {
-      line.exit();
+      for (const { line } of standings) line.exit();
     }
   }
 
-  #stopWaiting(outcome: { readonly isGranted: boolean }): void {
-    this.#place?.leave(outcome);
-    this.#blockers?.stop();
-    this.#place = undefined;
-    this.#blockers = undefined;
+  /** Leaves the lines and gives up what is held. Can't be cancelled. Settles as {@link Ownership.release} does. */
+  async leave(): Promise<void> {
+    await Promise.all(this.#standings.map((standing) => standing.leave()));
+  }
+
+  #enterLines({ onRefusal }: Request): readonly Standing[] {
+    const [client, earlier, { wake }] = [this.#client, this.#standings, this.#loop];
+    const [keepsCallOrder, handsOver] = [onRefusal === undefined, this.#entrance !== undefined];
+    this.#standings = this.#lines.map(
+      ({ path, naming }, index) =>
+        new Standing({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),
+    );
+    return this.#standings;
   }
 }

@@ -11,20 +11,22 @@
  * A waiter looks ahead: when the second contender before it goes, it checks the rest while the first still holds. The
  * release of the first then grants without a request.
  */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, parentOf } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
+import { CallOrder } from './call-order.ts';
 import { isBefore, kindOf, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
 import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
+import type { OwnedZnode } from './owned-znode.ts';
 import type { SiblingWatch } from './sibling-watch.ts';
 
 /** A waiter's place in the line. */
 export interface Place {
   /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
   blockers(signal: AbortSignal): Promise<readonly string[] | undefined>;
-  /** The server has said that a blocker is gone. */
+  /** The server has said that a blocker is gone, or it is a neighbour that was given up. */
   noteGone(name: string): void;
   /** It waits no longer. */
   leave(outcome: { readonly isGranted: boolean }): void;
@@ -32,6 +34,8 @@ export interface Place {
 
 interface Waiter extends Named {
   readonly naming: Naming;
+  /** Present if it hands over. See {@link Line.neighbour}. */
+  readonly znode: OwnedZnode | undefined;
   isWaiting: boolean;
   /** A blocker that is known without a list. While it exists, the waiter needs none. */
   follows: string | undefined;
@@ -54,6 +58,7 @@ const FORMER_WAITERS_MAX = 10_000;
 const lines = new WeakMap<CuratorFramework, ChurnMap<string, Line>>();
 
 export class Line {
+  readonly calls = new CallOrder();
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #naming: Naming;
@@ -90,6 +95,11 @@ export class Line {
     return lines.get(client)?.get(key);
   }
 
+  /** The lines of a client whose paths are children of `parent`. */
+  static below(client: CuratorFramework, parent: string): Line[] {
+    return [...(lines.get(client)?.values() ?? [])].filter((line) => parentOf(line.#path) === parent);
+  }
+
   exit(): void {
     if (--this.#users === 0) lines.get(this.#client)?.delete(this.#naming.key);
   }
@@ -99,13 +109,27 @@ export class Line {
     return this.#users === 1;
   }
 
-  /** Adds a waiter. It first waits behind this client's previous waiter, although other clients may be between them. */
-  join(name: string, naming: Naming): Place {
+  /** Whether a new waiter would have another one of this client to wait behind, and so needs no list yet. */
+  get hasWaiters(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** The znode of a contender of this client that blocks nobody here once it is given up. */
+  neighbour(name: string): OwnedZnode | undefined {
+    return this.#ours.get(name)?.znode;
+  }
+
+  /**
+   * Adds a waiter. It first waits behind this client's previous waiter, although other clients may be between them.
+   * @param znode makes it a {@link neighbour}
+   */
+  join(name: string, naming: Naming, znode?: OwnedZnode): Place {
     const { lineName } = naming;
     const waiter: Waiter = {
       name,
       lineName,
       naming,
+      znode,
       isWaiting: true,
       follows: undefined,
       watched: [],

@@ -20,6 +20,8 @@ export interface Naming {
   /** Equal for all namings that count the same children of the same path. */
   readonly key: string;
   readonly warnings: ContenderWarnings;
+  /** A new id for a protected name. */
+  newId(): string;
   /** Creates the contender's znode. If it rejects, no znode stays behind. */
   create(signal: AbortSignal): Promise<CreatedZnode>;
   lineUp(children: readonly string[]): LineUp;
@@ -28,6 +30,8 @@ export interface Naming {
 export function namingOf(client: CuratorFramework, path: string, options: NamingOptions): Naming {
   const { lineName, plainName, data, report } = options;
   const warnings = new ContenderWarnings(client, path, options);
+  const newId = () =>
+    options.neverDowngrades ? toFinalWriterId(randomUuid(client.random)) : randomUuid(client.random);
   if (plainName === undefined) {
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const create = (signal: AbortSignal) =>
@@ -39,15 +43,16 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
         protect: true,
         storingStat: true,
         signal,
-        [PROTECTED_ID]: options.neverDowngrades ? toFinalWriterId(randomUuid(client.random)) : undefined,
+        [PROTECTED_ID]: newId(),
       });
-    return { lineName, key: path, warnings, create, lineUp: lineUpByCurator };
+    return { lineName, key: path, warnings, newId, create, lineUp: lineUpByCurator };
   }
   return {
     lineName,
     // No path has two slashes in a row.
     key: `${path}//`,
     warnings,
+    newId,
     create: (signal) => joinUnderPlainName(client, { path, plainName, data, signal, report }),
     lineUp: (children) => lineUp(children, lineName, plainName),
   };

@@ -4,12 +4,11 @@
  * What must always hold:
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
  * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. A child
- *   watch on its parent will do, until that fires.
+ *   watch on its parent will do, until that fires. A znode may also go without for its first moments (`newness.ts`).
  * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
  *   deletion cannot hit another client's znode.
  */
 import {
-  type CreatedZnode,
   type CuratorFramework,
   EventType,
   hasCode,
@@ -21,7 +20,6 @@ import {
 import { bookkeeping } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
-import type { SiblingWatch } from './sibling-watch.ts';
 
 export interface OwnedZnodeOptions {
   /** The holder's name. */
@@ -30,6 +28,23 @@ export interface OwnedZnodeOptions {
   readonly token?: Zxid | undefined;
   /** Receives the znode's data at each read. See {@link OwnedZnode.followData}. */
   readonly onData?: ((data: Buffer) => void) | undefined;
+  /** Deletes the znode. Default: `deleteNowOrLater`. */
+  readonly remove?: ((path: string) => Promise<void>) | undefined;
+}
+
+/** What stands in for the watch on a znode, for a while. */
+export interface Cover {
+  /** Called when it no longer does. */
+  onChange: (() => void) | undefined;
+  /** Whether the znode counts as confirmed. */
+  shows(name: string): boolean;
+  /** @param leaving the znode, which is about to be deleted */
+  stop(leaving: string): void;
+}
+
+interface Created {
+  readonly path: string;
+  readonly stat: { readonly czxid: Zxid; readonly ephemeralOwner: SessionId };
 }
 
 /** An ephemeral znode of this process. It can grant ownership repeatedly while it exists. */
@@ -38,11 +53,12 @@ export class OwnedZnode {
   readonly name: string;
   /** The session that owns the znode. */
   readonly sessionId: SessionId;
+  readonly token: Zxid;
   readonly #client: CuratorFramework;
   readonly #id: string;
-  readonly #token: Zxid;
   readonly #onData: ((data: Buffer) => void) | undefined;
-  readonly #siblings: SiblingWatch | undefined;
+  readonly #remove: OwnedZnodeOptions['remove'];
+  readonly #cover: Cover | undefined;
   /** Handles of the latest grant that have not been released. Those of the grants before have ended. */
   readonly #handles = new Set<Ownership>();
   /** The watch on the znode itself. It outlives outages and grants. */
@@ -50,22 +66,24 @@ export class OwnedZnode {
   #base: Ownership | undefined;
   /** Present from when we have given the znode up, although it may still be there. */
   #deletion: Promise<void> | undefined;
+  #givenUpListeners: Set<() => void> | undefined;
 
   constructor(
     client: CuratorFramework,
-    { path, stat }: CreatedZnode,
-    { id, token, onData }: OwnedZnodeOptions,
-    siblings?: SiblingWatch,
+    { path, stat }: Created,
+    { id, token, onData, remove }: OwnedZnodeOptions,
+    cover?: Cover,
   ) {
     this.#client = client;
     this.path = path;
     this.name = nameOf(path);
     this.sessionId = stat.ephemeralOwner;
-    this.#token = token ?? stat.czxid;
+    this.token = token ?? stat.czxid;
     this.#id = id;
     this.#onData = onData;
-    this.#siblings = siblings;
-    if (siblings !== undefined) siblings.onChange = this.#verify;
+    this.#remove = remove;
+    this.#cover = cover;
+    if (cover !== undefined) cover.onChange = this.#verify;
   }
 
   /** The server may still show the znodes of an earlier session (CURATOR-604, 696). */
@@ -80,12 +98,19 @@ export class OwnedZnode {
 
   /** Whether the server has shown the znode, and a watch has reported no change since. */
   get isConfirmed(): boolean {
-    return this.#watch === 'set' || (this.#siblings?.shows(this.name) ?? false);
+    return this.#watch === 'set' || (this.#cover?.shows(this.name) ?? false);
   }
 
   /** Whether it was deleted, or will be: nothing is granted on it any more. */
   get isGivenUp(): boolean {
     return this.#deletion !== undefined;
+  }
+
+  /** Calls `listener` when {@link isGivenUp} is true, perhaps now. Returns a function that removes it. */
+  onGivenUp(listener: () => void): () => void {
+    if (this.isGivenUp) listener();
+    else this.#givenUpListeners = (this.#givenUpListeners ?? new Set<() => void>()).add(listener);
+    return () => this.#givenUpListeners?.delete(listener);
   }
 
   /** Makes later grants depend on `base`: they use its token and end with it. Deleting the znode releases `base`. */
@@ -158,6 +183,7 @@ export class OwnedZnode {
    */
   delete(): Promise<void> {
     this.#deletion ??= this.#delete();
+    for (const listener of this.#givenUpListeners ?? []) listener();
     return this.#deletion;
   }
 
@@ -165,7 +191,7 @@ export class OwnedZnode {
     const handle = new Ownership({
       client: this.#client,
       path: this.path,
-      token: this.#base?.token ?? this.#token,
+      token: this.#base?.token ?? this.token,
       sessionId: this.sessionId,
       id: this.#id,
       release: () => this.#release(handle),
@@ -198,8 +224,8 @@ export class OwnedZnode {
 
   #delete(): Promise<void> {
     this.#endGrant();
-    this.#siblings?.stop(this.name);
-    const deletion = deleteNowOrLater(this.#client, this.path);
+    this.#cover?.stop(this.name);
+    const deletion = this.#remove?.(this.path) ?? deleteNowOrLater(this.#client, this.path);
     return this.#base === undefined ? deletion : Promise.all([deletion, this.#base.release()]).then(() => undefined);
   }
 

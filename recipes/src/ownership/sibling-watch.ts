@@ -5,8 +5,9 @@
 import { type CuratorFramework, EventType, type WatchedEvent } from 'zookeeper-client-ts';
 import { removeWatch } from '../waiting/one-shot-watches.ts';
 import type { KnownList } from './known-list.ts';
+import type { Cover } from './owned-znode.ts';
 
-export class SiblingWatch {
+export class SiblingWatch implements Cover {
   /** Called when a child has come or gone. */
   onChange: (() => void) | undefined;
   readonly #client: CuratorFramework;

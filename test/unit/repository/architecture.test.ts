@@ -116,7 +116,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'diagnostics tls',
     'zookeeper',
     'ensemble exit operations',
-    'cli connection gzip-compression-provider',
+    'cli connection gzip-compression-provider together',
     'watch',
     'framework internal rx',
     'index',

@@ -1,5 +1,5 @@
 /**
- * Lets the event loop turn between the starts of a program's work. Jobs, messages and ticks often arrive together. If
+ * Lets the event loop turn between the starts of a program's work. Jobs, messages, ticks and locks often arrive together. If
  * each blocked for a moment, no heartbeat would leave until the last had ended, and the session would expire.
  *
  * What must always hold:
@@ -28,6 +28,9 @@ const startsOf = new WeakMap<Clock, Starts>();
 export function startInTurn(clock: Clock, start: () => void): void {
   getOrCreate(startsOf, clock, () => new Starts(clock)).add(start);
 }
+
+/** Resolves when the caller's work may start. */
+export const turnToStart = (clock: Clock): Promise<void> => new Promise((resolve) => startInTurn(clock, resolve));
 
 class Starts {
   readonly #clock: Clock;

@@ -1,0 +1,128 @@
+/**
+ * Keeps the callers of one client in a line in the order of their calls. Their creates travel together, so a later one
+ * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
+ *
+ * What must always hold: a caller is placed only behind the znode of its predecessor, which is placed too. It is granted
+ * nothing before it is placed.
+ */
+import type { OwnedZnode } from './owned-znode.ts';
+
+type Phase =
+  | { readonly kind: 'absent' | 'joining' }
+  /** `placed`: it is known to stand behind all earlier callers. */
+  | { readonly kind: 'joined' | 'placed'; readonly znode: OwnedZnode };
+
+const ABSENT: Phase = { kind: 'absent' };
+const JOINING: Phase = { kind: 'joining' };
+
+/** The callers of one line. */
+export class CallOrder {
+  last: Caller | undefined;
+  /** The znodes of the callers that wait for their predecessor's place. */
+  unplaced: Map<Caller, OwnedZnode> | undefined;
+
+  /** Whether a znode of a later caller stands in front of this placed one. */
+  hasOvertaken({ token }: OwnedZnode): boolean {
+    for (const other of this.unplaced?.values() ?? []) if (other.token < token) return true;
+    return false;
+  }
+
+  /** Resolves when all present callers have a place in the line, or have given up. */
+  async placed(): Promise<void> {
+    await Promise.all(this.last?.withEarlier().map((caller) => caller.placed()) ?? []);
+  }
+}
+
+/** One acquire, until it is granted or has failed. */
+export class Caller {
+  readonly #order: CallOrder;
+  readonly #wake: () => void;
+  #earlier: Caller | undefined;
+  #later: Caller | undefined;
+  #phase = ABSENT;
+  /** Whether it has been told to wait for its predecessor. */
+  #isHeldUp = false;
+  #placedListeners: (() => void)[] | undefined;
+
+  /** @param wake called when {@link mayJoin} or {@link place} may give another answer */
+  constructor(order: CallOrder, wake: () => void) {
+    this.#order = order;
+    this.#wake = wake;
+    this.#earlier = order.last;
+    if (order.last !== undefined) order.last.#later = this;
+    order.last = this;
+  }
+
+  /** Whether its create would follow that of its predecessor. */
+  mayJoin(): boolean {
+    this.#isHeldUp = Caller.#isAbsent(this.#earlier);
+    return !this.#isHeldUp;
+  }
+
+  noteJoining(): void {
+    this.#enter(JOINING);
+  }
+
+  noteAbsent(): void {
+    this.#enter(ABSENT);
+  }
+
+  /** Compares its znode with that of its predecessor. `unknown`: that one is not placed yet. */
+  place(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
+    const earlier = this.#earlier;
+    if (earlier !== undefined) {
+      const theirs = earlier.#phase;
+      if (Caller.#isAbsent(earlier) || ('znode' in theirs && theirs.znode.token > znode.token)) return 'ahead';
+      this.#isHeldUp = theirs.kind !== 'placed';
+    } else this.#isHeldUp = false;
+    const kind = this.#isHeldUp ? 'joined' : 'placed';
+    if (this.#phase.kind !== kind) this.#enter({ kind, znode });
+    return this.#isHeldUp ? 'unknown' : 'behind';
+  }
+
+  /** Leaves the order. */
+  end(): void {
+    const [earlier, later] = [this.#earlier, this.#later];
+    if (earlier !== undefined) earlier.#later = later;
+    if (later === undefined) this.#order.last = earlier;
+    else {
+      later.#earlier = earlier;
+      if (later.#isHeldUp || Caller.#isAbsent(earlier)) later.#wake();
+    }
+    this.#order.unplaced?.delete(this);
+    this.#tellPlaced();
+  }
+
+  withEarlier(): Caller[] {
+    const callers: Caller[] = [];
+    for (let each: Caller | undefined = this; each !== undefined; each = each.#earlier) callers.push(each);
+    return callers;
+  }
+
+  placed(): Promise<void> | undefined {
+    if (this.#phase.kind === 'placed' && !Caller.#isAbsent(this)) return undefined;
+    return new Promise((resolve) => {
+      this.#placedListeners ??= [];
+      this.#placedListeners.push(resolve);
+    });
+  }
+
+  static #isAbsent(caller: Caller | undefined): boolean {
+    if (caller === undefined) return false;
+    const phase = caller.#phase;
+    return 'znode' in phase ? !phase.znode.isOfThisSession : phase.kind === 'absent';
+  }
+
+  #enter(phase: Phase): void {
+    this.#phase = phase;
+    if (phase.kind === 'joined') this.#order.unplaced = (this.#order.unplaced ?? new Map()).set(this, phase.znode);
+    else this.#order.unplaced?.delete(this);
+    const later = this.#later;
+    if (later !== undefined && (later.#isHeldUp || phase.kind === 'absent')) later.#wake();
+    if (phase.kind === 'placed') this.#tellPlaced();
+  }
+
+  #tellPlaced(): void {
+    if (this.#placedListeners !== undefined) for (const listener of this.#placedListeners.splice(0)) listener();
+  }
+}

@@ -1,0 +1,300 @@
+/**
+ * How the contenders of one client join and leave their lines when names are many, and mostly new. A new folder and its
+ * first znode are made in one transaction, whose success proves that the lock was free. The release deletes both.
+ *
+ * A request goes at once if no other is under way. Otherwise those of one turn of the event loop share a transaction.
+ *
+ * What must always hold:
+ * - A transaction has at most one new znode for each folder, because its zxid is their token.
+ * - The znodes of one join are made in one transaction. So all lines agree on the order of two joins.
+ * - Nobody fails for another's sake: after a refusal, each goes alone.
+ */
+import { type CuratorFramework, hasCode, isZooKeeperError } from 'zookeeper-client-ts';
+import {
+  bookkeeping,
+  type CreatedTogether,
+  getOrCreate,
+  inBackground,
+  type NewChild,
+  OpCode,
+  TOGETHER,
+  type Together,
+} from 'zookeeper-client-ts/internal';
+import { isOutage } from '../waiting/outage.ts';
+import { deleteNowOrLater } from './delete-now-or-later.ts';
+import { type KnownFolder, KnownFolders } from './known-folders.ts';
+import type { Line } from './line.ts';
+import type { Naming } from './naming.ts';
+import { Newness, NewZnodes } from './newness.ts';
+import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
+
+/** A contender that joins one line or several. */
+export interface Joiner {
+  readonly lines: readonly { readonly path: string; readonly line: Line; readonly naming: Naming }[];
+  readonly options: OwnedZnodeOptions & { readonly data?: Uint8Array | string | undefined };
+  readonly signal: AbortSignal;
+  /** Called when its znodes are no longer new. */
+  readonly wake: () => void;
+}
+
+export interface Joined {
+  readonly znode: OwnedZnode;
+  /** Whether the server has shown it as the only child of its folder. */
+  readonly isAlone: boolean;
+}
+
+interface Join extends Joiner {
+  readonly resolve: (joined: Joined[]) => void;
+  readonly reject: (error: unknown) => void;
+  /** The refusals that no wrong guess explains. */
+  futileAttempts: number;
+}
+
+/** One znode of a transaction. */
+interface Child extends NewChild {
+  readonly line: Line;
+  readonly known: KnownFolder;
+}
+
+interface Leave {
+  readonly path: string;
+  readonly known: KnownFolder;
+  readonly resolve: (deleted: Promise<void> | undefined) => void;
+}
+
+/** Keeps a transaction far below the servers' size limit. */
+const TRANSACTION_BYTES_MAX = 32 * 1024;
+/** What the operations for a znode and its folder take, besides paths and data. */
+const ZNODE_BYTES = 200;
+/** So few lists are not worth a multiRead, whose result the lines do not keep. */
+const SINGLE_LISTS_MAX = 2;
+const FUTILE_ATTEMPTS_MAX = 10;
+
+const entrances = new WeakMap<CuratorFramework, Entrance>();
+
+export class Entrance {
+  readonly #client: CuratorFramework;
+  readonly #together: Together;
+  readonly #folders = new KnownFolders();
+  readonly #newZnodes: NewZnodes;
+  #joins: Join[] = [];
+  #leaves: Leave[] = [];
+  /** Transactions without a reply. */
+  #underWay = 0;
+  #isFlushDue = false;
+
+  private constructor(client: CuratorFramework, together: Together) {
+    this.#client = client;
+    this.#together = together;
+    this.#newZnodes = new NewZnodes(client);
+  }
+
+  /** Undefined for a client of an earlier version, in another copy of the package. */
+  static of(client: CuratorFramework): Entrance | undefined {
+    const known = entrances.get(client);
+    const together = known ? undefined : bookkeeping(client)[TOGETHER];
+    return together ? getOrCreate(entrances, client, () => new Entrance(client, together)) : known;
+  }
+
+  /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
+  join({ lines, options, signal, wake }: Joiner): Promise<Joined[]> {
+    return new Promise((resolve, reject) => {
+      this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0 });
+      this.#flushInTime();
+    });
+  }
+
+  /** Sends what waits for the end of the turn. */
+  flush(): void {
+    const [joins, leaves] = [this.#joins, this.#leaves];
+    this.#joins = [];
+    this.#leaves = [];
+    for (const some of toTransactions(leaves, bytesOfLeave)) void this.#sendLeaves(some);
+    this.#sendJoins(joins);
+  }
+
+  #flushInTime(): void {
+    if (this.#isFlushDue) return;
+    if (this.#underWay === 0) return this.flush();
+    this.#isFlushDue = true;
+    // The transaction belongs to none of its callers.
+    inBackground(() => this.#client.clock.soon(this.#flushAtTurnEnd));
+  }
+
+  readonly #flushAtTurnEnd = (): void => {
+    this.#isFlushDue = false;
+    this.flush();
+  };
+
+  /** Sends the transactions, and behind them the lists that show who else is in the folders that exist. */
+  #sendJoins(joins: readonly Join[]): void {
+    if (joins.length === 0) return;
+    const wanted = joins.filter(({ signal, reject }) => !signal.aborted || reject(signal.reason));
+    const toList = new Map<Line, string>();
+    let lone: Promise<ReadonlySet<string>> | undefined;
+    for (const some of toTransactions(wanted, bytesOfJoin, foldersOf)) {
+      const children = some.flatMap((join) => this.#toChildren(join));
+      for (const { line, folder, makesFolder } of children)
+        if (!makesFolder && !line.hasWaiters) toList.set(line, folder);
+      void this.#create(some, children, () => lone);
+    }
+    const folders: string[] = [];
+    const isJoined = toList.size > SINGLE_LISTS_MAX && this.#offersMultiRead();
+    for (const [line, folder] of toList) {
+      if (isJoined && line.isForOne) folders.push(folder);
+      else void line.list();
+    }
+    if (folders.length > 0) lone = this.#findOnlyChildren(folders);
+  }
+
+  #toChildren({ lines, options: { data } }: Join): Child[] {
+    return lines.map(({ path, line, naming }) => {
+      const known = this.#folders.at(path);
+      return { folder: path, makesFolder: known.enter(), id: naming.newId(), name: naming.lineName, data, line, known };
+    });
+  }
+
+  /** @param lone the names that are the only child of their folder, as far as that was asked */
+  async #create(
+    joins: readonly Join[],
+    children: readonly Child[],
+    lone: () => Promise<ReadonlySet<string>> | undefined,
+  ): Promise<void> {
+    const { stateChanges } = this.#client;
+    let created: CreatedTogether;
+    this.#underWay++;
+    try {
+      created = await this.#together.create(children);
+    } catch (error) {
+      this.#underWay--;
+      for (const { known, makesFolder } of children) known.undoEnter(makesFolder);
+      const [first] = joins;
+      if (isOutage(error) || first === undefined) for (const { reject } of joins) reject(error);
+      else if (joins.length > 1) for (const join of joins) this.#sendJoins([join]);
+      else await this.#guessAgain(first, children, error).catch(first.reject);
+      return;
+    }
+    const listing = lone();
+    const onlyChildren = listing && (await listing);
+    this.#underWay--;
+    const { paths, stat } = created;
+    let index = 0;
+    for (const { lines, options, wake, resolve } of joins) {
+      const { id, onData } = options;
+      const toJoined = ({ known, makesFolder }: Child): Joined => {
+        const created = { path: paths[index++] ?? '', stat };
+        const remove = (path: string) => this.#leave(path, known);
+        const newness = new Newness(this.#newZnodes, stateChanges, wake);
+        const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, newness);
+        return { znode, isAlone: makesFolder || (onlyChildren?.has(znode.name) ?? false) };
+      };
+      resolve(children.slice(index, index + lines.length).map(toJoined));
+    }
+  }
+
+  /** Sends a refused join again if a wrong guess may be the cause. @throws the refusal otherwise */
+  async #guessAgain(join: Join, children: readonly Child[], error: unknown): Promise<void> {
+    if (!isZooKeeperError(error) || error.operationCodes === undefined) throw error;
+    const isAboutFolder = hasCode(error, 'NODE_EXISTS', 'NO_NODE');
+    // A missing permission to make a folder hides that it exists, and a refusal names only one folder of several.
+    const exist =
+      isAboutFolder && children.length === 1
+        ? [hasCode(error, 'NODE_EXISTS')]
+        : await Promise.all(children.map(({ folder }) => this.#exists(folder, join.signal)));
+    const wasWrong = children.some(({ makesFolder }, index) => makesFolder === exist[index]);
+    if (!wasWrong && (!isAboutFolder || ++join.futileAttempts === FUTILE_ATTEMPTS_MAX)) throw error;
+    for (const [index, { known }] of children.entries()) known.note(exist[index] === true);
+    this.#sendJoins([join]);
+  }
+
+  async #exists(path: string, signal: AbortSignal): Promise<boolean> {
+    return (await bookkeeping(this.#client).checkExists(path, { signal })) !== undefined;
+  }
+
+  #offersMultiRead(): boolean {
+    const client = this.#client;
+    return client.lifecycle === 'STARTED' && client.zookeeper.offers(OpCode.multiRead);
+  }
+
+  /** Never rejects: a contender that is not known to be alone lists its line, and meets a lasting error then. */
+  async #findOnlyChildren(folders: readonly string[]): Promise<ReadonlySet<string>> {
+    const { zookeeper, watchScope } = this.#client;
+    const names = new Set<string>();
+    const read = async (some: readonly string[]) => {
+      const reads = some.map((path) => ({ kind: 'getChildren', path: watchScope.namespace.root + path }) as const);
+      for (const result of await zookeeper.multiRead(reads)) {
+        if (result.kind === 'getChildren' && result.children.length === 1) names.add(result.children[0] ?? '');
+      }
+    };
+    await Promise.allSettled(toTransactions(folders, (path) => path.length + ZNODE_BYTES).map(read));
+    return names;
+  }
+
+  /** Settles as `deleteNowOrLater` does. */
+  #leave(path: string, known: KnownFolder): Promise<void> {
+    return new Promise((resolve) => {
+      this.#leaves.push({ path, known, resolve });
+      this.#flushInTime();
+    });
+  }
+
+  async #sendLeaves(leaves: readonly Leave[]): Promise<void> {
+    const client = this.#client;
+    const emptied = leaves.filter(({ known }) => this.#together.mayDeleteFolders && known.leave());
+    const paths = leaves.map(({ path }) => path);
+    const folders = emptied.map(({ known }) => known.path);
+    this.#underWay++;
+    try {
+      await this.#together.delete(paths, folders, client.operationTimeoutMs);
+      this.#underWay--;
+      for (const { resolve } of leaves) resolve(undefined);
+    } catch (error) {
+      this.#underWay--;
+      for (const leave of leaves) {
+        const deleted = this.#leaveAlone(leave, emptied.includes(leave));
+        // The caller has waited long enough for a silent server.
+        if (isOutage(error)) deleted.catch((failure: unknown) => client.reportError(failure));
+        leave.resolve(isOutage(error) ? undefined : deleted);
+      }
+    }
+  }
+
+  /** A folder that can't be deleted, as a rule because somebody waits in it, is left to the server. */
+  async #leaveAlone({ path, known }: Leave, deletesFolder: boolean): Promise<void> {
+    const deleted = deleteNowOrLater(this.#client, path);
+    if (!deletesFolder) return await deleted;
+    const keep = (error: unknown) => known.note(!hasCode(error, 'NO_NODE'));
+    await Promise.all([deleted, this.#together.delete([], [known.path], this.#client.operationTimeoutMs).catch(keep)]);
+  }
+}
+
+const foldersOf = ({ lines }: Join): string[] => lines.map(({ path }) => path);
+
+const bytesOfJoin = ({ lines, options }: Join): number =>
+  lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0);
+
+const bytesOfLeave = ({ path }: Leave): number => 2 * path.length + ZNODE_BYTES;
+
+/** Splits items into transactions, in their order. No two items of a transaction have a key in common. */
+function toTransactions<Item>(
+  items: readonly Item[],
+  bytesOf: (item: Item) => number,
+  keysOf?: (item: Item) => readonly string[],
+): (readonly Item[])[] {
+  if (items.length <= 1) return items.length === 0 ? [] : [items];
+  const transactions: Item[][] = [];
+  const taken = new Set<string>();
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    const keys = keysOf?.(item) ?? [];
+    bytes += bytesOf(item);
+    if (bytes > TRANSACTION_BYTES_MAX || keys.some((key) => taken.has(key))) {
+      transactions.push([]);
+      taken.clear();
+      bytes = bytesOf(item);
+    }
+    transactions.at(-1)?.push(item);
+    for (const key of keys) taken.add(key);
+  }
+  return transactions;
+}

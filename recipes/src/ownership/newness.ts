@@ -1,0 +1,72 @@
+/**
+ * Spares a short hold the request that would watch its znode. A znode that the server has just created counts as
+ * confirmed for up to {@link NEW_MS}, and gets its watch then. So a deletion by hand is noticed that much later. The end
+ * of a session is not: the lease guards against that.
+ */
+import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
+import { ChurnMap } from 'zookeeper-client-ts/internal';
+import type { Cover } from './owned-znode.ts';
+
+const NEW_MS = 20;
+
+/** The new znodes of one client. They share a timer, which exists only while there is one. */
+export class NewZnodes {
+  readonly client: CuratorFramework;
+  readonly #all = new ChurnMap<Newness, true>();
+  #timer: Timer | undefined;
+
+  constructor(client: CuratorFramework) {
+    this.client = client;
+  }
+
+  add(newness: Newness): void {
+    this.#all.set(newness, true);
+    this.#timer ??= this.client.clock.after(NEW_MS, this.#endAll);
+  }
+
+  has(newness: Newness): boolean {
+    return this.#all.has(newness);
+  }
+
+  delete(newness: Newness): void {
+    this.#all.delete(newness);
+    if (this.#all.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  readonly #endAll = (): void => {
+    const ended = [...this.#all.keys()];
+    this.#all.clear();
+    this.#timer = undefined;
+    for (const newness of ended) newness.tellEnd();
+  };
+}
+
+export class Newness implements Cover {
+  onChange: (() => void) | undefined;
+  readonly #all: NewZnodes;
+  readonly #onEnd: () => void;
+  readonly #stateChanges: number;
+
+  /** @param stateChanges those of the client before the create was sent */
+  constructor(all: NewZnodes, stateChanges: number, onEnd: () => void) {
+    this.#all = all;
+    this.#stateChanges = stateChanges;
+    this.#onEnd = onEnd;
+    all.add(this);
+  }
+
+  shows(): boolean {
+    return this.#all.has(this) && this.#all.client.stateChanges === this.#stateChanges;
+  }
+
+  stop(): void {
+    this.#all.delete(this);
+  }
+
+  tellEnd(): void {
+    this.onChange?.();
+    this.#onEnd();
+  }
+}

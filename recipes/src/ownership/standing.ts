@@ -1,0 +1,158 @@
+/** A contender in one line, from the start of an acquire: its znode, its place, and its watches on its blockers. */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { BlockerWatch } from './blocker-watch.ts';
+import { Caller } from './call-order.ts';
+import type { Joined } from './entrance.ts';
+import { Line, type Place } from './line.ts';
+import type { Naming } from './naming.ts';
+import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
+import { SiblingWatch } from './sibling-watch.ts';
+
+interface StandingParts {
+  readonly client: CuratorFramework;
+  readonly path: string;
+  readonly naming: Naming;
+  /** Left from an earlier acquire. It keeps its place, whoever has called since. */
+  readonly znode: OwnedZnode | undefined;
+  readonly keepsCallOrder: boolean;
+  /** Whether its znode is a neighbour. See `Line.neighbour`. */
+  readonly handsOver: boolean;
+  /** Called when the contender should look again. */
+  readonly wake: () => void;
+}
+
+const NONE: readonly string[] = [];
+
+export class Standing {
+  readonly path: string;
+  readonly naming: Naming;
+  readonly line: Line;
+  readonly #client: CuratorFramework;
+  readonly #handsOver: boolean;
+  readonly #wake: () => void;
+  #caller: Caller | undefined;
+  /** It is kept during outages and while we own. */
+  #znode: OwnedZnode | undefined;
+  /** Present while our znode waits. */
+  #place: Place | undefined;
+  /** Whether our waiting znode is known to have no blocker. */
+  #isFirst = false;
+  /** Present from the first blocker that is watched until the end of the wait. */
+  #blockers: BlockerWatch | undefined;
+  /** Present while the nearest blocker is a neighbour. */
+  #stopListening: (() => void) | undefined;
+
+  /** Call {@link endCall} and `line.exit` at the end of the acquire. */
+  constructor({ client, path, naming, znode, keepsCallOrder, handsOver, wake }: StandingParts) {
+    this.#client = client;
+    this.path = path;
+    this.naming = naming;
+    this.line = Line.enter(client, path, naming);
+    this.#znode = znode;
+    this.#handsOver = handsOver;
+    this.#wake = wake;
+    this.#caller = keepsCallOrder && znode === undefined ? new Caller(this.line.calls, wake) : undefined;
+  }
+
+  get znode(): OwnedZnode | undefined {
+    return this.#znode;
+  }
+
+  /** False while an earlier caller of this client has yet to ask for its znode. */
+  mayJoin(): boolean {
+    return this.#caller?.mayJoin() ?? true;
+  }
+
+  noteJoining(): void {
+    this.#caller?.noteJoining();
+  }
+
+  noteJoined({ znode, isAlone }: Joined): void {
+    this.#znode = znode;
+    this.#isFirst = isAlone;
+  }
+
+  /** The server executes requests in order, so the list that follows our create shows our znode in one round trip. */
+  async join(options: OwnedZnodeOptions, signal: AbortSignal): Promise<void> {
+    const creating = this.naming.create(signal);
+    const siblings = this.line.isForOne ? new SiblingWatch(this.#client, this.path) : undefined;
+    if (siblings !== undefined) void this.line.list(siblings);
+    try {
+      this.#znode = new OwnedZnode(this.#client, await creating, options, siblings);
+    } catch (error) {
+      siblings?.stop();
+      throw error;
+    }
+  }
+
+  /** `lost`: our znode is of an earlier session, or in front of an earlier caller's. `unknown`: that one has none yet. */
+  takePlace(mayWait: boolean): 'taken' | 'unknown' | 'lost' {
+    const znode = this.#znode;
+    if (!znode?.isOfThisSession) return 'lost';
+    const order = this.#caller?.place(znode) ?? 'behind';
+    if (order !== 'behind') return order === 'ahead' ? 'lost' : 'unknown';
+    // The later caller is about to make way, and must not pass for a holder.
+    if (!mayWait && this.#caller !== undefined && this.line.calls.hasOvertaken(znode)) return 'lost';
+    this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
+    return 'taken';
+  }
+
+  get isFirst(): boolean {
+    return this.#isFirst;
+  }
+
+  /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
+  async blockers(signal: AbortSignal): Promise<readonly string[] | undefined> {
+    for (let place = this.#place; place !== undefined && place === this.#place; ) {
+      const blockers = await place.blockers(signal);
+      const givenUp = blockers?.filter((name) => this.line.neighbour(name)?.isGivenUp) ?? NONE;
+      for (const name of givenUp) place.noteGone(name);
+      if (givenUp.length > 0) continue;
+      this.#isFirst = blockers?.length === 0 && place === this.#place;
+      return blockers;
+    }
+    return undefined;
+  }
+
+  /** Makes sure that the end of a blocker wakes us. False if our znode is gone. */
+  async watch(blockers: readonly string[], signal: AbortSignal): Promise<boolean> {
+    const znode = this.#znode;
+    const neighbour = this.line.neighbour(blockers[0] ?? '');
+    if (znode === undefined) return false;
+    this.#stopListening?.();
+    this.#stopListening = neighbour?.onGivenUp(this.#wake);
+    // While our znode is new, nobody needs the server. It wakes us when it no longer is.
+    if (neighbour !== undefined && this.#handsOver && znode.isConfirmed && !znode.isWatched) return true;
+    this.#blockers ??= new BlockerWatch(this.#client, this.path, this.naming.warnings, (gone) => {
+      if (gone !== undefined) this.#place?.noteGone(gone);
+      this.#wake();
+    });
+    const [isThere] = await Promise.all([znode.confirm({ signal }), this.#blockers.watch(blockers, signal)]);
+    return isThere;
+  }
+
+  /** Gives our znode up, if there is one. */
+  leave(): Promise<void> | undefined {
+    const znode = this.#znode;
+    this.#znode = undefined;
+    this.stopWaiting({ isGranted: false });
+    this.#caller?.noteAbsent();
+    return znode?.delete();
+  }
+
+  stopWaiting(outcome: { readonly isGranted: boolean }): void {
+    this.#place?.leave(outcome);
+    this.#blockers?.stop();
+    this.#stopListening?.();
+    this.#stopListening = undefined;
+    this.#place = undefined;
+    this.#blockers = undefined;
+    this.#isFirst = false;
+  }
+
+  /** Later callers no longer wait for this one. Call it before the last {@link leave}, or they would join again too. */
+  endCall(): void {
+    this.#caller?.end();
+    this.#caller = undefined;
+  }
+}
