@@ -134,7 +134,7 @@ class Program {
     const locks = actor.chance(0.2) ? lockManager(actor.client, this.#requests.path) : this.#locks;
     let isAnswered = false;
     try {
-      await locks.request(wanted as string, options, (lock) => {
+      await locks.request(wanted, options, (lock) => {
         isAnswered = true;
         if (lock !== null) {
           if (names.length > 1) this.#run.mark('held as one');

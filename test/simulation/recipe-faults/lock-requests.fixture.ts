@@ -47,6 +47,7 @@ export interface Hold extends Wish {
 
 interface Name {
   requests: number;
+  /** Those of `lockManager`. A read-write lock leaves its folder to the server. */
   grants: number;
   highest: bigint;
   highestExclusive: bigint;
@@ -195,7 +196,7 @@ export class LockRequests {
     const activity = this.#run.harm.owns(actor.party, described(wish), grant.signal);
     const hold = { ...wish, grant, sessionId: actor.client.sessionId, activity, hasFired };
     grant.signal.addEventListener('abort', () => (hold.hasFired = true), { once: true });
-    for (const name of names) this.#name(name).grants++;
+    if (isManaged) for (const name of names) this.#name(name).grants++;
     this.#holds.add(hold);
     this.#noteProgress(hold);
     return hold;
