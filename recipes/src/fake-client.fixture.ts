@@ -325,10 +325,15 @@ export class FakeClient {
     });
   }
 
-  getChildren(path: string, { watcher }: { watcher?: Watcher | undefined } = {}): Promise<string[]> {
+  /** It has no stat of the parent. */
+  getChildren(
+    path: string,
+    { watcher, storingStat }: { watcher?: Watcher | undefined; storingStat?: boolean } = {},
+  ): Promise<string[] | { children: string[] }> {
     return this.#execute('getChildren', path, () => {
       if (watcher !== undefined) this.#servers.childWatches.push({ path, watcher, sessionId: this.sessionId });
-      return this.#servers.childrenOf(path);
+      const children = this.#servers.childrenOf(path);
+      return storingStat ? { children } : children;
     });
   }
 

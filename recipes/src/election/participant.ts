@@ -1,7 +1,8 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
-import { childrenOf, type LineName, lineUp } from '../ownership/contender-names.ts';
+import type { LineName } from '../ownership/contender-names.ts';
+import { readLine } from '../ownership/line-order.ts';
 
 export interface Participant {
   /** The participant's name: the data of its znode as UTF-8. Empty if it has no name. */
@@ -47,24 +48,19 @@ export class Participants {
  * (CURATOR-358).
  */
 export async function participantsOf(client: CuratorFramework, election: Election): Promise<Participant[]> {
-  const ids = await Promise.all((await namesOf(client, election)).map((name) => idOf(client, election, name)));
+  const ids = await Promise.all(
+    (await readLine(client, election.path, election)).map((name) => idOf(client, election, name)),
+  );
   return ids.filter((id) => id !== undefined).map((id, index) => ({ id, isLeader: index === 0 }));
 }
 
 /** The first participant that can still be read; undefined if there is none (CURATOR-436). */
 export async function leaderOf(client: CuratorFramework, election: Election): Promise<Participant | undefined> {
-  for (const name of await namesOf(client, election)) {
+  for (const name of await readLine(client, election.path, election)) {
     const id = await idOf(client, election, name);
     if (id !== undefined) return { id, isLeader: true };
   }
   return undefined;
-}
-
-async function namesOf(
-  client: CuratorFramework,
-  { path, lineName, plainName, signal }: Election,
-): Promise<readonly string[]> {
-  return lineUp(await childrenOf(client, path, { ...(signal && { signal }) }), lineName, plainName).names;
 }
 
 async function idOf(client: CuratorFramework, { path, signal }: Election, name: string): Promise<string | undefined> {

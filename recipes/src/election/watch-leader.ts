@@ -1,8 +1,9 @@
-import { distinctUntilChanged, filter, map, type Observable, of, switchMap } from 'rxjs';
+import { distinctUntilChanged, filter, firstValueFrom, map, type Observable, of, switchMap } from 'rxjs';
 import { joinPath } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { type WatchingClient, watch } from 'zookeeper-client-ts/rx';
 import { lineUp } from '../ownership/contender-names.ts';
+import { byCzxids, needsCzxids } from '../ownership/line-order.ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
 import type { Participant } from './participant.ts';
 
@@ -23,9 +24,15 @@ export function watchLeader(
   checkOptions('watchLeader(client, path, options)', options, OPTIONS);
   const { plainName } = options;
   checkPlainName(plainName);
+  const statOf = async (name: string) =>
+    (await firstValueFrom(watch(client, joinPath(path, name)).exists$, { defaultValue: undefined }))?.stat;
   return watch(client, path).children$.pipe(
-    // This sorts the znodes of selectors too.
-    map(({ children }) => lineUp(children, 'latch-', plainName).names[0]),
+    switchMap(({ children, stat }) => {
+      // This sorts the znodes of selectors too.
+      const line = lineUp(children, 'latch-', plainName);
+      return needsCzxids(line, stat) ? byCzxids(line, statOf) : of(line);
+    }),
+    map(({ names }) => names[0]),
     distinctUntilChanged(),
     switchMap((name) => (name === undefined ? of(undefined) : watchParticipant(client, joinPath(path, name)))),
   );

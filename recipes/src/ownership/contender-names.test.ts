@@ -61,3 +61,19 @@ describe('isBefore', () => {
     expect([isBefore(old, wrapped), isBefore(wrapped, old), isBefore(old, old)]).toEqual([true, false, false]);
   });
 });
+
+describe('plain names', () => {
+  it.each(['lock-', 'n_', 'n', ''])('keep their order over the wrap and through zero, after "%s"', (plainName) => {
+    const sequences = [
+      ['2147483646', '2147483647', '-2147483648', '-2147483647', '-1000000000', '-999999999'],
+      ['-000000002', '-000000001', '0000000000', '0000000001'],
+    ];
+    for (const names of sequences.map((all) => all.map((sequence) => plainName + sequence)))
+      expect(lineUp(names.toReversed(), 'lock-', plainName).names).toEqual(names);
+  });
+
+  it("take the dash of another program's name for a separator", () => {
+    const names = ['other-1000000000', 'n1000000001', 'other-1000000002'];
+    expect(lineUp(names.toReversed(), 'lock-', 'n').names).toEqual(names);
+  });
+});

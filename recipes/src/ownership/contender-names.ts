@@ -27,26 +27,42 @@ export interface LineUp {
 /**
  * Sorts contenders. It recognizes Curator's names and ours, go-zookeeper's (32 hex digits without dashes) and
  * unprotected ones, which Curator sorts alike. The order is that of the 32-bit sequence numbers by their distance, so
- * it survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another.
+ * it survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another. Where the counter
+ * stops instead, `line-order.ts` corrects it.
  * @param plainName if there is one, every child that ends in a sequence number is a contender
  */
 export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): LineUp {
   const contenders: { name: string; sequence: number }[] = [];
   const strangers: string[] = [];
   for (const name of children) {
-    const digits = ((lineName === 'lease-' ? lease : exclusive).exec(name) ??
-      (plainName === undefined ? null : anySequential.exec(name)))?.[1];
-    if (digits === undefined) strangers.push(name);
-    else contenders.push({ name, sequence: Number(digits) });
+    const sequence =
+      plainName === undefined ? numberBy(lineName === 'lease-' ? lease : exclusive, name) : sequenceIn(name, plainName);
+    if (sequence === undefined) strangers.push(name);
+    else contenders.push({ name, sequence });
   }
   // Equal numbers: a writer, and the reader that it has become.
   contenders.sort((a, b) => compareCounters(a.sequence, b.sequence) || (a.name < b.name ? -1 : 1));
   return { names: contenders.map(({ name }) => name), strangers };
 }
 
-/** Whether one contender precedes another. */
+/**
+ * The number at the end of any name. A minus sign belongs to it after `plainName`, or after another separator.
+ * Otherwise it is the separator, as in `lock-1234567890`.
+ */
+export function sequenceIn(name: string, plainName?: string): number | undefined {
+  const [, prefix, negative] = /^(.*)(-[12]?[0-9]{9})$/.exec(name) ?? [];
+  const isSigned = prefix !== undefined && (prefix === plainName || /[-_]$/.test(prefix));
+  return isSigned ? Number(negative) : numberBy(anySequential, name);
+}
+
+function numberBy(pattern: RegExp, name: string): number | undefined {
+  const digits = pattern.exec(name)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
+/** Whether one contender has an earlier number than another. */
 export function isBefore(one: string, other: string): boolean {
-  const [a, b] = [one, other].map((name) => Number((exclusive.exec(name) ?? anySequential.exec(name))?.[1]));
+  const [a, b] = [one, other].map((name) => numberBy(exclusive, name) ?? sequenceIn(name));
   return a !== undefined && b !== undefined && compareCounters(a, b) < 0;
 }
 
