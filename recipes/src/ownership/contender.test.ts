@@ -113,7 +113,7 @@ describe('Contender', () => {
     const { getChildren } = one.client;
     let lists = 0;
     one.client.getChildren = (path, options) =>
-      lists++ === 0 ? Promise.resolve([]) : getChildren.call(one.client, path, options);
+      lists++ === 0 ? Promise.resolve({ children: [] }) : getChildren.call(one.client, path, options);
     void one.acquire();
     await settle();
     expect(lists).toBe(2);

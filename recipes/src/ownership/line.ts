@@ -11,12 +11,14 @@
  * A waiter looks ahead: when the second contender before it goes, it checks the rest while the first still holds. The
  * release of the first then grants without a request.
  */
-import { type CuratorFramework, hasCode, parentOf } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
+import { type Children, NO_CHILDREN } from '../children/stopped-counter.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { CallOrder } from './call-order.ts';
-import { isBefore, kindOf, mayDowngrade } from './contender-names.ts';
+import { isBefore, kindOf, type LineUp, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
+import { byCzxids, hasLateNumber, needsCzxids } from './line-order.ts';
 import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
 import type { OwnedZnode } from './owned-znode.ts';
@@ -136,8 +138,10 @@ export class Line {
       isNearFront: false,
     };
     const last = this.#waiting.at(-1);
+    // Late numbers may show no order.
+    const isBehind = last !== undefined && isBefore(last.name, name) && !hasLateNumber(last.name);
     // A waiter of another kind must read a list, which triggers the warning about mixed recipes.
-    if (last !== undefined && kindOf[last.lineName] === kindOf[lineName] && isBefore(last.name, name)) {
+    if (isBehind && kindOf[last.lineName] === kindOf[lineName]) {
       const isPassed = lineName === '__READ__' && last.lineName === '__READ__';
       waiter.follows = isPassed ? (last.follows ?? last.watched[0]) : last.name;
     }
@@ -162,26 +166,32 @@ export class Line {
 
   /** Reads the list from the server. A caller that no longer needs it may ignore a rejection. */
   list(watch?: SiblingWatch): Promise<KnownList> {
-    const onNames = (names: readonly string[]): KnownList => {
-      const list = new KnownList(this.#naming.lineUp(names));
+    const onLine = (line: LineUp, stateChanges: number): KnownList => {
+      const list = new KnownList(line);
       watch?.onList(list);
       if (this.#ours.size > 0) this.#dropFormerWaiters((name) => !list.has(name));
       // Otherwise the list was discarded, or a newer request has started.
       if (this.#listing === listing) {
         this.#listing = undefined;
-        this.#latest = { list, stateChanges: this.#client.stateChanges };
+        this.#latest = { list, stateChanges };
       }
       return list;
     };
+    const fail = (error: unknown): never => {
+      if (this.#listing === listing) this.#listing = undefined;
+      // Whoever awaits this list gets the error. If nobody does, the next waiter lists again and meets it then.
+      listing.catch(() => undefined);
+      throw error;
+    };
+    const onChildren = ({ children, stat }: Children): KnownList | Promise<KnownList> => {
+      const [line, { stateChanges }] = [this.#naming.lineUp(children), this.#client];
+      if (!needsCzxids(line, stat)) return onLine(line, stateChanges);
+      const statOf = (name: string) => this.#client.checkExists(joinPath(this.#path, name));
+      return byCzxids(line, statOf).then((ordered) => onLine(ordered, stateChanges), fail);
+    };
     const listing: Promise<KnownList> = this.#client
-      .getChildren(this.#path, { watcher: watch?.watcher })
-      .then(onNames, (error: unknown) => {
-        if (hasCode(error, 'NO_NODE')) return onNames([]);
-        if (this.#listing === listing) this.#listing = undefined;
-        // Whoever awaits this list gets the error. If nobody does, the next waiter lists again and meets it then.
-        listing.catch(() => undefined);
-        throw error;
-      });
+      .getChildren(this.#path, { watcher: watch?.watcher, storingStat: true })
+      .then(onChildren, (error: unknown) => (hasCode(error, 'NO_NODE') ? onChildren(NO_CHILDREN) : fail(error)));
     this.#listing = listing;
     return listing;
   }
