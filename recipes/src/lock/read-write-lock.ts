@@ -12,6 +12,7 @@
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
+import { isLate, refuseIfStopped } from '../children/stopped-counter.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -89,6 +90,9 @@ export class InterProcessReadWriteLock {
     // The name is unique, so we can find and delete the znode even after a lost reply.
     const uuid = randomUuid(this.#client.random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);
+    // Where the counter has stopped, czxids order the line, and the reader would lose the writer's place.
+    if (isLate(Number(sequence)))
+      await refuseIfStopped(this.#client, this.path, { refused: 'the writer can not downgrade', signal });
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
     Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
     const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data ?? this.#client.lockData });
