@@ -64,7 +64,10 @@ export class KeyLine {
     const found = await Promise.all(hints.map(([name, hint]) => links.find(name, hint)));
     const unlinked = new Set(found.flatMap((link) => link?.path ?? []));
     for (const path of unlinked) ops.push({ kind: 'delete', path });
-    if (holder === undefined || (await this.#passOn(scope, holder, links, unlinked))) return this.#join(scope, links);
+    if (holder === undefined || (await this.#passOn(scope, holder, links, unlinked))) {
+      if (this.joining.size > 0 && (await links.isUsedUp())) throw usedUp(this.#path);
+      return this.#join(scope, links);
+    }
     // This is refused if another job has joined meanwhile.
     ops.push({ kind: 'delete', path: this.#path });
     this.#join(scope, undefined);
@@ -85,7 +88,6 @@ export class KeyLine {
     const { ops } = scope;
     let hint = links?.end;
     for (const ticket of this.joining) {
-      if (links?.isUsedUp) throw usedUp(this.#path);
       if (hint === undefined) {
         ops.push(createOp(this.#path, '0'));
         scope.place(this.#layout, ticket);

@@ -6,6 +6,7 @@
  */
 import type { ZnodeData } from 'zookeeper-client-ts';
 import { counterAfter, sequenceSuffix, stepsBetween } from 'zookeeper-client-ts/internal';
+import { isLate } from '../../children/stopped-counter.ts';
 import type { Reader } from './reader.ts';
 
 export interface Link {
@@ -47,8 +48,10 @@ export class KeyLinks {
    * Apache's counter stays at 2147483647, although the transaction that gets there goes on with negative numbers. Later
    * links would then have no order. The counter starts anew with the key's znode, when the line is empty.
    */
-  get isUsedUp(): boolean {
-    return this.end === -1 && this.next < -HALF_RANGE / 2;
+  async isUsedUp(): Promise<boolean> {
+    if (this.end !== HALF_RANGE - 1) return this.end === -1 && this.next < -HALF_RANGE / 2;
+    // A counter that wraps stands here too, but has not given this number yet.
+    return (await this.#reader.children(this.#path)).some((name) => isLate(Number(name)));
   }
 
   /** Yields the links in order, a few at a time. Jobs that have left leave gaps. It lists if a gap costs more than that. */

@@ -10,7 +10,7 @@
  * What must always hold: a requeued item keeps its label and gets a new sequence number in place of the old one
  * (CURATOR-56, 224). So it keeps its id and priority. (In Curator it loses its priority.)
  */
-import { sequenceOf } from 'zookeeper-client-ts';
+import { sequenceOf, type Zxid } from 'zookeeper-client-ts';
 import { compareCounters, sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { MARK_PREFIX } from '../../work/exactly-once.ts';
 
@@ -23,6 +23,8 @@ export interface ItemName {
   /** Between prefix and sequence number. */
   readonly label: string;
   readonly sequence: number;
+  /** Only for an item that got its number from a stopped counter. It then comes before the number. */
+  readonly czxid?: Zxid;
   /** Lower ones come first. Those of one rank come in the order of their sequence numbers. */
   readonly rank: string | number;
   /** The due time in ms since 1970. 0 means always due. */
@@ -90,8 +92,10 @@ export function readListing(children: readonly string[], order: QueueOrder): Que
 }
 
 /** Compares items by delivery order. */
-export const compareItems = (a: ItemName, b: ItemName): number =>
-  a.rank === b.rank ? compareCounters(a.sequence, b.sequence) : a.rank < b.rank ? -1 : 1;
+export function compareItems(a: ItemName, b: ItemName): number {
+  if (a.rank !== b.rank) return a.rank < b.rank ? -1 : 1;
+  return a.czxid === b.czxid ? compareCounters(a.sequence, b.sequence) : Number((a.czxid ?? 0n) - (b.czxid ?? 0n));
+}
 
 /** Returns undefined if the name is not an item's name. */
 export function readItemName(name: string, order: QueueOrder): ItemName | undefined {

@@ -46,8 +46,11 @@ export class QueueIndex {
 
   /** Replaces all items and locks. The claims of items that are still there stay. */
   replace(items: readonly ItemName[], locks: readonly string[]): void {
-    const names = new Set(items.map(({ name }) => name));
-    for (const item of this.#items.values()) if (!names.has(item.name)) this.#forget(item);
+    const listed = new Map(items.map((item) => [item.name, item]));
+    for (const item of this.#items.values()) {
+      const now = listed.get(item.name);
+      if (now === undefined || now.czxid !== item.czxid) this.#forget(item);
+    }
     for (const item of items) this.#remember(item);
     this.#locks = new Set(locks);
     this.#free = [...this.#items.values()].filter((item) => this.#isFree(item)).sort((a, b) => compare(b, a));
