@@ -1,9 +1,10 @@
-import { hasCode, isRetryable, joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
+import { hasCode, isRetryable, joinPath, nameOf, parentOf, type ZooKeeper } from 'zookeeper-client-ts';
 import { CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../api.ts';
 import { groupNames } from '../site/child-names.ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
 import { areDueTimes, decodeItem, type Label, labelOf, unwrapTrace } from '../site/queue-item.ts';
 import { hasChild, hasSibling, isBeside, type Site, siblingWithout, totalsOf } from '../site/site.ts';
+import { byCzxid, hasStopped, isLate } from '../site/stopped-counter.ts';
 import { counted } from '../wording.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
@@ -125,6 +126,12 @@ function inDeliveryOrder(names: readonly string[], { isDelayed }: { isDelayed: b
   return items;
 }
 
+async function readOrder(zk: ZooKeeper, folder: string, names: readonly string[]): Promise<string[]> {
+  const read = async (name: string) => [name, await zk.exists(joinPath(folder, name))] as const;
+  const stats = new Map(await Promise.all(names.filter(isLate).map(read)));
+  return byCzxid(names, (name) => stats.get(name));
+}
+
 const VALUES_MAX = { list: 3, entry: 200 };
 /** Large items lengthen the pause, so that a page reads about a megabyte a second. */
 const BYTES_PER_MS = 1000;
@@ -136,7 +143,9 @@ async function readContents(
 ): Promise<Reading<QueueContents>> {
   const zk = client.zookeeper;
   const { itemsPath = recipe.path, locksPath } = recipe.details ?? {};
-  const { items: names } = groupNames(lookUp(itemsPath)?.children);
+  const folder = lookUp(itemsPath);
+  const { items: numbered } = groupNames(folder?.children);
+  const names = hasStopped(folder?.stat) ? await readOrder(zk, itemsPath, numbered) : numbered;
   const all = inDeliveryOrder(names, { isDelayed: recipe.variant === DELAY_QUEUE });
   const idInName = id.replace(/[/|]/g, '_');
   const wanted = id === '' ? all : all.filter((item) => item.name === id || item.id === idInName);

@@ -3,6 +3,7 @@ import { groupNames } from '../site/child-names.ts';
 import type { Found, Kind } from '../site/kind.ts';
 import { lossInLine, stateOfLine } from '../site/line.ts';
 import { hasChild, hasSibling, isBeside, membersOf, type Site, siblingWithout } from '../site/site.ts';
+import { inLineOrder } from '../site/stopped-counter.ts';
 import { capitalized, counted } from '../wording.ts';
 import { textOf } from '../znode/content.ts';
 
@@ -24,9 +25,9 @@ function curatorSemaphore(site: Site): Found | undefined {
   if (!hasChild(site, 'leases')) return undefined;
   const { path, lookUp, before } = site;
   const [leasesPath, locksPath] = [joinPath(path, 'leases'), joinPath(path, 'locks')];
-  const { leases } = groupNames(lookUp(leasesPath)?.children);
+  const leases = inLineOrder(leasesPath, groupNames(lookUp(leasesPath)?.children).leases, lookUp);
   if (leases.length === 0 && before?.kind !== 'semaphore') return undefined;
-  const { contenders } = groupNames(lookUp(locksPath)?.children);
+  const contenders = inLineOrder(locksPath, groupNames(lookUp(locksPath)?.children).contenders, lookUp);
   // The first waiter creates its leases, and only then waits for room. They are the newest ones, and not yet held.
   const waiter = contenders[0] === undefined ? undefined : lookUp(joinPath(locksPath, contenders[0]))?.stat;
   const isHeld = (name: string): boolean => {

@@ -2,6 +2,7 @@
 import type { Member, Recipe } from '../api.ts';
 import { counted } from '../wording.ts';
 import { membersOf, type Site, totalsOf } from './site.ts';
+import { inLineOrder } from './stopped-counter.ts';
 
 export const isReader = (name: string): boolean => /__(READ|rlock)__[-\d]+$/.test(name);
 
@@ -12,7 +13,7 @@ export const isKazoo = ({ names }: Site): boolean => /__r?lock__/.test(names.con
 
 /** The first contender is active, or all the readers before the first writer. */
 export function lineAt(site: Site) {
-  const { contenders } = site.names;
+  const contenders = inLineOrder(site.path, site.names.contenders, site.lookUp);
   const firstWriter = contenders.findIndex((name) => !isReader(name));
   const active = firstWriter < 0 ? contenders.length : Math.max(firstWriter, 1);
   const members = [
