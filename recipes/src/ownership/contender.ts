@@ -83,10 +83,11 @@ export class Contender {
       if (!mayWait) return done(undefined);
       return (await standing.watch(blockers, signal)) ? SLEEP : this.#startOver();
     }
+    if (!standings.every(isConfirmed) && !(await this.#confirm(signal))) return this.#startOver();
     // Without the server, hand-overs would never let the event loop turn.
     if (this.#entrance !== undefined) await turnToStart(this.#client.clock);
-    const isConfirmed = standings.every(({ znode }) => znode?.isConfirmed) || (await this.#confirm(signal));
-    const handles = isConfirmed ? standings.flatMap(({ znode }) => znode?.grant() ?? []) : [];
+    if (!standings.every(isConfirmed)) return AGAIN;
+    const handles = standings.flatMap(({ znode }) => znode?.grant() ?? []);
     if (handles.length < standings.length) return this.#startOver();
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
   }
@@ -191,3 +192,5 @@ export class Contender {
     return this.#standings;
   }
 }
+
+const isConfirmed = ({ znode }: Standing): boolean => znode?.isConfirmed ?? false;

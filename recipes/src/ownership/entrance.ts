@@ -2,7 +2,7 @@
  * How the contenders of one client join and leave their lines when names are many, and mostly new. A new folder and its
  * first znode are made in one transaction, whose success proves that the lock was free. The release deletes both.
  *
- * A request goes at once if no other is under way. Otherwise those of one turn of the event loop share a transaction.
+ * The joins of one turn of the event loop share transactions, and so do its releases.
  *
  * What must always hold:
  * - A transaction has at most one new znode for each folder, because its zxid is their token.
@@ -14,13 +14,13 @@ import {
   bookkeeping,
   type CreatedTogether,
   getOrCreate,
-  inBackground,
   type NewChild,
   OpCode,
   TOGETHER,
   type Together,
 } from 'zookeeper-client-ts/internal';
 import { isOutage } from '../waiting/outage.ts';
+import { TurnBatches } from '../waiting/turn-batches.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { type KnownFolder, KnownFolders } from './known-folders.ts';
 import type { Line } from './line.ts';
@@ -62,8 +62,8 @@ interface Leave {
   readonly resolve: (deleted: Promise<void> | undefined) => void;
 }
 
-/** Keeps a transaction far below the servers' size limit. */
-const TRANSACTION_BYTES_MAX = 32 * 1024;
+/** About thirty names. With more, client and server would take turns instead of working at the same time. */
+const TRANSACTION_BYTES_MAX = 8 * 1024;
 /** What the operations for a znode and its folder take, besides paths and data. */
 const ZNODE_BYTES = 200;
 /** So few lists are not worth a multiRead, whose result the lines do not keep. */
@@ -77,16 +77,15 @@ export class Entrance {
   readonly #together: Together;
   readonly #folders = new KnownFolders();
   readonly #newZnodes: NewZnodes;
+  readonly #batches: TurnBatches;
   #joins: Join[] = [];
   #leaves: Leave[] = [];
-  /** Transactions without a reply. */
-  #underWay = 0;
-  #isFlushDue = false;
 
   private constructor(client: CuratorFramework, together: Together) {
     this.#client = client;
     this.#together = together;
     this.#newZnodes = new NewZnodes(client);
+    this.#batches = new TurnBatches(client.clock, () => this.flush());
   }
 
   /** Undefined for a client of an earlier version, in another copy of the package. */
@@ -100,7 +99,7 @@ export class Entrance {
   join({ lines, options, signal, wake }: Joiner): Promise<Joined[]> {
     return new Promise((resolve, reject) => {
       this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0 });
-      this.#flushInTime();
+      this.#batches.sendInTime();
     });
   }
 
@@ -110,41 +109,26 @@ export class Entrance {
     this.#joins = [];
     this.#leaves = [];
     for (const some of toTransactions(leaves, bytesOfLeave)) void this.#sendLeaves(some);
-    this.#sendJoins(joins);
+    if (joins.length > 0) this.#sendJoins(joins);
   }
 
-  #flushInTime(): void {
-    if (this.#isFlushDue) return;
-    if (this.#underWay === 0) return this.flush();
-    this.#isFlushDue = true;
-    // The transaction belongs to none of its callers.
-    inBackground(() => this.#client.clock.soon(this.#flushAtTurnEnd));
-  }
-
-  readonly #flushAtTurnEnd = (): void => {
-    this.#isFlushDue = false;
-    this.flush();
-  };
-
-  /** Sends the transactions, and behind them the lists that show who else is in the folders that exist. */
+  /** Behind the transactions go the lists that show who else is in the folders that exist. */
   #sendJoins(joins: readonly Join[]): void {
-    if (joins.length === 0) return;
-    const wanted = joins.filter(({ signal, reject }) => !signal.aborted || reject(signal.reason));
-    const toList = new Map<Line, string>();
-    let lone: Promise<ReadonlySet<string>> | undefined;
+    const toList = new Set<Line>();
+    for (const { signal, reject } of joins) if (signal.aborted) reject(signal.reason);
+    const wanted = joins.filter(({ signal }) => !signal.aborted);
     for (const some of toTransactions(wanted, bytesOfJoin, foldersOf)) {
       const children = some.flatMap((join) => this.#toChildren(join));
-      for (const { line, folder, makesFolder } of children)
-        if (!makesFolder && !line.hasWaiters) toList.set(line, folder);
-      void this.#create(some, children, () => lone);
+      const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
+      const isJoined = unknown.length > SINGLE_LISTS_MAX && this.#offersMultiRead();
+      const toRead: string[] = [];
+      for (const { line, folder } of unknown) {
+        if (isJoined && line.isForOne) toRead.push(folder);
+        else toList.add(line);
+      }
+      void this.#create(some, children, toRead);
     }
-    const folders: string[] = [];
-    const isJoined = toList.size > SINGLE_LISTS_MAX && this.#offersMultiRead();
-    for (const [line, folder] of toList) {
-      if (isJoined && line.isForOne) folders.push(folder);
-      else void line.list();
-    }
-    if (folders.length > 0) lone = this.#findOnlyChildren(folders);
+    for (const line of toList) void line.list();
   }
 
   #toChildren({ lines, options: { data } }: Join): Child[] {
@@ -154,30 +138,24 @@ export class Entrance {
     });
   }
 
-  /** @param lone the names that are the only child of their folder, as far as that was asked */
-  async #create(
-    joins: readonly Join[],
-    children: readonly Child[],
-    lone: () => Promise<ReadonlySet<string>> | undefined,
-  ): Promise<void> {
+  /** Settles all joins. @param toRead the folders to list together */
+  async #create(joins: readonly Join[], children: readonly Child[], toRead: readonly string[]): Promise<void> {
     const { stateChanges } = this.#client;
-    let created: CreatedTogether;
-    this.#underWay++;
+    let replies: [CreatedTogether, ReadonlySet<string> | undefined];
     try {
-      created = await this.#together.create(children);
+      const creating = this.#together.create(children);
+      const listing = toRead.length === 0 ? undefined : this.#findOnlyChildren(toRead);
+      replies = await this.#batches.pass(Promise.all([creating, listing]), joins.length);
     } catch (error) {
-      this.#underWay--;
       for (const { known, makesFolder } of children) known.undoEnter(makesFolder);
-      const [first] = joins;
-      if (isOutage(error) || first === undefined) for (const { reject } of joins) reject(error);
-      else if (joins.length > 1) for (const join of joins) this.#sendJoins([join]);
-      else await this.#guessAgain(first, children, error).catch(first.reject);
+      for (const join of joins) {
+        if (isOutage(error)) join.reject(error);
+        else if (joins.length > 1) this.#sendJoins([join]);
+        else this.#guessAgain(join, children, error).catch(join.reject);
+      }
       return;
     }
-    const listing = lone();
-    const onlyChildren = listing && (await listing);
-    this.#underWay--;
-    const { paths, stat } = created;
+    const [{ paths, stat }, onlyChildren] = replies;
     let index = 0;
     for (const { lines, options, wake, resolve } of joins) {
       const { id, onData } = options;
@@ -219,22 +197,18 @@ export class Entrance {
   /** Never rejects: a contender that is not known to be alone lists its line, and meets a lasting error then. */
   async #findOnlyChildren(folders: readonly string[]): Promise<ReadonlySet<string>> {
     const { zookeeper, watchScope } = this.#client;
-    const names = new Set<string>();
-    const read = async (some: readonly string[]) => {
-      const reads = some.map((path) => ({ kind: 'getChildren', path: watchScope.namespace.root + path }) as const);
-      for (const result of await zookeeper.multiRead(reads)) {
-        if (result.kind === 'getChildren' && result.children.length === 1) names.add(result.children[0] ?? '');
-      }
-    };
-    await Promise.allSettled(toTransactions(folders, (path) => path.length + ZNODE_BYTES).map(read));
-    return names;
+    const reads = folders.map((path) => ({ kind: 'getChildren', path: watchScope.namespace.root + path }) as const);
+    const lists = await zookeeper.multiRead(reads).catch(() => []);
+    return new Set(
+      lists.flatMap((list) => (list.kind === 'getChildren' && list.children.length === 1 ? list.children : [])),
+    );
   }
 
   /** Settles as `deleteNowOrLater` does. */
   #leave(path: string, known: KnownFolder): Promise<void> {
     return new Promise((resolve) => {
       this.#leaves.push({ path, known, resolve });
-      this.#flushInTime();
+      this.#batches.sendInTime();
     });
   }
 
@@ -243,13 +217,10 @@ export class Entrance {
     const emptied = leaves.filter(({ known }) => this.#together.mayDeleteFolders && known.leave());
     const paths = leaves.map(({ path }) => path);
     const folders = emptied.map(({ known }) => known.path);
-    this.#underWay++;
     try {
-      await this.#together.delete(paths, folders, client.operationTimeoutMs);
-      this.#underWay--;
+      await this.#batches.pass(this.#together.delete(paths, folders, client.operationTimeoutMs), leaves.length);
       for (const { resolve } of leaves) resolve(undefined);
     } catch (error) {
-      this.#underWay--;
       for (const leave of leaves) {
         const deleted = this.#leaveAlone(leave, emptied.includes(leave));
         // The caller has waited long enough for a silent server.

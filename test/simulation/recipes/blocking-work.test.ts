@@ -1,7 +1,14 @@
 /** Work that falls due together, and blocks for a moment each time, costs its process no session. */
 import { describe, expect, it } from 'vitest';
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
-import { DistributedQueue, JobQueue, SimpleDistributedQueue, schedule, string } from 'zookeeper-recipes-ts';
+import {
+  DistributedQueue,
+  JobQueue,
+  lockManager,
+  SimpleDistributedQueue,
+  schedule,
+  string,
+} from 'zookeeper-recipes-ts';
 import { messages$ } from '../../../recipes/src/rx.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 
@@ -102,6 +109,14 @@ const KINDS: Record<string, Kind> = {
     const queues = SIXTEEN.map((name) => new SimpleDistributedQueue(client, `/${name}`));
     await Promise.all(queues.map((queue) => queue.offer(new Uint8Array())));
     return () => queues.map((queue) => queue.take().then(work));
+  },
+  'the callbacks of one lock': async ([client], work) => {
+    const locks = lockManager(client, '/locks');
+    return () => SIXTEEN.map(() => locks.request('a', work));
+  },
+  'the callbacks of sixteen locks': async ([client], work) => {
+    const locks = lockManager(client, '/locks');
+    return () => SIXTEEN.map((name) => locks.request(name, work));
   },
   'the ticks of sixteen schedules': async ([client], work) => {
     const handles = SIXTEEN.map((name) => schedule(client, `/${name}`, { cron: '0 0 29 2 *' }, work));
