@@ -7,6 +7,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { checkFullQueue, FULL_QUEUES, setQuota } from '../../support/recipes/full-queue.fixture.ts';
+import { raceForNames } from '../../support/recipes/name-race.fixture.ts';
 import { treesOf, versions } from './versions.ts';
 
 const HOUR_MS = 3_600_000;
@@ -414,6 +415,12 @@ describeRecipe('lockManager', () => {
     ]) {
       await new Promise((held, failed) => request(version, name, { mode }, () => new Promise(held)).catch(failed));
     }
+  });
+
+  it('both versions exclude each other on new names, and no request fails', async () => {
+    // The server removes empty folders during the race.
+    await using server = await TestingServer.start({ containerCheckIntervalMs: 100 });
+    await raceForNames(server.connectString, [versions.released, versions.current]);
   });
 
   inBothOrders('only readers share a lock, and a waiter gets it with a higher token', async (one, other) => {
