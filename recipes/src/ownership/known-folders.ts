@@ -7,6 +7,8 @@
 
 /** For each of two generations. */
 const FOLDERS_MAX = 2_048;
+/** Longer paths are not remembered, so that their number also limits their memory. */
+const PATH_LENGTH_MAX = 1_024;
 /**
  * A name that keeps coming keeps its folder, until the server removes it. Other clients make a missing folder and their
  * znode in separate requests, and give up after ten attempts.
@@ -59,6 +61,7 @@ export class KnownFolders {
   #older = new Map<string, KnownFolder>();
 
   at(path: string): KnownFolder {
+    if (path.length > PATH_LENGTH_MAX) return new KnownFolder(path);
     let folder = this.#recent.get(path);
     if (folder !== undefined) return folder;
     folder = this.#older.get(path) ?? new KnownFolder(path);
