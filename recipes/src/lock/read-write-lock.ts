@@ -12,11 +12,11 @@
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
 import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { isLate, refuseIfStopped } from '../children/stopped-counter.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
+import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
 import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */

@@ -13,7 +13,6 @@
  */
 import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
-import { type Children, NO_CHILDREN } from '../children/stopped-counter.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { CallOrder } from './call-order.ts';
 import { isBefore, kindOf, type LineUp, mayDowngrade } from './contender-names.ts';
@@ -23,6 +22,7 @@ import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { SiblingWatch } from './sibling-watch.ts';
+import { type Children, NO_CHILDREN } from './stopped-counter.ts';
 
 /** A waiter's place in the line. */
 export interface Place {
