@@ -5,8 +5,8 @@
  * place of its writer. Only a czxid can place a late contender, so a late writer must not downgrade.
  */
 import { type CuratorFramework, joinPath, type Stat } from 'zookeeper-client-ts';
-import { isAtEnd, isLate, listWithStat } from '../children/stopped-counter.ts';
 import { type LineName, type LineUp, lineUp, sequenceIn } from './contender-names.ts';
+import { isAtEnd, isLate, listWithStat } from './stopped-counter.ts';
 
 export const hasLateNumber = (name: string): boolean => isLate(sequenceIn(name) ?? 0);
 

@@ -6,7 +6,7 @@
  */
 import type { ZnodeData } from 'zookeeper-client-ts';
 import { counterAfter, sequenceSuffix, stepsBetween } from 'zookeeper-client-ts/internal';
-import { isLate } from '../../children/stopped-counter.ts';
+import { isLate } from '../../ownership/stopped-counter.ts';
 import type { Reader } from './reader.ts';
 
 export interface Link {

@@ -3,7 +3,7 @@
  * consumer could take a new item for one that it has read. A producer learns of it from the numbers of its own items.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { isLate, refuseIfStopped } from '../../children/stopped-counter.ts';
+import { isLate, refuseIfStopped } from '../../ownership/stopped-counter.ts';
 
 export const PUT_REFUSED = 'no item can be added';
 
