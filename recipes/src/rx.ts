@@ -2,3 +2,4 @@
 export { watchLeader } from './election/watch-leader.ts';
 export { values$ } from './model/values-observable.ts';
 export { type ConsumableQueue, messages$ } from './queue/messages-observable.ts';
+export { ownedKeys$ } from './shards/owned-keys-observable.ts';

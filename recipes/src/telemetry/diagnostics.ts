@@ -6,6 +6,7 @@
  *     zookeeper:acquire:{start,end}     the wait for a lock or a leadership
  *     zookeeper:queue-item:{start,end}  a consumer's work on one item
  *     zookeeper:queue-depth             how many items a queue has
+ *     zookeeper:shards                  the keys of an instance of `shards` have changed, or a key's work has ended
  */
 // The whole module: in a Node that lacks one of the names, the entry point's check must come first.
 import diagnostics from 'node:diagnostics_channel';
@@ -77,6 +78,22 @@ export interface QueueDepthMessage extends RecipeMessage {
   readonly oldestAt?: Date | undefined;
 }
 
+/** The message of `zookeeper:shards`. */
+export interface ShardsMessage extends RecipeMessage {
+  /** The same in all messages of one call of `shards`. */
+  readonly instance: symbol;
+  /**
+   * `changed`: a count may have. `closed` is the last message. The others say how the work for `key` has ended: it was
+   * `stopped` on purpose, `lost` its lock, `failed` with an error, or `returned` before its signal.
+   */
+  readonly event: 'changed' | 'stopped' | 'lost' | 'failed' | 'returned' | 'closed';
+  readonly key: string | undefined;
+  /** How many keys the instance should own. */
+  readonly assigned: number;
+  /** How many it owns. */
+  readonly owned: number;
+}
+
 /** Work whose start was published. */
 export interface Span<Message> {
   /** Runs the work in the context that a subscriber has asked for. */
@@ -109,6 +126,7 @@ function spanStarter<Message extends SpanMessage>(
 
 export const publishOwnership = publisher<OwnershipMessage>('zookeeper:ownership');
 export const publishQueueDepth = publisher<QueueDepthMessage>('zookeeper:queue-depth');
+export const publishShards = publisher<ShardsMessage>('zookeeper:shards');
 export const isQueueDepthWanted = (): boolean => diagnostics.hasSubscribers('zookeeper:queue-depth');
 export const startAcquire = spanStarter<AcquireMessage>('zookeeper:acquire');
 export const startQueueItem = spanStarter<QueueItemMessage>('zookeeper:queue-item');

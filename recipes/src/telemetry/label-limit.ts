@@ -7,7 +7,7 @@ import { getOrCreate } from 'zookeeper-client-ts/internal';
 const LABEL_VALUES_MAX = 100;
 
 /** Each has its own limit, so that many locks can't crowd out an election. */
-export type LabelFamily = 'lock' | 'leadership' | 'queue' | 'error';
+export type LabelFamily = 'lock' | 'leadership' | 'queue' | 'shards' | 'error';
 
 /** Returns the value if it has a place, and otherwise `other`. */
 export type LabelLimit = (family: LabelFamily, value: string) => string;

@@ -99,6 +99,18 @@ export const METRICS = {
     unit: 's',
     aggregation: 'max',
   },
+  shardKeys: {
+    name: 'zookeeper.shards.keys',
+    help: 'Keys that this process owns, or should own and does not.',
+    labels: ['path', 'state'],
+    aggregation: 'sum',
+  },
+  shardRuns: {
+    name: 'zookeeper.shards.runs',
+    help: 'Runs of the work for a key that have ended.',
+    labels: ['path', 'outcome'],
+    aggregation: 'sum',
+  },
 } as const satisfies Record<string, Metric>;
 
 export const BUCKETS_SECONDS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60, 300];

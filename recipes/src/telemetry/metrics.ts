@@ -3,8 +3,8 @@
  * instruments.
  */
 import { InvalidArgumentError, isZooKeeperError } from 'zookeeper-client-ts';
-import { nameOfKind } from 'zookeeper-client-ts/internal';
-import type { GrantingRecipe, QueueDepthMessage } from './diagnostics.ts';
+import { getOrCreate, nameOfKind } from 'zookeeper-client-ts/internal';
+import type { GrantingRecipe, QueueDepthMessage, ShardsMessage } from './diagnostics.ts';
 import { type LabelFamily, type LabelLimit, labelLimitOf } from './label-limit.ts';
 import { METRICS, type Metric } from './metric-table.ts';
 import { errorTypeOf, type Subscribers, subscribeAll } from './subscriptions.ts';
@@ -24,7 +24,7 @@ export interface MetricsOptions {
   /**
    * Maps a recipe's path to its label, such as `/locks/user/17` to `/locks/user`. It must not throw. Default: the path.
    *
-   * Locks, elections and queues get 100 labels each, and further ones count as `other`. The same limit holds for each
+   * Locks, elections, queues and shards get 100 labels each, and further ones count as `other`. The same limit holds for each
    * `code` that comes from the reason of your own signals. The first 100 keep their places for the life of the process,
    * also after a new `collectMetrics`. Each registry, meter provider and worker of a cluster counts for itself.
    */
@@ -43,6 +43,7 @@ export function measure(instruments: Instruments, { pathLabel = (path) => path }
     ...measureClients(instruments, limit),
     ...measureOwnership(instruments, labelOf),
     ...measureQueues(instruments, labelOf),
+    ...measureShards(instruments, labelOf),
   });
 }
 
@@ -164,6 +165,30 @@ function measureQueues({ histogram, gauge }: Instruments, labelOf: PathLabel): S
       const since = starts.get(message);
       const outcome = message.error === undefined ? 'done' : 'failed';
       if (since !== undefined) items({ path: labelOf('queue', message.path), outcome }, now() - since);
+    },
+  };
+}
+
+function measureShards({ counter, gauge }: Instruments, labelOf: PathLabel): Subscribers {
+  const instances = new Map<symbol, ShardsMessage>();
+  const runs = counter(METRICS.shardRuns);
+  gauge(METRICS.shardKeys, () => {
+    const sums = new Map<string, { owned: number; waiting: number }>();
+    for (const { path, assigned, owned } of instances.values()) {
+      const sum = getOrCreate(sums, labelOf('shards', path), () => ({ owned: 0, waiting: 0 }));
+      sum.owned += owned;
+      sum.waiting += Math.max(assigned - owned, 0);
+    }
+    return [...sums].flatMap(([path, sum]) =>
+      Object.entries(sum).map(([state, count]) => [{ path, state }, count] as const),
+    );
+  });
+  return {
+    'zookeeper:shards': (message) => {
+      const { instance, event, path } = message;
+      if (event === 'closed') return void instances.delete(instance);
+      instances.set(instance, message);
+      if (event !== 'changed') runs({ path: labelOf('shards', path), outcome: event }, 1);
     },
   };
 }

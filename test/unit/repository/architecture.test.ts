@@ -129,7 +129,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'ownership',
     'cache election lock work',
     'value znode',
-    'barrier discovery jobs model queue',
+    'barrier discovery jobs model queue shards',
     'rx schedule',
     'index opentelemetry prom-client sub-path',
   ],

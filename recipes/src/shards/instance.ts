@@ -1,0 +1,210 @@
+/**
+ * One instance's part in `shards`. `planner.ts` says which keys it should have, and each of them gets a `KeyOwner`.
+ *
+ *     taking → leaving → stopping → closed
+ *
+ * What must always hold:
+ * - The plan only advises. Instances with different plans wait for each other's locks, and never both own a key.
+ * - A key has at most one `KeyOwner` here. So its runs don't overlap in this instance, even after a lost session.
+ * - Keys start and stop in slices, and the event loop turns between them.
+ */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { ChurnMap, type EventName, inBackground, type ListenerOf, workloadOf } from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { RecipeEvents } from '../lifecycle/error-events.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
+import type { Ownership } from '../ownership/ownership.ts';
+import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
+import { Waiters } from '../waiting/waiters.ts';
+import { KeyOwner, type KeyScope } from './key-owner.ts';
+import { checkKey, type Keys, toKeys } from './keys.ts';
+import { fingerprintOf } from './layout.ts';
+import type { Plan } from './plan.ts';
+import { Planner } from './planner.ts';
+import { RunLog, type ShardsEvents } from './run-log.ts';
+
+/** So many keys start or stop in one turn of the event loop. */
+const SLICE_KEYS = 100;
+
+/**
+ * - `leaving`: a drain has begun. It is no member and starts no work, but work that runs goes on;
+ * - `stopping`: the signals of all work fire.
+ */
+type Phase = 'taking' | 'leaving' | 'stopping' | 'closed';
+
+interface Settings {
+  readonly id: string;
+  readonly keys: Keys;
+  readonly settleMs: number;
+  readonly work: (key: string, ownership: Ownership) => unknown;
+}
+
+export class Instance {
+  readonly id: string;
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #events: RecipeEvents<ShardsEvents>;
+  readonly #log: RunLog;
+  readonly #scope: KeyScope;
+  readonly #planner: Planner;
+  readonly #leaving = new AbortController();
+  readonly #owners = new ChurnMap<string, KeyOwner>();
+  /** Resolved when the last `KeyOwner` has ended. */
+  readonly #idle = new Waiters<undefined>();
+  /** Never rejects. */
+  readonly #closed: Promise<void>;
+  #phase: Phase = 'taking';
+  #keys: Keys;
+  #plan: Plan = new Map();
+  /** The keys that this instance knows, and that the plan gives it. */
+  #assigned = new Set<string>();
+  /** The keys that may have to start or stop, last first. */
+  #unreviewed: string[] = [];
+  #isSliceScheduled = false;
+
+  /** Starts at once. */
+  constructor(client: CuratorFramework, path: string, { id, keys, settleMs, work }: Settings) {
+    this.id = id;
+    this.#client = client;
+    this.#path = path;
+    this.#keys = keys;
+    this.#events = new RecipeEvents(client, { recipe: 'shards', path }, ['ownedKeysChanged', 'closed']);
+    this.#log = new RunLog(client, this.#events, id);
+    const report = (error: unknown): void => this.#events.report(error);
+    this.#scope = {
+      client,
+      path,
+      id,
+      report,
+      log: this.#log,
+      work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
+      isWanted: (key) => this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
+    };
+    const { signal } = this.#leaving;
+    this.#planner = new Planner(client, path, { id, settleMs, keys: keys.list, signal, report, onPlan: this.#onPlan });
+    this.#closed = inBackground(() => this.#run());
+  }
+
+  get state(): RecipeState {
+    return this.#phase === 'closed' ? 'CLOSED' : 'STARTED';
+  }
+
+  get ownedKeys(): ReadonlySet<string> {
+    return this.#log.ownedKeys;
+  }
+
+  ownerOf(key: string): string | undefined {
+    checkKey('key', key);
+    return this.#plan.get(fingerprintOf(key))?.id;
+  }
+
+  setKeys(keys: Iterable<string>): void {
+    this.#keys = toKeys(keys);
+    if (this.#phase !== 'taking') return;
+    this.#planner.setKeys(this.#keys.list);
+    this.#assign();
+  }
+
+  on<Name extends PropertyKey>(
+    name: EventName<ShardsEvents, Name>,
+    listener: ListenerOf<ShardsEvents, Name>,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  close(options?: CallLimit): Promise<void> {
+    this.#enter('stopping');
+    return isCalledFrom(this)
+      ? Promise.resolve()
+      : new LimitedCalls(this.#client, this.#path).close(options, this.#closed);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const leaveDrain = this.#joinDrain();
+    await this.#planner.run();
+    // The planner also ends with the client.
+    this.#enter('leaving');
+    if (this.#owners.size > 0) await this.#idle.wait(undefined);
+    this.#phase = 'closed';
+    leaveDrain();
+    this.#log.close();
+  }
+
+  /** The work runs until its signal fires, so that fires as soon as the drain waits for it, also with a deadline. */
+  #joinDrain(): () => void {
+    const workload = workloadOf(this.#client);
+    const endWork = workload?.add({
+      kind: 'callback',
+      describe: () => this.#log.describeRunning(),
+      finish: () => this.#enter('stopping'),
+      giveUp: () => Promise.allSettled([...this.#owners.values()].map((owner) => owner.giveUp())),
+    });
+    const removeTaker = workload?.addTaker({
+      name: `the instance of the shards at ${this.#path}`,
+      stopTaking: () => this.#enter('leaving'),
+    });
+    return () => {
+      endWork?.();
+      removeTaker?.();
+    };
+  }
+
+  #enter(phase: 'leaving' | 'stopping'): void {
+    if (this.#phase !== 'taking' && (this.#phase !== 'leaving' || phase === 'leaving')) return;
+    this.#phase = phase;
+    this.#leaving.abort();
+    this.#plan = new Map();
+    this.#assign();
+  }
+
+  readonly #onPlan = (plan: Plan, instances: number): void => {
+    if (this.#phase !== 'taking') return;
+    this.#plan = plan;
+    this.#assign();
+    this.#log.onPlan(instances, plan.size);
+  };
+
+  /** Follows a change of the plan, the keys or the phase. */
+  #assign(): void {
+    const { uuid } = this.#planner;
+    const assigned = new Set<string>();
+    for (const [key, fingerprint] of this.#keys.fingerprints)
+      if (this.#plan.get(fingerprint)?.uuid === uuid) assigned.add(key);
+    this.#assigned = assigned;
+    this.#log.onAssigned(assigned.size);
+    // Keys stop first, because other instances wait for them.
+    const stopping = [...this.#owners.keys()].filter((key) => !assigned.has(key));
+    const starting = [...assigned].filter((key) => !this.#owners.has(key));
+    this.#unreviewed = [...stopping, ...starting].reverse();
+    if (!this.#isSliceScheduled) this.#reviewSlice();
+  }
+
+  readonly #reviewSlice = (): void => {
+    const slice = this.#unreviewed.splice(-SLICE_KEYS).reverse();
+    this.#isSliceScheduled = this.#unreviewed.length > 0;
+    if (this.#isSliceScheduled) this.#client.clock.soon(this.#reviewSlice);
+    for (const key of slice) this.#review(key);
+  };
+
+  #review(key: string): void {
+    const owner = this.#owners.get(key);
+    if (this.#scope.isWanted(key)) {
+      if (owner === undefined) void inBackground(() => this.#own(key));
+    } else if (this.#phase === 'leaving') owner?.withdraw();
+    else owner?.stop();
+  }
+
+  async #own(key: string): Promise<void> {
+    const owner = new KeyOwner(this.#scope, key);
+    this.#owners.set(key, owner);
+    await owner.run();
+    this.#owners.delete(key);
+    // The key may have come back while its work was stopping.
+    this.#review(key);
+    if (this.#owners.size === 0) this.#idle.resolve();
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * Knows whose work runs in one instance, and reports it as events, log lines and diagnostics messages. Thousands of keys
+ * may start or stop for one reason, so they share their lines and events.
+ */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { type RecipeEvents, toEntry } from '../lifecycle/error-events.ts';
+import { explanations, type OwnershipLostReason } from '../ownership/ownership.ts';
+import { publishShards, type ShardsMessage } from '../telemetry/diagnostics.ts';
+import { SLOW_MS, SlowCalls } from '../waiting/slow-calls.ts';
+
+/**
+ * Event name → the arguments of its listeners.
+ * @inline
+ */
+export interface ShardsEvents {
+  readonly error: readonly [error: unknown, key?: string];
+  readonly ownedKeysChanged: readonly [ownedKeys: ReadonlySet<string>];
+  readonly closed: readonly [];
+}
+
+export type RunEnd =
+  | { readonly outcome: 'returned' | 'stopped' | 'lost' }
+  | { readonly outcome: 'failed'; readonly error: unknown };
+
+/** A line names so many keys, and counts the others. */
+const NAMED_KEYS_MAX = 3;
+
+export class RunLog {
+  readonly #client: CuratorFramework;
+  readonly #events: RecipeEvents<ShardsEvents>;
+  readonly #id: string;
+  readonly #instance = Symbol('shards');
+  readonly #slowCalls: SlowCalls;
+  /** The keys whose work has not settled → whether its signal has yet to fire. */
+  readonly #running = new ChurnMap<string, boolean>();
+  #assigned = 0;
+  #owned = 0;
+  /** What has happened in this turn of the event loop: the keys of each warning. */
+  #news: Map<string, string[]> | undefined;
+
+  constructor(client: CuratorFramework, events: RecipeEvents<ShardsEvents>, id: string) {
+    this.#client = client;
+    this.#events = events;
+    this.#id = id;
+    this.#slowCalls = new SlowCalls(client, SLOW_MS.ending);
+  }
+
+  /** The keys whose work runs, and whose signal has not fired. */
+  get ownedKeys(): ReadonlySet<string> {
+    const keys = new Set<string>();
+    for (const [key, isOwned] of this.#running) if (isOwned) keys.add(key);
+    return keys;
+  }
+
+  describeRunning(): string {
+    const { path } = this.#events.name;
+    return this.#running.size === 0 ? `the shards at ${path}` : `${toPhrase([...this.#running.keys()])} of ${path}`;
+  }
+
+  onPlan(instances: number, keys: number): void {
+    const what = `${this.#id} is to own ${this.#assigned} of ${keys} keys, among ${instances} instances`;
+    this.#client.log('info', () => toEntry(this.#events.name, { what, id: this.#id }));
+  }
+
+  onAssigned(count: number): void {
+    this.#assigned = count;
+    this.#publish('changed');
+  }
+
+  onStart(key: string): void {
+    this.#running.set(key, true);
+    this.#owned++;
+    this.#noteChange();
+    this.#publish('changed');
+  }
+
+  onSignal(key: string, reason: OwnershipLostReason, running: Promise<unknown>): void {
+    this.#disown(key);
+    this.#publish('changed');
+    const isDeliberate = reason === 'INTERRUPTED' || reason === 'RELEASED' || reason === 'CLIENT_CLOSED';
+    if (!isDeliberate) this.#warn(`was lost: ${explanations[reason]}`, key);
+    void this.#slowCalls.follow(running, (duration) => {
+      const what = `${this.#describe(key)} must return: it has outlasted its signal by ${duration}`;
+      return toEntry(this.#events.name, { what, item: key });
+    });
+  }
+
+  onEnd(key: string, end: RunEnd, attempt: number): void {
+    const wasOwned = this.#disown(key);
+    this.#running.delete(key);
+    this.#publish(end.outcome, key);
+    if (end.outcome === 'failed')
+      this.#events.report(end.error, { what: `${this.#describe(key)} threw`, item: key, attempt }, key);
+    else if (wasOwned) this.#warn('returned before its signal, and starts again after a pause', key);
+  }
+
+  close(): void {
+    this.#slowCalls.close();
+    this.#flush();
+    this.#publish('closed');
+    this.#events.emit('closed');
+  }
+
+  /** Returns whether the key was owned. */
+  #disown(key: string): boolean {
+    if (this.#running.get(key) !== true) return false;
+    this.#running.set(key, false);
+    this.#owned--;
+    this.#noteChange();
+    return true;
+  }
+
+  #describe(key: string): string {
+    return `the work for ${toPhrase([key])} of ${this.#events.name.path}`;
+  }
+
+  #warn(what: string, key: string): void {
+    const news = this.#noteChange();
+    const keys = news.get(what) ?? [];
+    keys.push(key);
+    news.set(what, keys);
+  }
+
+  #noteChange(): Map<string, string[]> {
+    if (this.#news === undefined) this.#client.clock.soon(this.#flush);
+    this.#news ??= new Map();
+    return this.#news;
+  }
+
+  readonly #flush = (): void => {
+    const news = this.#news;
+    if (news === undefined) return;
+    this.#news = undefined;
+    for (const [what, keys] of news)
+      this.#client.log('warn', () => toEntry(this.#events.name, { what: `the work for ${toPhrase(keys)} ${what}` }));
+    if (this.#events.has('ownedKeysChanged')) this.#events.emit('ownedKeysChanged', this.ownedKeys);
+  };
+
+  #publish(event: ShardsMessage['event'], key?: string): void {
+    const { name } = this.#events;
+    publishShards(() => ({
+      ...name,
+      instance: this.#instance,
+      event,
+      key,
+      assigned: this.#assigned,
+      owned: this.#owned,
+    }));
+  }
+}
+
+/** `the key "a"`, or `the keys "a", "b", "c" and 17 more`. */
+function toPhrase(keys: readonly string[]): string {
+  const named = keys.slice(0, NAMED_KEYS_MAX).map((key) => JSON.stringify(key));
+  const others = keys.length > named.length ? ` and ${keys.length - named.length} more` : '';
+  return `the ${keys.length === 1 ? 'key' : 'keys'} ${named.join(', ')}${others}`;
+}
