@@ -16,6 +16,7 @@ import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { Waiters } from '../waiting/waiters.ts';
+import { Admission } from './admission.ts';
 import { KeyOwner, type KeyScope } from './key-owner.ts';
 import { checkKey, type Keys, toKeys } from './keys.ts';
 import { fingerprintOf } from './layout.ts';
@@ -71,16 +72,17 @@ export class Instance {
     this.#events = new RecipeEvents(client, { recipe: 'shards', path }, ['ownedKeysChanged', 'closed']);
     this.#log = new RunLog(client, this.#events, id);
     const report = (error: unknown): void => this.#events.report(error);
+    const { signal } = this.#leaving;
     this.#scope = {
       client,
       path,
       id,
       report,
+      admission: new Admission(client, path, signal),
       log: this.#log,
       work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
       isWanted: (key) => this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
     };
-    const { signal } = this.#leaving;
     this.#planner = new Planner(client, path, { id, settleMs, keys: keys.list, signal, report, onPlan: this.#onPlan });
     this.#closed = inBackground(() => this.#run());
   }

@@ -11,6 +11,7 @@ import { isInterruption, type Ownership, type OwnershipLostReason } from '../own
 import { GrowingPause } from '../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { startInTurn } from '../work/starts.ts';
+import type { Admission } from './admission.ts';
 import { lockPathOf } from './layout.ts';
 import type { RunEnd, RunLog } from './run-log.ts';
 
@@ -22,6 +23,7 @@ export interface KeyScope {
   readonly client: CuratorFramework;
   readonly path: string;
   readonly id: string;
+  readonly admission: Admission;
   readonly log: RunLog;
   readonly work: (key: string, ownership: Ownership) => Promise<unknown>;
   /** Whether work for this key may begin now. */
@@ -44,10 +46,12 @@ export class KeyOwner {
 
   /** Resolves when it has given the key up. Never rejects. */
   async run(): Promise<void> {
-    const { client, path, id, report } = this.#scope;
+    const { client, path, id, admission, report } = this.#scope;
     const { signal } = this.#withdrawn;
     const options = { lineName: '__WRIT__', neverDowngrades: true, id, data: id, report } as const;
     while (this.#isWanted) {
+      await admission.wait();
+      if (!this.#isWanted) return;
       const contender = new Contender(client, lockPathOf(path, this.#key), options);
       let mustPause = true;
       try {

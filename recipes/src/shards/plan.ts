@@ -1,9 +1,11 @@
 /**
- * Which instance should ask for which key: rendezvous hashing with a cap on each share (Thaler and Ravishankar; Mirrokni,
- * Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads").
+ * Which instance should ask for which key: rendezvous hashing (Thaler and Ravishankar) with a cap on each share.
+ *
+ * Each pair of key and instance has a score. A key goes to the instance with its highest score. An instance above its
+ * cap keeps the keys that score highest, and the others go to their next best (deferred acceptance, Gale and Shapley).
  *
  * What must always hold:
- * - Each key that some instance knows goes to one that knows it.
+ * - Each key that some instance knows goes to one that knows it, even if all of those are full.
  * - The plan depends only on the members and their keys, so all instances compute the same. It is part of the layout.
  */
 import { fingerprintOf, type KeyList, type Member, mix } from './layout.ts';
@@ -15,13 +17,14 @@ export type Plan = ReadonlyMap<number, Member>;
 const CAP_FACTOR = 1.25;
 /** A sum of fractions may miss a whole number by less than this. */
 const ROUNDING = 1e-6;
+const SCORE_LIMIT = 2 ** 32;
 
 interface Share {
   readonly member: Member;
   readonly seed: number;
   /** What it would get if each key were split evenly among the instances that know it. */
   mean: number;
-  room: number;
+  readonly keys: number[];
 }
 
 /** The instances that know a key. Keys with the same ones share this array. */
@@ -29,16 +32,20 @@ type Candidates = readonly Share[];
 
 /** @param members sorted by uuid @param lists by name. A member whose list is missing gets no keys. */
 export function planOf(members: readonly Member[], lists: ReadonlyMap<string, KeyList>): Plan {
-  const shares = members.map((member): Share => ({ member, seed: fingerprintOf(member.uuid) | 0, mean: 0, room: 0 }));
+  const shares = members.map((member): Share => ({ member, seed: fingerprintOf(member.uuid) | 0, mean: 0, keys: [] }));
   const candidatesOf = toCandidates(shares, lists);
-  capShares(shares, candidatesOf.values());
+  addMeans(candidatesOf.values());
   const plan = new Map<number, Member>();
-  for (const key of Float64Array.from(candidatesOf.keys()).sort()) {
-    const share = choose(key, candidatesOf.get(key) ?? []);
-    if (share === undefined) continue;
-    share.room--;
-    plan.set(key, share.member);
-  }
+  const offer = (key: number, scoreLimit: number): void => {
+    const candidates = candidatesOf.get(key) ?? [];
+    const next = bestOf(key, candidates, scoreLimit);
+    next?.keys.push(key);
+    const share = next ?? bestOf(key, candidates, SCORE_LIMIT);
+    if (share !== undefined) plan.set(key, share.member);
+  };
+  for (const key of candidatesOf.keys()) offer(key, SCORE_LIMIT);
+  for (let full = shares.find(isOverCap); full !== undefined; full = shares.find(isOverCap))
+    for (const key of takeSurplus(full)) offer(key, scoreOf(key, full));
   return plan;
 }
 
@@ -57,22 +64,29 @@ function toCandidates(shares: readonly Share[], lists: ReadonlyMap<string, KeyLi
   return candidatesOf;
 }
 
-function capShares(shares: readonly Share[], ofEachKey: Iterable<Candidates>): void {
+function addMeans(ofEachKey: Iterable<Candidates>): void {
   const keyCounts = new Map<Candidates, number>();
   for (const candidates of ofEachKey) keyCounts.set(candidates, (keyCounts.get(candidates) ?? 0) + 1);
   for (const [candidates, count] of keyCounts) for (const share of candidates) share.mean += count / candidates.length;
-  for (const share of shares)
-    share.room = Math.max(Math.ceil(share.mean - ROUNDING), Math.floor(share.mean * CAP_FACTOR + ROUNDING));
 }
 
-/** The candidate with the highest score among those that have room, or else among all. */
-function choose(key: number, candidates: Candidates): Share | undefined {
-  const mixed = mix(key);
+/** There is always room to spare. With exactly one key for each of 20 instances, a join would move half of them. */
+const capOf = ({ mean }: Share): number => Math.floor(Math.max(mean * CAP_FACTOR, mean + 1) + ROUNDING);
+
+const isOverCap = (share: Share): boolean => share.keys.length > capOf(share);
+
+const takeSurplus = (share: Share): number[] =>
+  share.keys.sort((a, b) => scoreOf(b, share) - scoreOf(a, share) || a - b).splice(capOf(share));
+
+const scoreOf = (key: number, { seed }: Share): number => mix(mix(key ^ seed) + seed);
+
+/** The candidate with the highest score below the limit. */
+function bestOf(key: number, candidates: Candidates, scoreLimit: number): Share | undefined {
   let best: Share | undefined;
   let bestScore = -1;
   for (const share of candidates) {
-    const score = mix(mix(mixed ^ share.seed) + share.seed) + (share.room > 0 ? 2 ** 32 : 0);
-    if (score <= bestScore) continue;
+    const score = scoreOf(key, share);
+    if (score <= bestScore || score >= scoreLimit) continue;
     best = share;
     bestScore = score;
   }

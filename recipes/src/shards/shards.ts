@@ -80,8 +80,8 @@ const ID_LENGTH_MAX = 256;
  * `ownership.signal` fires, and then return: only then does the key pass on, unless the session has ended. Each run has
  * a higher `ownership.token` than all earlier runs of its key.
  *
- * If the instances know the same keys, no share is more than a quarter above the mean, or above the mean rounded up. When
- * an instance joins or leaves, few keys move besides its own.
+ * If the instances know the same keys, no share is more than a quarter above the mean, or one key if that is more.
+ * When an instance joins or leaves, few keys move besides its own.
  *
  * Work that throws or returns before its signal starts again in the same instance. The pause before that doubles from
  * 100 ms to 30 s, and begins anew after a run of a minute. What the work throws becomes an `error` event, unless it is the

@@ -1,0 +1,55 @@
+/**
+ * Lets an instance ask for only so many locks in a round trip, and for none in an outage. Thousands at once, at the start
+ * or after a reconnect, would block the event loop with their replies, and hold up the program's own requests.
+ */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { isOutage } from '../waiting/outage.ts';
+import { AGAIN, done, type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
+
+const LOCKS_MAX = 100;
+
+export class Admission {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #signal: AbortSignal;
+  /** Oldest first. The loop runs while there are any. */
+  readonly #waiting: (() => void)[] = [];
+  /** How many may ask before the server has to answer. */
+  #room = LOCKS_MAX;
+
+  /** @param signal admits all, because the instance leaves */
+  constructor(client: CuratorFramework, path: string, signal: AbortSignal) {
+    this.#client = client;
+    this.#path = path;
+    this.#signal = signal;
+  }
+
+  /** Resolves at the caller's turn, at the signal, or when the client is closed. */
+  wait(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#waiting.push(resolve) > 1) return;
+      new RecipeLoop(this.#client, this.#path)
+        .run(() => this.#step(), { signal: this.#signal })
+        .catch(() => this.#admit(this.#waiting.length));
+    });
+  }
+
+  async #step(): Promise<Next<undefined>> {
+    if (this.#room === 0) {
+      // The server answers in order, so it has caught up by then. A refusal is as good as any answer.
+      await this.#client.checkExists(this.#path, { signal: this.#signal }).catch((error: unknown) => {
+        if (isOutage(error)) throw error;
+      });
+      this.#room = LOCKS_MAX;
+    }
+    this.#room -= this.#admit(this.#room);
+    return this.#waiting.length > 0 ? AGAIN : done(undefined);
+  }
+
+  /** Returns how many there were. */
+  #admit(max: number): number {
+    const admitted = this.#waiting.splice(0, max);
+    for (const resolve of admitted) resolve();
+    return admitted.length;
+  }
+}
