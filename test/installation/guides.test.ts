@@ -76,6 +76,23 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
+  shards: [
+    {
+      shows: 'hands some keys to a second process, and all of them when the first stops',
+      async run({ start }) {
+        const first = start();
+        await first.program.prints(/(serving.*){6}/s);
+        const second = start();
+        await second.program.prints(/(serving.*){2}/s);
+        await first.terminate();
+        expect(found(first.program, /done with (\w+)/g)).toHaveLength(6);
+        await second.program.prints(/(serving.*){6}/s);
+        await second.terminate();
+        expect(new Set(found(second.program, /serving (\w+)/g)).size).toBe(6);
+      },
+    },
+  ],
+
   locks: [
     {
       shows: 'begins the second import when the first has ended',

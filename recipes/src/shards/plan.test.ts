@@ -73,8 +73,12 @@ describe('layout 1', () => {
 
   it('has these plans', () => {
     const ids = [...'abcdefghij'];
-    expect([...among(ids, keysOf(60)).values()].join('')).toMatchInlineSnapshot(`"ibbdfhdabfdgcicfjbdfcgjjhiadeidjcgjecbhjecaichebbheieiejhagf"`);
-    expect([...plan({ a: keysOf(8), b: keysOf(30), c: keysOf(16) }).values()].join('')).toMatchInlineSnapshot(`"cbbcabaabccbcbccbbbbbbbbbbbbbb"`);
+    expect([...among(ids, keysOf(60)).values()].join('')).toMatchInlineSnapshot(
+      `"ibbdfhdabfdgcicfjbdfcgjjhiadeidjcgjecbhjecaichebbheieiejhagf"`,
+    );
+    expect([...plan({ a: keysOf(8), b: keysOf(30), c: keysOf(16) }).values()].join('')).toMatchInlineSnapshot(
+      `"cbbcabaabccbcbccbbbbbbbbbbbbbb"`,
+    );
   });
 
   it('reads the name of a member, and no other name', () => {

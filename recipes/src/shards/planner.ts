@@ -16,6 +16,7 @@ import { type Listed, Roster, type View } from './roster.ts';
 
 /** Keys that change all the time are stored no more often than this. */
 const PUBLISH_INTERVAL_MS = 100;
+const NEVER = Number.POSITIVE_INFINITY;
 
 export interface PlannerOptions {
   readonly id: string;
@@ -79,14 +80,14 @@ export class Planner {
       const hasPlanned = await this.#plan(view.members);
       if (hasPlanned && due.tellsOthers) await this.#roster.touchHead(view.head);
     }
-    const publishAt = this.#roster.shows(this.#keys) ? undefined : this.#publishedAt + PUBLISH_INTERVAL_MS;
-    if (publishAt !== undefined && publishAt <= clock.now()) {
+    const publishAt = this.#roster.shows(this.#keys) ? NEVER : this.#publishedAt + PUBLISH_INTERVAL_MS;
+    if (publishAt <= clock.now()) {
       this.#publishedAt = clock.now();
       await this.#roster.publish(this.#keys);
       return AGAIN;
     }
-    const times = [this.#due?.at, publishAt].filter((time) => time !== undefined);
-    return times.length === 0 ? SLEEP : sleepFor(Math.max(Math.ceil(Math.min(...times) - clock.now()), 0));
+    const wakeAt = Math.min(this.#due?.at ?? NEVER, publishAt);
+    return wakeAt === NEVER ? SLEEP : sleepFor(Math.max(Math.ceil(wakeAt - clock.now()), 0));
   }
 
   /** Sets the time of the next plan. */

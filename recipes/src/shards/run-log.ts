@@ -36,6 +36,8 @@ export class RunLog {
   readonly #running = new ChurnMap<string, boolean>();
   #assigned = 0;
   #owned = 0;
+  /** Kept until the next change, because programs may read it for each request. */
+  #snapshot: ReadonlySet<string> | undefined;
   /** What has happened in this turn of the event loop: the keys of each warning. */
   #news: Map<string, string[]> | undefined;
 
@@ -48,9 +50,8 @@ export class RunLog {
 
   /** The keys whose work runs, and whose signal has not fired. */
   get ownedKeys(): ReadonlySet<string> {
-    const keys = new Set<string>();
-    for (const [key, isOwned] of this.#running) if (isOwned) keys.add(key);
-    return keys;
+    this.#snapshot ??= new Set([...this.#running.keys()].filter((key) => this.#running.get(key)));
+    return this.#snapshot;
   }
 
   describeRunning(): string {
@@ -123,6 +124,7 @@ export class RunLog {
   }
 
   #noteChange(): Map<string, string[]> {
+    this.#snapshot = undefined;
     if (this.#news === undefined) this.#client.clock.soon(this.#flush);
     this.#news ??= new Map();
     return this.#news;

@@ -34,7 +34,7 @@ export interface ShardsHandle extends AsyncDisposable {
   readonly id: string;
   /** `CLOSED` once it has left and all its work has returned: after `close`, a drain, or the close of its client. */
   readonly state: RecipeState;
-  /** A copy of the keys whose work runs here, and whose signal has not fired. */
+  /** The keys whose work runs here, and whose signal has not fired. Each change makes a new set. */
   readonly ownedKeys: ReadonlySet<string>;
   /**
    * The `id` of the instance that owns the key or is about to, for routing. It answers from memory, also for keys that

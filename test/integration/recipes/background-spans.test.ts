@@ -88,6 +88,7 @@ const BACKGROUND_WORK: Record<string, Start> = {
       .start(),
   schedule: (client, path) => recipes.schedule(client, path, { everyMs: 100 }, ignore),
   oncePerPeriod: (client, path) => recipes.oncePerPeriod(client, path, 100, ignore),
+  shards: (client, path) => recipes.shards(client, path, { keys: ['a'], settleMs: 0 }, ignore),
   PersistentNode: (client, path) => new recipes.PersistentNode(client, `${path}/node`).start(),
   PersistentTtlNode: (client, path) => new recipes.PersistentTtlNode(client, `${path}/node`, { ttlMs: 200 }).start(),
   GroupMember: (client, path) => new recipes.GroupMember(client, path, 'a').start(),

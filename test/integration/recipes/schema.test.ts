@@ -4,6 +4,7 @@ import { type CuratorFramework, connect, recipeParentSchema, recipeSchema, Schem
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
+import { untilSignal } from '../../support/recipes/shard-owners.fixture.ts';
 
 let server: TestingServer;
 beforeAll(async () => {
@@ -67,6 +68,12 @@ const uses: Record<string, (client: CuratorFramework, path: string) => Promise<u
     await queue.take();
   },
   group: (client, path) => new recipes.GroupMember(client, path, 'a').start(),
+  async shards(client, path) {
+    await using instance = recipes.shards(client, path, { keys: ['a'], settleMs: 0 }, (_key, held) =>
+      untilSignal(held),
+    );
+    await expect.poll(() => instance.ownedKeys.size).toBe(1);
+  },
   cache: (client, path) => new recipes.TreeCache(client, path, { createPath: true }).start(),
   async ttlNode(client, path) {
     needs('TTL znodes');

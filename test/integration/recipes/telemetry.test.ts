@@ -14,6 +14,7 @@ import {
   InterProcessSemaphoreV2,
   json,
   LeaderLatch,
+  shards,
   string,
   withTrace,
 } from 'zookeeper-recipes-ts';
@@ -22,6 +23,7 @@ import { collectMetrics } from 'zookeeper-recipes-ts/prom-client';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
 import { METRICS, type Metric } from '../../../recipes/src/telemetry/metric-table.ts';
+import { untilSignal } from '../../support/recipes/shard-owners.fixture.ts';
 
 async function started(options = {}) {
   const server = new FakeServer();
@@ -64,6 +66,7 @@ function useEverything(name: string): () => void {
   publish('zookeeper:retry', {});
   publish('zookeeper:client', { client, status: 'disconnected' });
   publish('zookeeper:queue-depth', { path, depth: 10, oldestAt: new Date(0) });
+  publish('zookeeper:shards', { path, instance: client, event: 'failed', assigned: 2, owned: 1 });
   const item = { path };
   for (const end of ['start', 'end']) publish(`zookeeper:queue-item:${end}`, item);
   const owners = ['lock', 'leadership'].map((kind) => ({ kind, path, znode: kind + path, token: 1n, durationMs: 1 }));
@@ -73,6 +76,7 @@ function useEverything(name: string): () => void {
   }
   return () => {
     publish('zookeeper:queue-depth', { path });
+    publish('zookeeper:shards', { path, instance: client, event: 'closed' });
     for (const owner of owners) {
       publish('zookeeper:acquire:end', owner);
       publish('zookeeper:ownership', { ...owner, event: 'released' });
@@ -234,7 +238,8 @@ it('a cluster adds up what each process counts for itself, and nothing else', as
   const manual = readFileSync(new URL('../../../docs/reference/telemetry.md', import.meta.url), 'utf8');
   expect(ofWorker).toHaveLength(Object.keys(METRICS).length);
   for (const [at, { name, type }] of ofWorker.entries()) {
-    const isCount = String(type) !== 'gauge' || name === 'zookeeper_client_disconnected';
+    const isCount =
+      String(type) !== 'gauge' || ['zookeeper_client_disconnected', 'zookeeper_shards_keys'].includes(name);
     expect(highest(ofCluster, at) / highest(ofWorker, at), name).toBeCloseTo(isCount ? 4 : 1);
     expect(manual).toMatch(new RegExp(`\\| \`${name}\` .*\\| ${isCount ? 'sum' : 'max'} `));
   }
@@ -271,6 +276,25 @@ it('tracedSerializer reads plain items, but the plain serializer does not read t
   const item = withTrace(plain, () => ({ traceparent: '00' })).serialize(17);
   expect([traced.deserialize(plain.serialize(17)), traced.deserialize(item)]).toEqual([17, 17]);
   expect(() => plain.deserialize(item)).toThrow();
+});
+
+it('shards count their keys and runs, with no label for a key', async () => {
+  const { series } = withMetrics();
+  await using server = await TestingServer.start();
+  await using client = await connect(server.connectString);
+  const work = vi.fn((_key, held) => untilSignal(held)).mockRejectedValueOnce(new TypeError('odd'));
+  const instance = shards(client, '/tenants', { keys: ['a', 'b'], settleMs: 0 }, work);
+  instance.on('error', () => undefined);
+  await expect.poll(() => work.mock.calls).toHaveLength(3);
+  expect(await series('zookeeper_shards_keys')).toEqual([
+    '{path="/tenants",state="owned"} 2',
+    '{path="/tenants",state="waiting"} 0',
+  ]);
+  await instance.close();
+  expect(await series('zookeeper_shards_')).toEqual([
+    'runs_total{path="/tenants",outcome="failed"} 1',
+    'runs_total{path="/tenants",outcome="stopped"} 2',
+  ]);
 });
 
 it('a queue shows its depth, and an item that fails', async () => {

@@ -19,6 +19,7 @@ import {
   readSchedule,
   type ScheduleStatus,
   schedule,
+  shards,
 } from 'zookeeper-recipes-ts';
 import { watchLeader } from 'zookeeper-recipes-ts/rx';
 import {
@@ -358,6 +359,12 @@ const elections = [
     {
       watchLeader: { kind: subscription, call: (client) => firstFrom(watchLeader(client, PATH)), gives: leader },
     },
+  ),
+  ...rowsOf(
+    {
+      make: ({ client }) => shards(client, PATH, { keys: ['a', 'b'], settleMs: 0 }, (_key, held) => untilAborted(held)),
+    },
+    closing('ShardsHandle'),
   ),
   // When a schedule is stopped, its work returns, which counts as done. Recording that may take as long as the session lives.
   ...rowsOf(

@@ -30,4 +30,5 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'EventSource.emitAndWait': LOCAL,
   'GzipCompressionProvider.compress': LOCAL,
   'GzipCompressionProvider.decompress': LOCAL,
+  ownedKeys$: LOCAL,
 };

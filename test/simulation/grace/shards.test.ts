@@ -26,9 +26,9 @@ async function restartAll(how: 'stop' | 'kill', keyCount: number, instances: num
   expect([owners.running.size, owners.starts, owners.violations]).toEqual([keyCount, keyCount, []]);
 }
 
-it.each(['stop', 'kill'] as const)('a rolling restart of the servers by %s moves no key', (how) =>
-  restartAll(how, 30, 3),
-);
+it('a rolling restart of the servers moves no key', () => restartAll('stop', 30, 3));
+
+it('nor does one that kills them', { tags: ['long'] }, () => restartAll('kill', 30, 3));
 
 it('nor does it move one of 10,000 keys on 20 instances', { tags: ['long'], timeout: 300_000 }, () =>
   restartAll('stop', 10_000, 20),

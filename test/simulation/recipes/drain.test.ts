@@ -17,6 +17,7 @@ import {
   readSchedule,
   SimpleDistributedQueue,
   schedule,
+  shards,
   string,
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
@@ -195,6 +196,24 @@ describe.each(Object.entries(PLACES))('%s', (_, place) => {
 
   it(`passes on after ${endMs} ms without a deadline if it hangs`, async () => {
     expect(await play(place, {}, forever)).toEqual({ ...once, signal: signalMs, drained: endMs, successor: endMs });
+  });
+});
+
+describe('the work for a key of shards, which never ends without its signal,', () => {
+  const DEADLINE = { timeoutMs: 8000 };
+  const cleansUp = (signal, sleep) => aborted(signal).then(() => sleep(500));
+
+  it.each([
+    ['passes on when it has cleaned up', {}, cleansUp, 500],
+    ['gets its signal at once also with a deadline', DEADLINE, cleansUp, 500],
+    ['passes on after 4000 ms if it hangs', {}, forever, 4000],
+    ['passes on at the deadline if it hangs', DEADLINE, forever, 8000],
+  ])('%s', async (_, options, behave, endMs) => {
+    // The first instance has the key, and the second is still settling when the drain begins.
+    const start = (client, work) =>
+      shards(client, '/w', { keys: ['a'], settleMs: 250 }, (_key, { signal }) => work(signal));
+    const seen = await play({ ...callback, start }, options, behave);
+    expect(seen).toEqual({ starts: 1, errors: [], signal: 0, drained: endMs, successor: endMs });
   });
 });
 

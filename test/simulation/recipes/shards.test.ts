@@ -1,6 +1,7 @@
 /** Two instances of `shards`: `a` runs on the client that faults strike, and `b` on the other. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { OPEN_ACL, READ_ACL } from 'zookeeper-client-ts';
+import { workloadOf } from 'zookeeper-client-ts/internal';
 import { type Ownership, type ShardsMessage, type ShardsOptions, shards } from 'zookeeper-recipes-ts';
 import { ownedKeys$ } from 'zookeeper-recipes-ts/rx';
 import { type ConnectedOptions, connected } from '../../support/recipes/clients.fixture.ts';
@@ -114,7 +115,7 @@ describe('the keys', () => {
     expect([owners.starts, [...a.ownedKeys]]).toEqual([2, ['x']]);
   });
 
-  it('get owners while they never stop changing, and leave no znodes', async () => {
+  it('get owners while they never stop changing, and leave no znodes', { tags: ['long'] }, async () => {
     const { run, owners, start, locks } = await stage();
     const handles = [await start('a'), await start('b')];
     for (let round = 0; round < 60; round++) {
@@ -137,7 +138,7 @@ describe('the keys', () => {
     expect([owners.keysOf('a'), errors]).toEqual([keys.toSorted(), []]);
   });
 
-  it('start in slices, so that many of them all get owners', async () => {
+  it('start in slices, so that many of them all get owners', { tags: ['long'] }, async () => {
     const { run, owners, join } = await stage();
     const a = await join('a', { keys: keysOf(250) });
     expect(owners.running.size).toBe(250);
@@ -248,6 +249,20 @@ describe('a drain', () => {
     expect([run.world.nowMs - began < 400, a.state]).toEqual([true, 'CLOSED']);
     await run.runFor(100);
     expect(owners.keysOf('b').length).toBe(12);
+  });
+
+  it("takes no new keys while other resources close, and keeps its own until the client's turn", async () => {
+    const { run, owners, join, settle } = await stage();
+    const a = await join('a');
+    const b = await join('b');
+    const before = owners.keysOf('a');
+    await run.perform(() => [workloadOf(run.client)?.stopTaking(undefined), a.setKeys([...KEYS, 'new'])]);
+    await run.performElsewhere(() => b.close());
+    await join('c');
+    expect([owners.keysOf('a'), owners.running.size]).toEqual([before, 12]);
+    await run.perform(() => run.client.drain());
+    await settle();
+    expect(owners.keysOf('c').length).toBe(12);
   });
 
   it('lets no instance join afterwards', async () => {

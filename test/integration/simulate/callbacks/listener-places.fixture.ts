@@ -2,6 +2,7 @@
 import { type CuratorFramework, closeOnSignals, ZooKeeper } from 'zookeeper-client-ts';
 import { states, watch } from 'zookeeper-client-ts/rx';
 import * as recipes from 'zookeeper-recipes-ts';
+import { untilSignal } from '../../../support/recipes/shard-owners.fixture.ts';
 import { type Code, PATH, type Place, SYNCHRONOUS } from './place.fixture.ts';
 
 /** The life of a znode and its child, slowly enough for every watch. */
@@ -44,6 +45,8 @@ const listeners = (
 
 const AT_EACH_SESSION = { steady: { blocks: 'it loses the session, and the next session is another event' } };
 const ownPath = (client: CuratorFramework) => `${PATH}/${client.sessionId}`;
+const shardsOf = (client: CuratorFramework) =>
+  recipes.shards(client, PATH, { keys: [`${client.sessionId}`] }, (_key, held) => untilSignal(held));
 const refuse = () => {
   throw new Error('an earlier failure');
 };
@@ -96,6 +99,22 @@ export const LISTENER_PLACES: Place[] = [
     async (client) => (await new recipes.ServiceDiscovery(client, PATH).start()).serviceCache('cart'),
     { covers: ['ServiceCache.on(cacheChanged)', 'ServiceProvider.on(instancesChanged)'], provoke: register },
   ),
+  ...listeners('shards', ['ownedKeysChanged'], shardsOf, {
+    ...AT_EACH_SESSION,
+    covers: ['ShardsHandle.on(ownedKeysChanged)'],
+    provoke: async () => undefined,
+  }),
+  {
+    name: 'the closed listener of shards',
+    covers: ['ShardsHandle.on(closed)'],
+    kind: 'listener',
+    names: ['shards', PATH, 'event closed'],
+    start(client, code) {
+      const instance = shardsOf(client);
+      instance.on('closed', code);
+      return instance.close();
+    },
+  },
   {
     name: "a lock's revoke listener",
     covers: ['FairLock.on(revoke)'],
@@ -126,6 +145,7 @@ export const LISTENER_PLACES: Place[] = [
       ],
       ...['GroupMember', 'PersistentNode', 'PersistentTtlNode', 'ServiceCache', 'ServiceProvider', 'ServiceDiscovery'],
       ...['FairLock', 'InterProcessSemaphoreV2', 'LeaderLatch', 'LeaderSelector', 'ItemQueue', 'JobQueue'],
+      'ShardsHandle',
     ].map((recipe) => `${recipe}.on(error)`),
     kind: 'listener',
     names: ['CuratorCache', PATH, 'event error'],

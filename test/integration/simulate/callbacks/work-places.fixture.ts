@@ -14,9 +14,11 @@ import {
   type OnMessageOptions,
   oncePerPeriod,
   schedule,
+  shards,
   string,
   type WorkOptions,
 } from 'zookeeper-recipes-ts';
+import { untilSignal } from '../../../support/recipes/shard-owners.fixture.ts';
 import { type Behaviour, before, type Code, PATH, type Place, type Start, SYNCHRONOUS } from './place.fixture.ts';
 
 const addJob = (client: CuratorFramework) => jobsOf(client).add('data', { id: 'order-17' });
@@ -34,6 +36,7 @@ const ITEM_HANGS = /DistributedQueue.*item queue-0+ of the queue \/shop has been
 const BY_MANAGER = 'the service manager reports the death';
 const NO_CRASH_LIMIT = 'without maxCrashes, the item returns after each session, as in Curator';
 const NEXT_LEADS = 'somebody must lead, and the next one does when the session has ended';
+const NEXT_OWNS = 'somebody must own the key, and the next one does when the session has ended';
 const EACH_START = 'the program calls it again at each start';
 
 const job = (name: string, options: WorkOptions, hangs: RegExp): Place => ({
@@ -157,6 +160,22 @@ export const WORK_PLACES: Place[] = [
       selector.start();
       // A leader may run for ever. It hangs if it ignores its signal.
       if (behaviour === 'hangs') setTimeout(() => selector.interruptLeadership(), 5000);
+    },
+  },
+  {
+    name: 'the work for a key',
+    covers: ['shards(work)'],
+    kind: 'work',
+    names: ['shards', PATH, 'key "acme"', 'attempt 1'],
+    told: { hangs: /shards: the work for the key "acme" of \/shop must return/, kills: BY_MANAGER },
+    steady: { blocks: NEXT_OWNS, kills: NEXT_OWNS, throws: 'the key must be served, so its pause grows only to 30 s' },
+    start(client, code, { behaviour }) {
+      const instance = shards(client, PATH, { keys: ['acme'] }, async (_key, held) => {
+        await code();
+        await untilSignal(held);
+      });
+      // The work may run for ever. It hangs if it ignores its signal.
+      if (behaviour === 'hangs') setTimeout(() => instance.setKeys([]), 5000);
     },
   },
   {

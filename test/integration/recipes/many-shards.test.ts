@@ -1,0 +1,55 @@
+/** What many keys cost an instance. The server has a process of its own. */
+// @module-tag measures
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, it } from 'vitest';
+import { connect } from 'zookeeper-client-ts';
+import { shards } from 'zookeeper-recipes-ts';
+import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
+import { keysOf, ShardOwners, untilSignal } from '../../support/recipes/shard-owners.fixture.ts';
+
+const PATIENCE = { timeout: 90_000, interval: 10 };
+const OPTIONS = { sessionTimeoutMs: 30_000 };
+
+function heapBytes(): number {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  return process.memoryUsage().heapUsed;
+}
+
+it('10,000 keys start, move and stop without blocking the event loop for long', { timeout: 180_000 }, async () => {
+  await using server = await ZkServerProcess.start();
+  await using client = await connect(server.connectString, OPTIONS);
+  await using other = await connect(server.connectString, OPTIONS);
+  const owners = new ShardOwners();
+  const keys = keysOf(10_000);
+  const delays = monitorEventLoopDelay();
+  delays.enable();
+  const a = shards(client, '/tenants', { keys }, owners.workOf('a'));
+  await expect.poll(() => owners.running.size, PATIENCE).toBe(10_000);
+  const b = shards(other, '/tenants', { keys }, owners.workOf('b'));
+  await expect.poll(() => owners.starts > 14_500 && owners.running.size, PATIENCE).toBe(10_000);
+  await Promise.all([a.close(), b.close()]);
+  delays.disable();
+  expect(owners.violations).toEqual([]);
+  expect(delays.max / 1e6).toBeLessThan(500);
+});
+
+it('ever-new keys leave the heap where it was', { timeout: 180_000 }, async () => {
+  await using server = await ZkServerProcess.start();
+  await using client = await connect(server.connectString, OPTIONS);
+  await using instance = shards(client, '/tenants', { keys: [], settleMs: 0 }, (_key, held) => untilSignal(held));
+  let round = 0;
+  const heapAfter = async (rounds: number) => {
+    for (const last = round + rounds; round < last; round++) {
+      const keys = keysOf(1000, `round ${round}`);
+      instance.setKeys(keys);
+      await expect.poll(() => keys.every((key) => instance.ownedKeys.has(key)), PATIENCE).toBe(true);
+    }
+    return heapBytes();
+  };
+  const before = await heapAfter(5);
+  // Less than 50 bytes for each key.
+  expect((await heapAfter(30)) - before).toBeLessThan(1_500_000);
+});
