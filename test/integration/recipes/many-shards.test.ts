@@ -1,9 +1,8 @@
 /** What many keys cost an instance. The server has a process of its own. */
 // @module-tag measures
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { shards } from 'zookeeper-recipes-ts';
 import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
@@ -18,22 +17,32 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
+/** Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. */
+function measureTurns(): () => number {
+  let [before, longestMs] = [process.cpuUsage(), 0];
+  const timer = setInterval(() => {
+    const { user, system } = process.cpuUsage(before);
+    longestMs = Math.max(longestMs, (user + system) / 1000);
+    before = process.cpuUsage();
+  }, 1);
+  onTestFinished(() => clearInterval(timer));
+  return () => longestMs;
+}
+
 it('10,000 keys start, move and stop without blocking the event loop for long', { timeout: 180_000 }, async () => {
   await using server = await ZkServerProcess.start();
   await using client = await connect(server.connectString, OPTIONS);
   await using other = await connect(server.connectString, OPTIONS);
   const owners = new ShardOwners();
   const keys = keysOf(10_000);
-  const delays = monitorEventLoopDelay();
-  delays.enable();
+  const longestTurnMs = measureTurns();
   const a = shards(client, '/tenants', { keys }, owners.workOf('a'));
   await expect.poll(() => owners.running.size, PATIENCE).toBe(10_000);
   const b = shards(other, '/tenants', { keys }, owners.workOf('b'));
   await expect.poll(() => owners.starts > 14_500 && owners.running.size, PATIENCE).toBe(10_000);
   await Promise.all([a.close(), b.close()]);
-  delays.disable();
   expect(owners.violations).toEqual([]);
-  expect(delays.max / 1e6).toBeLessThan(500);
+  expect(longestTurnMs()).toBeLessThan(500);
 });
 
 it('ever-new keys leave the heap where it was', { timeout: 180_000 }, async () => {

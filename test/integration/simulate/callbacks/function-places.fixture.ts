@@ -188,7 +188,7 @@ export const FUNCTION_PLACES: Place[] = [
       without: {},
     },
   ),
-  inCall("a semaphore's limit", ['SharedCountReader.getCount', 'SharedCountReader.on'], (client, code) => {
+  inCall("a semaphore's limit", ['SharedCountReader.getCount'], (client, code) => {
     const limit = { getCount: before(code, () => 9), on: () => () => undefined };
     return new recipes.InterProcessSemaphoreV2(client, `${PATH}-${client.sessionId}`, limit).acquire({
       timeoutMs: 5000,

@@ -16,7 +16,8 @@ export function publishedCallbacks(): Set<string> {
     seen[whose].add(node);
     // A program passes on the objects of our classes, and doesn't write them.
     if (ts.isClassDeclaration(node) && whose === 'theirs') return;
-    if (ts.isMethodDeclaration(node) && nameOf(node) === 'on') return void addEvents(node);
+    if ((ts.isMethodDeclaration(node) || ts.isMethodSignature(node)) && nameOf(node) === 'on')
+      return void addEvents(node);
     if (whose === 'theirs' && (ts.isFunctionTypeNode(node) || ts.isMethodSignature(node))) found.add(placeOf(node));
     const name = ts.isTypeReferenceNode(node)
       ? node.typeName
@@ -27,7 +28,7 @@ export function publishedCallbacks(): Set<string> {
   }
 
   /** The first parameter of `on` is `EventName<Events, Name>`, a type parameter, or one name. */
-  function addEvents(on: ts.MethodDeclaration): void {
+  function addEvents(on: ts.MethodDeclaration | ts.MethodSignature): void {
     const first = on.parameters[0]?.type as ts.TypeReferenceNode;
     const events = first.typeArguments?.[0];
     const type = checker.getTypeFromTypeNode(events ?? on.typeParameters?.[0]?.constraint ?? first);

@@ -11,6 +11,7 @@ export const WITHOUT_ROW: Record<string, RegExp> = {
   'it is the random source of the client': /\(_?random\)$|^RetryContext\.random$/,
   'a program passes on what it has got from us':
     /^(Consumable|ConsumableQueue|FollowUpQueue|Held|InterProcessLock|QueueMessage)\./,
+  'ownedKeys$ takes the handle of shards, which it has got from us': /^ShardsHandle\.(?!on\()/,
   'it is a part of our own that a constructor or a deprecated export shows':
     /^(Add|AnyFunction|Attempt)$|^(Arithmetic|CallTerms|Caller|FairLockOptions|Grant|NamingOptions|OperationScope|PendingAdd|ServiceCacheParts)\.|^(\w+Builder|EventSource|onAbort|startLimit)\b|^SharedCountReader\.on\(/,
   'it is called as a logger': /^(pinoLogger|winstonLogger)\(/,
