@@ -18,12 +18,13 @@ import type { Ownership } from './ownership.ts';
 import { Standing } from './standing.ts';
 
 export interface ContenderOptions extends NamingOptions, Pick<OwnedZnodeOptions, 'id' | 'onData'> {
+  /** For many paths that come and go: it joins and leaves through the {@link Entrance}. Not with `plainName`. */
+  readonly usesEntrance?: boolean | undefined;
   /**
-   * For locks by name. It joins through the {@link Entrance}, and this client's next contender follows it without waiting
-   * for the server. The recipe promises Curator's names, and that its handles never downgrade or make a `transaction`: a
-   * resent one could still find the znode that was given up.
+   * This client's next contender follows it without waiting for the server. The recipe promises that its handles never
+   * downgrade or make a `transaction`: a resent one could still find the znode that was given up.
    */
-  readonly takesShortcuts?: boolean | undefined;
+  readonly handsOver?: boolean | undefined;
 }
 
 interface Request {
@@ -43,13 +44,13 @@ export class Contender {
   /** Those of the latest acquire, one for each line. Either all have a znode, or none. */
   #standings: readonly Standing[] = [];
 
-  /** @param paths several need `takesShortcuts`, and must differ */
+  /** @param paths several need `usesEntrance`, and must differ */
   constructor(client: CuratorFramework, paths: string | readonly string[], options: ContenderOptions) {
     const all = typeof paths === 'string' ? [paths] : paths;
     this.#client = client;
     this.#options = options;
     this.#lines = all.map((path) => ({ path, naming: namingOf(client, path, options) }));
-    this.#entrance = options.takesShortcuts ? Entrance.of(client) : undefined;
+    this.#entrance = options.usesEntrance ? Entrance.of(client) : undefined;
     this.#loop = new RecipeLoop(client, all[0] ?? '');
     if (all.length > 1 && this.#entrance === undefined) {
       throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');
@@ -84,8 +85,8 @@ export class Contender {
       return (await standing.watch(blockers, signal)) ? SLEEP : this.#startOver();
     }
     if (!standings.every(isConfirmed) && !(await this.#confirm(signal))) return this.#startOver();
-    // Without the server, hand-overs would never let the event loop turn.
-    if (this.#entrance !== undefined) await turnToStart(this.#client.clock);
+    // Many grants that share a reply, or need none, would not let the event loop turn.
+    if (this.#options.usesEntrance) await turnToStart(this.#client.clock);
     if (!standings.every(isConfirmed)) return AGAIN;
     const handles = standings.flatMap(({ znode }) => znode?.grant() ?? []);
     if (handles.length < standings.length) return this.#startOver();
@@ -184,7 +185,7 @@ export class Contender {
 
   #enterLines({ onRefusal }: Request): readonly Standing[] {
     const [client, earlier, { wake }] = [this.#client, this.#standings, this.#loop];
-    const [keepsCallOrder, handsOver] = [onRefusal === undefined, this.#entrance !== undefined];
+    const [keepsCallOrder, handsOver] = [onRefusal === undefined, this.#options.handsOver === true];
     this.#standings = this.#lines.map(
       ({ path, naming }, index) =>
         new Standing({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),

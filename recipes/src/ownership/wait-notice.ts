@@ -3,12 +3,22 @@
  * would seem to hang. The line costs no request, and a client logs it once for each path.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
+import { getOrCreate } from 'zookeeper-client-ts/internal';
 
 const NOTICE_AFTER_MS = 3_000;
 /** Paths are unbounded in number. Beyond this count, a line may be repeated. */
 const PATHS_MAX = 1_000;
+/** One holder may block thousands of names. */
+const LINES_A_MINUTE_MAX = 20;
 
-const noticedPaths = new WeakMap<CuratorFramework, Set<string>>();
+/** What a client has logged. */
+interface Noticed {
+  readonly paths: Set<string>;
+  minuteEnd: number;
+  linesInMinute: number;
+}
+
+const noticedOf = new WeakMap<CuratorFramework, Noticed>();
 
 export class WaitNotice {
   readonly #client: CuratorFramework;
@@ -24,7 +34,7 @@ export class WaitNotice {
   /** Notes who blocks the waiter now. The time counts from the first call. */
   waitFor(describe: () => string): void {
     this.#describe = describe;
-    if (this.#timer !== undefined || noticedPaths.get(this.#client)?.has(this.#path)) return;
+    if (this.#timer !== undefined || noticedOf.get(this.#client)?.paths.has(this.#path)) return;
     this.#timer = this.#client.clock.after(NOTICE_AFTER_MS, () => this.#log());
   }
 
@@ -36,11 +46,19 @@ export class WaitNotice {
   #log(): void {
     const [client, path] = [this.#client, this.#path];
     this.#timer = undefined;
-    const paths = noticedPaths.get(client) ?? new Set();
+    const now = client.clock.now();
+    const noticed = getOrCreate(noticedOf, client, () => ({
+      paths: new Set<string>(),
+      minuteEnd: now,
+      linesInMinute: 0,
+    }));
+    const { paths } = noticed;
     // Without a connection, the blocker may be long gone. The waiter checks again when the connection is back.
     if (paths.has(path) || !client.connected) return;
+    if (now >= noticed.minuteEnd) [noticed.minuteEnd, noticed.linesInMinute] = [now + 60_000, 0];
+    if (++noticed.linesInMinute > LINES_A_MINUTE_MAX) return;
     if (paths.size === PATHS_MAX) paths.clear();
-    noticedPaths.set(client, paths.add(path));
+    paths.add(path);
     const hint = 'A process that ended without closing keeps its place until its session times out';
     client.log('notice', () => ({
       line: `waiting at ${path} for ${this.#describe()}. ${hint}`,

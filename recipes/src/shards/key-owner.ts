@@ -10,7 +10,6 @@ import { Contender } from '../ownership/contender.ts';
 import { isInterruption, type Ownership, type OwnershipLostReason } from '../ownership/ownership.ts';
 import { GrowingPause } from '../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
-import { startInTurn } from '../work/starts.ts';
 import type { Admission } from './admission.ts';
 import { lockPathOf } from './layout.ts';
 import type { RunEnd, RunLog } from './run-log.ts';
@@ -48,7 +47,7 @@ export class KeyOwner {
   async run(): Promise<void> {
     const { client, path, id, admission, report } = this.#scope;
     const { signal } = this.#withdrawn;
-    const options = { lineName: '__WRIT__', neverDowngrades: true, id, data: id, report } as const;
+    const options = { lineName: '__WRIT__', neverDowngrades: true, usesEntrance: true, id, data: id, report } as const;
     while (this.#isWanted) {
       await admission.wait();
       if (!this.#isWanted) return;
@@ -87,7 +86,6 @@ export class KeyOwner {
   /** Resolves to whether the next run must wait. */
   async #work(ownership: Ownership): Promise<boolean> {
     const { client, log, work } = this.#scope;
-    await new Promise<void>((resolve) => startInTurn(client.clock, resolve));
     if (!this.#isWanted || !ownership.isHeld()) return false;
     const startedAt = client.clock.now();
     this.#ownership = ownership;

@@ -219,6 +219,18 @@ describe('a list', () => {
   });
 });
 
+it('logs only some of many long waits', async () => {
+  const lines: string[] = [];
+  const note = (...line) => lines.push(JSON.stringify(line));
+  const { run, locks, hold } = await start({ logger: { debug: nothing, info: note, warn: note, error: note } });
+  const names = times(50, String);
+  const release = await hold(names);
+  await run.perform(() => void Promise.all(names.map((name) => locks.request(name, nothing))));
+  await run.runFor(5_000);
+  await release();
+  expect(lines.filter((line) => line.includes('waiting at'))).toHaveLength(20);
+});
+
 describe('query', () => {
   it("shows the caller's earlier requests, and not its released ones", async () => {
     const { run, locks, sleep } = await start();
