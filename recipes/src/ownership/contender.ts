@@ -87,7 +87,8 @@ export class Contender {
     if (!standings.every(isConfirmed) && !(await this.#confirm(signal))) return this.#startOver();
     // Many grants that share a reply, or need none, would not let the event loop turn.
     if (this.#options.usesEntrance) await turnToStart(this.#client.clock);
-    if (!standings.every(isConfirmed)) return AGAIN;
+    // An earlier caller may have lost its place meanwhile.
+    if (!standings.every((each) => isConfirmed(each) && each.takePlace(mayWait) === 'taken')) return AGAIN;
     const handles = standings.flatMap(({ znode }) => znode?.grant() ?? []);
     if (handles.length < standings.length) return this.#startOver();
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
