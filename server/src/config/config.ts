@@ -175,7 +175,10 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly serializeLastZxid: boolean;
   /** How often containers and TTL znodes are checked (`znode.container.checkIntervalMs`). Default: 60 000. */
   readonly containerCheckIntervalMs: Millis;
-  /** The maximum number of such znodes deleted per minute (`znode.container.maxPerMinute`). Default: 10 000. */
+  /**
+   * The maximum number of such znodes deleted per minute (`znode.container.maxPerMinute`). Default: Infinity. The server
+   * then also checks early when many new ones have come, unless the interval is longer than its default.
+   */
   readonly containersPerMinuteMax: number;
   /**
    * A container that never had a child is deleted this long after its last change
@@ -300,6 +303,9 @@ export const NO_CLIENT_PORT = -1;
 /** All addresses of the machine, IPv6 and IPv4. */
 export const ALL_ADDRESSES = '::';
 
+/** The default of `containerCheckIntervalMs`. */
+export const CONTAINER_CHECK_INTERVAL_MS = 60_000;
+
 /** Both wildcards mean all addresses of both families, as in Java. */
 export const isAnyAddress = (host: string): boolean => host === ALL_ADDRESSES || host === '0.0.0.0';
 
@@ -377,8 +383,8 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     trustEmptySnapshot: options.trustEmptySnapshot ?? false,
     digestEnabled: options.digestEnabled ?? true,
     serializeLastZxid: options.serializeLastZxid ?? true,
-    containerCheckIntervalMs: options.containerCheckIntervalMs ?? 60_000,
-    containersPerMinuteMax: options.containersPerMinuteMax ?? 10_000,
+    containerCheckIntervalMs: options.containerCheckIntervalMs ?? CONTAINER_CHECK_INTERVAL_MS,
+    containersPerMinuteMax: options.containersPerMinuteMax ?? Number.POSITIVE_INFINITY,
     containerNeverUsedMsMax: options.containerNeverUsedMsMax ?? 0,
     extendedTypesEnabled: options.extendedTypesEnabled ?? false,
     enforceQuota: options.enforceQuota ?? false,
@@ -437,7 +443,8 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     requireWithin(key, config[key], 0, INT_MAX);
   }
   requireWithin('globalOutstandingLimit', config.globalOutstandingLimit, 1, INT_MAX);
-  requireWithin('containersPerMinuteMax', config.containersPerMinuteMax, 1, INT_MAX);
+  if (config.containersPerMinuteMax !== Number.POSITIVE_INFINITY)
+    requireWithin('containersPerMinuteMax', config.containersPerMinuteMax, 1, INT_MAX);
   requireWithin('containerNeverUsedMsMax', config.containerNeverUsedMsMax, 0, INT_MAX);
   for (const key of ['requestThrottleMaxRequests', 'throttledOpWaitMs'] as const) {
     requireWithin(key, config[key], 0, INT_MAX);

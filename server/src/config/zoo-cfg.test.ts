@@ -61,7 +61,7 @@ describe('parseZooCfg', () => {
       fourLetterWords: new Set(['srvr']),
       preallocateBytes: 67_108_864,
       containerCheckIntervalMs: 60_000,
-      containersPerMinuteMax: 10_000,
+      containersPerMinuteMax: Number.POSITIVE_INFINITY,
       containerNeverUsedMsMax: 0,
       listenBacklog: -1,
       clientPortUnification: false,

@@ -1,13 +1,11 @@
-import { NO_SESSION, OpCode } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerView } from '../admin/server-view.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
 import type { Clock, Millis, Random } from '../ports.ts';
-import type { Ask } from '../request/request.ts';
 import { SnapshotSchedule } from '../storage/snapshot-schedule.ts';
 import type { SnapshotOutcome, Snapshots } from '../storage/snapshots.ts';
-import { dueForRemoval } from '../tree/expiring-znodes.ts';
+import type { Sweeper } from './sweeper.ts';
 
 export interface MaintenanceOptions {
   readonly config: ServerConfig;
@@ -18,7 +16,7 @@ export interface MaintenanceOptions {
   readonly rollLog: () => void;
   readonly snapshots: Snapshots;
   /** Undefined on a learner, because only the leader deletes expired znodes. */
-  readonly ask: Ask | undefined;
+  readonly sweeper: Sweeper | undefined;
 }
 
 /**
@@ -30,21 +28,18 @@ export class Maintenance {
   readonly #schedule: SnapshotSchedule;
   /** When the last snapshot since the start was finished, on the wall clock. */
   #snapshotTakenAt: Millis | undefined;
-  #nextContainerCheck: Millis;
   /** When old snapshots and logs are removed next; Infinity: never. */
   #nextPurge: Millis;
 
   constructor(options: MaintenanceOptions) {
     this.#options = options;
-    const { snapCount, snapshotLogBytes, purgeIntervalMs, containerCheckIntervalMs } = options.config;
+    const { snapCount, snapshotLogBytes, purgeIntervalMs } = options.config;
     this.#schedule = new SnapshotSchedule({
       transactions: snapCount,
       bytes: snapshotLogBytes,
       random: options.random,
     });
-    const now = options.clock.now();
-    this.#nextContainerCheck = now + containerCheckIntervalMs;
-    this.#nextPurge = purgeIntervalMs === 0 ? Number.POSITIVE_INFINITY : now;
+    this.#nextPurge = purgeIntervalMs === 0 ? Number.POSITIVE_INFINITY : options.clock.now();
   }
 
   /** The newest complete snapshot. Its time is -1 if it existed at the start. */
@@ -88,27 +83,14 @@ export class Maintenance {
 
   /** When {@link wake} should be called next. */
   nextDeadline(): Millis {
-    return Math.min(this.#nextContainerCheck, this.#nextPurge);
+    return Math.min(this.#options.sweeper?.nextDeadline() ?? Number.POSITIVE_INFINITY, this.#nextPurge);
   }
 
   /** Runs the tasks that are due. */
   wake(now: Millis): void {
-    if (now >= this.#nextContainerCheck) this.#removeContainers(now);
+    this.#options.sweeper?.wake(now);
     if (now < this.#nextPurge) return;
     this.#nextPurge = now + this.#options.config.purgeIntervalMs;
     this.#options.snapshots.purge();
-  }
-
-  #removeContainers(now: Millis): void {
-    const { config, clock, database, ask } = this.#options;
-    const { containerCheckIntervalMs, containersPerMinuteMax, containerNeverUsedMsMax } = config;
-    this.#nextContainerCheck = now + containerCheckIntervalMs;
-    if (ask === undefined) return;
-    const due = dueForRemoval(database.tree, {
-      now: clock.wallTime(),
-      max: Math.ceil((containersPerMinuteMax * containerCheckIntervalMs) / 60_000),
-      neverUsedMsMax: containerNeverUsedMsMax,
-    });
-    for (const path of due) ask(OpCode.deleteContainer, NO_SESSION, (writer) => writer.writeString(path));
   }
 }

@@ -33,6 +33,7 @@ import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { type LocalRules, localRouteOf } from './local-route.ts';
 import type { Maintenance } from './maintenance.ts';
+import type { Sweeper } from './sweeper.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
 import type { WriteAudit } from './write-audit.ts';
 import { WriteWindow } from './write-window.ts';
@@ -57,6 +58,8 @@ export interface PipelineOptions {
   /** Only a leader reports them. */
   readonly proposalSizes: ResponseSizes | undefined;
   readonly maintenance: Maintenance;
+  /** Only a leader has one. */
+  readonly sweeper: Sweeper | undefined;
   readonly sessions: ClientSessions;
   readonly localRules: LocalRules;
   readonly connections: Connections;
@@ -87,6 +90,7 @@ export class Pipeline implements BatchConsumer {
   readonly #moveSession: PipelineOptions['moveSession'];
   readonly #proposalSizes: ResponseSizes | undefined;
   readonly #maintenance: Maintenance;
+  readonly #sweeper: Sweeper | undefined;
   readonly #sessions: ClientSessions;
   readonly #localRules: LocalRules;
   readonly #connections: Connections;
@@ -131,6 +135,7 @@ export class Pipeline implements BatchConsumer {
     this.#moveSession = options.moveSession;
     this.#proposalSizes = options.proposalSizes;
     this.#maintenance = options.maintenance;
+    this.#sweeper = options.sweeper;
     this.#sessions = options.sessions;
     this.#localRules = options.localRules;
     this.#connections = options.connections;
@@ -161,7 +166,7 @@ export class Pipeline implements BatchConsumer {
 
   /** Whether a turn could admit a request. Throttled requests wait until others complete. */
   get wantsTurn(): boolean {
-    if (this.#window.mayRelease) return true;
+    if (this.#window.mayRelease || this.#sweeper?.wantsTurn) return true;
     if (this.#held.length > 0 && this.#leaseEnd() > this.#admitsUntil) return true;
     return this.#inbox.length > 0 && !this.#throttle.isFull(this.#requests.outstanding);
   }
@@ -220,6 +225,7 @@ export class Pipeline implements BatchConsumer {
   turn(): void {
     this.#window.release();
     this.#releaseHeld();
+    this.#sweeper?.turn();
     const inbox = this.#inbox;
     this.#inbox = [];
     const now = this.#answers.readClock();
@@ -391,6 +397,8 @@ export class Pipeline implements BatchConsumer {
       if (hasMoved(report)) request.origin.close(`session ${toHex(request.sessionId)} has moved to another server`);
       else this.#answers.answerWrite(request, record.body, report);
       this.#complete(request);
+    } else if (request?.type === OpCode.deleteContainer && request.origin === undefined) {
+      this.#sweeper?.onDecided();
     }
     if (type === OpCode.createSession) this.#sessions.onCreated(record.decode(), request);
   }

@@ -41,6 +41,7 @@ import { Maintenance } from './maintenance.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
 import { reconfigureOf } from './reconfigure.ts';
+import { Sweeper } from './sweeper.ts';
 import { WatchNotifier } from './watch-notifier.ts';
 import { WriteAudit } from './write-audit.ts';
 
@@ -135,16 +136,18 @@ export class Serving {
           reconfigure: reconfigureOf(options),
         })
       : new Forwarding(agreement, options.cxids);
+    const sweeper = leads ? new Sweeper({ config, clock, database, ask }) : undefined;
     this.maintenance = new Maintenance({
       ...{ config, clock, random, metrics, database, snapshots },
       rollLog: () => agreement.log.roll(),
-      ask: leads ? ask : undefined,
+      sweeper,
     });
     this.pipeline = new Pipeline({
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
       leaseEnd,
       writes: this.#writes,
       maintenance: this.maintenance,
+      sweeper,
       proposalSizes: role === 'leader' ? statistics.proposalSizes : undefined,
       moveSession: (link, sessionId, now) => this.#moveTo(link, sessionId, now),
       localRules: { isReadOnly, mayUpgrade: config.localSessionsUpgradingEnabled },

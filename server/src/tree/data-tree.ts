@@ -320,12 +320,17 @@ export class DataTree {
     return this.#ephemerals.keys();
   }
 
-  containers(): IterableIterator<Znode> {
-    return this.#containers.values();
+  containers(): ReadonlySet<Znode> {
+    return this.#containers;
   }
 
-  ttlZnodes(): IterableIterator<Znode> {
-    return this.#ttlZnodes.values();
+  ttlZnodes(): ReadonlySet<Znode> {
+    return this.#ttlZnodes;
+  }
+
+  /** The number of containers and TTL znodes. */
+  get expiringCount(): number {
+    return this.#containers.size + this.#ttlZnodes.size;
   }
 
   /** How many znodes are below a path; 0 for a missing one. */
