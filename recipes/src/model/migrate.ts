@@ -23,7 +23,7 @@ import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, json } from '../serializer/serializer.ts';
-import { untilUncontested } from '../waiting/conflict-backoff.ts';
+import { untilWon } from '../value/contest.ts';
 import { canWrite, isOutage } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { done, type Next, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
@@ -173,7 +173,7 @@ class Migration {
     let last = { refusal: '', count: 0 };
     const { stateChanges } = this.#client;
     try {
-      await untilUncontested(this.#client, signal, async () => {
+      await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
         const ops = await unlessAborted(Promise.resolve(step.run({ signal })), signal);
         if (!Array.isArray(ops))
           throw new TypeError(`it must return a list of operations, such as [], not ${nameOfKind(ops)}`);
@@ -186,6 +186,11 @@ class Migration {
           const refusal = JSON.stringify([error.operationCodes, ops.map((op) => [op.path, op.version])]);
           last = { refusal, count: refusal === last.refusal ? last.count + 1 : 1 };
           if (last.count === SAME_REFUSALS_MAX) throw error;
+          const { namespace } = this.#client.watchScope;
+          const refused = ops.filter(({ kind, path }) => kind !== 'create' && namespace.toServer(path) === error.path);
+          // The children that a turn needs would prevent a deletion.
+          if (error.code === 'BAD_VERSION' && refused.every(({ kind }) => kind !== 'delete'))
+            for (const { path } of refused) contest.include(path);
           return undefined;
         }
         return { value: undefined };

@@ -1,7 +1,6 @@
 /** What any process may ask of a schedule's leader, through the children of the state's znode. */
 import { type CuratorFramework, hasCode, NoNodeError, type TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
-import { untilUncontested } from '../waiting/conflict-backoff.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { PLAIN, statePathOf } from './schedule-znodes.ts';
 
@@ -31,23 +30,24 @@ export async function resume(client: CuratorFramework, path: string, signal: Abo
 
 /**
  * A lost reply causes no second run, because the write names a version. If a resent write meets a conflict, then a
- * request was stored or taken since the call. Either way, a run begins after it.
+ * request was stored or taken since the call. Either way, a run begins after it. The same holds for a second conflict:
+ * only the first read can be older than the call.
  * @throws NoNodeError if there is no schedule
  */
-export function requestRun(client: CuratorFramework, path: string, signal: AbortSignal): Promise<void> {
+export async function requestRun(client: CuratorFramework, path: string, signal: AbortSignal): Promise<void> {
   const znode = childOf(path, RUN_NOW);
-  return untilUncontested(client, signal, async () => {
+  for (let attempt = 1; attempt <= 2; attempt++) {
     const stat = await client.checkExists(znode, { signal });
     const write =
       stat === undefined
         ? client.op.create(znode, { ...PLAIN, data: REQUESTED })
         : atExactVersion(client.op.setData(znode, REQUESTED, { ...PLAIN, version: stat.version }));
     const outcome = await tryTransaction(client, [write], { signal });
-    if (outcome.kind === 'applied') return { value: undefined };
+    if (outcome.kind === 'applied') return;
     if (outcome.code === 'NO_NODE') throw noSchedule(path);
     if (outcome.code !== 'NODE_EXISTS' && outcome.code !== 'BAD_VERSION') throw outcome.error;
-    return outcome.wasResent ? { value: undefined } : undefined;
-  });
+    if (outcome.wasResent) return;
+  }
 }
 
 const noSchedule = (path: string): NoNodeError =>

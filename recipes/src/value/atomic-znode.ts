@@ -29,6 +29,7 @@ import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
+import { Comparisons, Contest } from './contest.ts';
 
 /** After too many conflicts, retry under a lock. The lock excludes only writers that use the same lock. */
 export interface PromotedToLock {
@@ -51,6 +52,8 @@ export interface AtomicOptions {
 }
 
 const OPTIONS = optionNames<keyof AtomicOptions>({ retry: true, promotedToLock: true });
+
+const CHANGE = 'a change of an atomic value';
 
 /** What a change has cost. */
 export interface AtomicStats {
@@ -90,6 +93,9 @@ type Trial<T, Missing> =
  * is unknown, the call rejects with `ConnectionLossError`, and the change was applied at most once. Calls of one client
  * take turns, even through different objects. There is nothing to close: await your calls before you close the client.
  *
+ * After three conflicts, a change waits for a turn in which other clients stand back. So does a loop around
+ * `compareAndSet`. Curator's clients don't stand back.
+ *
  * A change briefly creates a child, so writers need CREATE and DELETE on the znode. A znode that is created anew
  * between a change's read and its write is a conflict. From version 100 on, a change saves a write and compares only
  * the version. The version −1 causes `IllegalTrySetVersionError`, which `forceSet` resolves.
@@ -103,6 +109,9 @@ export class AtomicZnode<T, Missing> {
   readonly calls: LimitedCalls;
   /** Outlives a change, so that the next one need not find out again how many writers there are. */
   readonly #backoff: Backoff;
+  readonly #comparisons: Comparisons;
+  /** What the last `compareAndSet` found. */
+  #compared: Buffer | undefined;
 
   constructor(client: CuratorFramework, path: string, parts: AtomicParts<T, Missing>) {
     checkRecipe(client, path);
@@ -113,6 +122,7 @@ export class AtomicZnode<T, Missing> {
     this.#parts = parts;
     this.calls = new LimitedCalls(client, path);
     this.#backoff = new Backoff(client);
+    this.#comparisons = new Comparisons(client, path);
   }
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
@@ -126,7 +136,7 @@ export class AtomicZnode<T, Missing> {
     // An attempt fails only when another client's write succeeds.
     const retry = growingRetry(this.#backoff, Number.POSITIVE_INFINITY);
     await this.calls.run('forceSet(value, options)', options, (signal) =>
-      this.#tryUnder(retry, { change: () => ({ value }), signal, isForced: true }),
+      this.#tryUnder(retry, { change: () => ({ value }), signal, contest: this.#newContest(), isForced: true }),
     );
   }
 
@@ -137,11 +147,22 @@ export class AtomicZnode<T, Missing> {
   compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
     const serializer = withoutChecks(this.#parts.serializer);
     const wanted = Buffer.from(serializer.serialize(expected));
-    return this.change((found, isThere) => {
+    let hasMoved = false;
+    const change: Change<T, Missing> = (found, isThere) => {
+      if (!isThere) return undefined;
       // The value of an existing znode is a T.
-      const isExpected = isThere && wanted.equals(serializer.serialize(found as T));
-      return isExpected ? { value } : undefined;
-    }, options);
+      const bytes = Buffer.from(serializer.serialize(found as T));
+      hasMoved ||= this.#compared?.equals(bytes) !== true;
+      this.#compared = bytes;
+      return wanted.equals(bytes) ? { value } : undefined;
+    };
+    // Wrong guesses at a value that stands still are no lost races.
+    const isLost = ({ succeeded }: AtomicResult<T | Missing>) => !succeeded && hasMoved;
+    return this.calls.run(CHANGE, options, (signal) =>
+      this.#comparisons.run({ expected: wanted.toString('latin1'), signal, isLost }, (contest) =>
+        this.#change({ change, signal, contest }),
+      ),
+    );
   }
 
   /** Replaces the value, and returns the old one as `preValue`. Creates the znode if it is missing. */
@@ -157,18 +178,24 @@ export class AtomicZnode<T, Missing> {
 
   /** Computes the new value from the current one and writes it. Retries after conflicts. */
   protected change(change: Change<T, Missing>, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
-    return this.calls.run('a change of an atomic value', options, (signal) => this.#change(change, signal));
+    return this.calls.run(CHANGE, options, (signal) => this.#change({ change, signal, contest: this.#newContest() }));
   }
 
-  async #change(change: Change<T, Missing>, signal: AbortSignal): Promise<AtomicResult<T | Missing>> {
+  #newContest(): Contest {
+    return new Contest(this.#client, [this.path]);
+  }
+
+  async #change(request: ChangeRequest<T, Missing>): Promise<AtomicResult<T | Missing>> {
     const { retry = growingRetry(this.#backoff, DEFAULT_TRIES), promotedToLock } = this.#parts.options;
     const stats = noStats();
-    const optimistic = await this.#tryUnder(retry, { change, signal });
+    const optimistic = await this.#tryUnder(retry, request);
     stats.optimisticTries = optimistic.tries;
     stats.optimisticTimeMs = optimistic.timeMs;
     if (optimistic.trial.kind !== 'overtaken' || promotedToLock === undefined) return toResult(optimistic.trial, stats);
     const startedAt = this.#client.clock.now();
-    const promoted = await this.#tryLocked(promotedToLock, { change, signal });
+    // The lock does not stop writers that have not come so far.
+    request.contest.insist();
+    const promoted = await this.#tryLocked(promotedToLock, request);
     stats.promotedLockTries = promoted?.tries ?? 0;
     stats.promotedTimeMs = this.#client.clock.now() - startedAt;
     return toResult(promoted?.trial ?? optimistic.trial, stats);
@@ -202,20 +229,23 @@ export class AtomicZnode<T, Missing> {
   async #tryWithRetries(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
     const { clock, random } = this.#client;
     const startedAt = clock.now();
+    const { contest, signal } = request;
     for (let tries = 1; ; tries++) {
-      const trial = await this.#tryOnce(request);
+      const trial = await contest.attempt((hasTurn) => this.#tryOnce(request, hasTurn), signal);
       const elapsedMs = clock.now() - startedAt;
       if (trial.kind === 'written') this.#backoff.onSuccess();
       if (trial.kind !== 'overtaken') return { trial, tries, timeMs: elapsedMs };
+      contest.onLost();
       const error = new BadVersionError(`somebody else has written: ${this.path}`, { path: this.path });
       const delayMs = retry.nextDelayMs({ retryCount: tries - 1, elapsedMs, error, random });
       if (delayMs === undefined) return { trial, tries, timeMs: elapsedMs };
-      await pauseWhileOpen(this.#client, delayMs, request.signal);
-      request.signal.throwIfAborted();
+      await pauseWhileOpen(this.#client, delayMs, signal);
+      signal.throwIfAborted();
     }
   }
 
-  async #tryOnce({ change, signal, isForced = false }: ChangeRequest<T, Missing>): Promise<Trial<T, Missing>> {
+  async #tryOnce(request: ChangeRequest<T, Missing>, hasTurn: boolean): Promise<Trial<T, Missing>> {
+    const { change, signal, isForced = false } = request;
     const { value: found, stat } = await this.#read(signal, { isForced });
     const version = stat?.version;
     const changed = change(found, stat !== undefined);
@@ -223,7 +253,7 @@ export class AtomicZnode<T, Missing> {
     if (!isForced) assertConditional(this.path, version);
     const data = this.#parts.serializer.serialize(changed.value);
     const zxid = !isForced && isYoung(stat) ? stat?.mzxid : undefined;
-    return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, signal }))
+    return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, stat, signal, givesWay: !hasTurn }))
       ? { kind: 'written', found, written: changed.value }
       : { kind: 'overtaken', found };
   }
@@ -248,6 +278,7 @@ export class AtomicZnode<T, Missing> {
 interface ChangeRequest<T, Missing> {
   readonly change: Change<T, Missing>;
   readonly signal: AbortSignal;
+  readonly contest: Contest;
   /** Overwrites whatever is there. */
   readonly isForced?: boolean;
 }

@@ -16,6 +16,9 @@
  * The writer needs permission to create and delete children of the znode. The znode cannot be deleted during a write.
  * An ephemeral znode can have no mark. It is written by its version alone, and a lost reply may leave the outcome unknown.
  *
+ * A write that gives way also creates and deletes the gate of `writers-line.ts` in its transaction. That fails while
+ * another writer has its turn, and costs no request.
+ *
  * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is
  * refused because of the mark, it was applied before. The outcome is unknown only if the retry policy ends before a
  * reply, or the session ends and takes the mark with it. Even then, the version prevents a second write.
@@ -28,12 +31,15 @@ import {
   isZooKeeperError,
   joinPath,
   parentOf,
+  type Stat,
   type TransactionOp,
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
 import { ANY_VERSION, FATE, newFate, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
+import { GateClosed } from './contest.ts';
+import { isEphemeral, lineOf, MARK } from './line-names.ts';
 
 export interface ConditionalWrite {
   readonly data: Uint8Array;
@@ -43,6 +49,10 @@ export interface ConditionalWrite {
   readonly zxid?: Zxid | undefined;
   /** Aborting rejects with its reason. A write that was sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
+  /** @internal The stat that was read. It saves a request if the znode is ephemeral. */
+  readonly stat?: Stat | undefined;
+  /** @internal Whether to throw `GateClosed` while another writer has its turn. */
+  readonly givesWay?: boolean | undefined;
 }
 
 /**
@@ -77,6 +87,7 @@ export async function writeIfUnchanged(
   path: string,
   write: ConditionalWrite,
 ): Promise<boolean> {
+  if (isEphemeral(write.stat)) return writeUnmarked(client, path, write);
   try {
     return await writeMarked(client, path, write);
   } catch (error) {
@@ -86,7 +97,9 @@ export async function writeIfUnchanged(
 }
 
 async function writeUnmarked(client: CuratorFramework, path: string, write: ConditionalWrite): Promise<boolean> {
-  const { data, version, zxid, signal } = write;
+  const { data, version, zxid, signal, stat, givesWay } = write;
+  if (givesWay && isEphemeral(stat) && (await isClosed(client, lineOf(path, stat).gate, signal)))
+    throw new GateClosed();
   if (zxid !== undefined && (await client.checkExists(path, { signal }))?.mzxid !== zxid) return false;
   const fate = newFate();
   try {
@@ -96,6 +109,16 @@ async function writeUnmarked(client: CuratorFramework, path: string, write: Cond
     if (!hasChanged(cause)) throw cause;
     if (!fate.wasResent) return false;
     throw new ConnectionLossError(`a reply was lost, so it is unknown whether ${path} was written`, { path, cause });
+  }
+}
+
+/** A gate that the client may not see does not stop it. */
+async function isClosed(client: CuratorFramework, gate: string, signal: AbortSignal | undefined): Promise<boolean> {
+  try {
+    return (await client.checkExists(gate, { signal })) !== undefined;
+  } catch (error) {
+    if (hasCode(error, 'NO_AUTH')) return false;
+    throw error;
   }
 }
 
@@ -119,7 +142,6 @@ async function writeMarked(client: CuratorFramework, path: string, write: Condit
   return isApplied || (client.sessionId !== sessionId && writeMarked(client, path, write));
 }
 
-const MARK = { mode: 'EPHEMERAL', data: '', compressed: false } as const;
 const newMark = (client: CuratorFramework, path: string): string =>
   joinPath(path, `_c_${randomUuid(client.random)}-write`);
 
@@ -127,7 +149,7 @@ const newMark = (client: CuratorFramework, path: string): string =>
 async function writeOnce(
   client: CuratorFramework,
   path: string,
-  { data, version, signal }: ConditionalWrite,
+  { data, version, signal, givesWay = false }: ConditionalWrite,
   unpinning: readonly TransactionOp[],
 ): Promise<boolean> {
   const mark = newMark(client, path);
@@ -135,12 +157,15 @@ async function writeOnce(
   const { sessionId } = client;
   const fate = newFate();
   const call = { signal, [FATE]: fate };
+  const { gate } = lineOf(path);
   let mayBeThere = true;
+  let isGateClosed = false;
   try {
     if (await isApplied()) return true;
     // The mark expires with its session, so its absence proves nothing in a new session.
     if (fate.wasResent && client.sessionId !== sessionId) throw unknownOutcome(path);
     mayBeThere = false;
+    if (isGateClosed) throw new GateClosed();
     return false;
   } catch (error) {
     mayBeThere &&= signal?.aborted === true || !isRefused(error);
@@ -163,10 +188,24 @@ async function writeOnce(
     }
   }
 
+  async function replace(passesGate: boolean): Promise<void> {
+    const { op } = client;
+    const passing = passesGate ? [op.create(gate, MARK), op.delete(gate)] : [];
+    try {
+      await client.transaction([...passing, marking, op.setData(path, data, { version }), ...unpinning], call);
+    } catch (error) {
+      if (!passesGate || !isZooKeeperError(error)) throw error;
+      isGateClosed = error.operationCodes?.[0] === 'NODE_EXISTS';
+      // The gate must not cost a writer its right to write.
+      if (!hasCode(error, 'NO_AUTH', 'QUOTA_EXCEEDED', 'SCHEMA_VIOLATION')) throw error;
+      await replace(false);
+    }
+  }
+
   async function isApplied(): Promise<boolean> {
     try {
       if (version === undefined) await create();
-      else await client.transaction([marking, client.op.setData(path, data, { version }), ...unpinning], call);
+      else await replace(givesWay);
       return true;
     } catch (error) {
       if (!hasChanged(error) || (version === undefined && hasCode(error, 'NO_NODE'))) throw error;

@@ -3,7 +3,6 @@
  * window from which pauses are drawn, and a success narrows it. A client without collisions does not pause.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { pauseWhileOpen } from './pause.ts';
 
 /** The longest pause. */
 const BACKOFF_MS_MAX = 1_000;
@@ -37,22 +36,5 @@ export class Backoff {
 
   narrowTo(windowMs: number): void {
     this.#windowMs = Math.min(this.#windowMs, windowMs);
-  }
-}
-
-/** Repeats `attempt` until it has a result. It has none if another client was quicker. @throws `signal.reason` */
-export async function untilUncontested<T>(
-  client: CuratorFramework,
-  signal: AbortSignal,
-  attempt: () => Promise<{ readonly value: T } | undefined>,
-): Promise<T> {
-  const backoff = new Backoff(client);
-  for (;;) {
-    signal.throwIfAborted();
-    const triedAt = client.clock.now();
-    const result = await attempt();
-    if (result !== undefined) return result.value;
-    backoff.onCollision(client.clock.now() - triedAt);
-    await pauseWhileOpen(client, backoff.drawPauseMs(), signal);
   }
 }

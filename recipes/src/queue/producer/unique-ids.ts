@@ -4,10 +4,12 @@
  *
  *     <path>-ids      persistent, empty: its version rises with each transaction that stores
  *
+ * Its only children are those of the line in which a producer that keeps losing waits for a turn.
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
 import { type CuratorFramework, hasCode, joinPath, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { atExactVersion, shareClasses } from 'zookeeper-client-ts/internal';
+import { Contest, GateClosed } from '../../value/contest.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
 import { bySequence, ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
@@ -38,6 +40,7 @@ export class UniqueIds {
   readonly #versionPath: string;
   readonly #user: ViewUser = { needsEveryChange: true };
   readonly #backoff: Backoff;
+  #contest: Contest;
   #view: QueueView | undefined;
   #lookedAt = 0;
   /** The pause before the next look. */
@@ -48,19 +51,27 @@ export class UniqueIds {
     this.#path = path;
     this.#versionPath = `${path}-ids`;
     this.#backoff = new Backoff(client);
+    this.#contest = new Contest(client, [this.#versionPath]);
   }
 
-  /** @param names those that are about to be stored, without their numbers */
-  async look(names: readonly string[]): Promise<KnownIds> {
-    const client = this.#client;
-    if (this.#pauseMs > 0) await pause(client.clock, this.#pauseMs);
+  /**
+   * Looks at the ids, and then calls `store`.
+   * @param names those that are about to be stored, without their numbers
+   */
+  async attempt(names: readonly string[], store: (known: KnownIds) => Promise<void>): Promise<void> {
+    if (this.#pauseMs > 0) await pause(this.#client.clock, this.#pauseMs);
     this.#pauseMs = 0;
+    await this.#contest.attempt(async (hasTurn) => store(await this.#look(names, hasTurn)));
+  }
+
+  async #look(names: readonly string[], hasTurn: boolean): Promise<KnownIds> {
+    const client = this.#client;
     this.#lookedAt = client.clock.now();
     this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
     const view = this.#view;
     // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);
-    const version = await this.#version();
+    const version = await this.#version(hasTurn);
     // Update the view after reading the version, so that it has all items stored up to that version.
     await view.catchUp();
     const itemsOf = (name: string) => view.items.withLabel(name.slice(ITEM_PREFIX.length));
@@ -75,10 +86,12 @@ export class UniqueIds {
   /** The transaction after the last look was applied. */
   onStored(): void {
     this.#backoff.onSuccess();
+    this.#contest = new Contest(this.#client, [this.#versionPath]);
   }
 
   /** Another producer was faster. */
   onOutdated(): void {
+    this.#contest.onLost();
     this.#backoff.onCollision(this.#client.clock.now() - this.#lookedAt);
     this.#pauseMs = this.#backoff.drawPauseMs();
   }
@@ -102,9 +115,10 @@ export class UniqueIds {
     return ids;
   }
 
-  async #version(): Promise<number> {
+  async #version(hasTurn: boolean): Promise<number> {
     for (;;) {
       const stat = await this.#client.checkExists(this.#versionPath);
+      if (stat?.numChildren && !hasTurn) throw new GateClosed();
       if (stat !== undefined) return stat.version;
       try {
         await this.#client.create(this.#versionPath, { data: '', compressed: false, containers: true });
