@@ -9,9 +9,21 @@ import { queue } from './queue.ts';
 import { schedule } from './schedule.ts';
 import { semaphore } from './semaphore.ts';
 import { service } from './service.ts';
+import { shards } from './shards.ts';
 
 /** A path is of the first kind that recognizes it. The page shows the cards in this order too. */
-export const KINDS: readonly Kind[] = [jobQueue, schedule, election, lock, semaphore, queue, service, counter, barrier];
+export const KINDS: readonly Kind[] = [
+  jobQueue,
+  shards,
+  schedule,
+  election,
+  lock,
+  semaphore,
+  queue,
+  service,
+  counter,
+  barrier,
+];
 
 export function kindOf({ kind }: Recipe): Kind {
   const found = KINDS.find(({ name }) => name === kind);

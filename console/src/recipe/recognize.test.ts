@@ -87,6 +87,17 @@ it.each<[string, Tree, object[]]>([
   ['no counter in 3, 5 or 9 bytes', { '/a': Buffer.alloc(3), '/b': Buffer.alloc(5), '/c': Buffer.alloc(9) }, []],
   ['no counter in settings', { '/port': '8080', '/flag': 'true', '/accounts/limit': '5' }, []],
   ['no value of a secret counter', { '/secret': Buffer.of(0, 1, 2, 3) }, [{ value: '••••••' }]],
+  [
+    'shards with their instances, and no lock for each key',
+    {
+      '/master': '{"shards":1}',
+      [`/master/members/${'0'.repeat(36)}_1f_1-${'0'.repeat(12)}_web`]: '@',
+      '/master/members/stranger': '',
+      '/master/keys/a/__WRIT__0000000000': '@web',
+    },
+    [{ kind: 'shards', active: 1 }],
+  ],
+  ['no shards in a setting of that name', { '/s': '{"shards":4}' }, []],
   ['no barrier in an empty folder for barriers', { '/barriers': '' }, []],
   ['no service in broken JSON', { '/s/a': '{"registrationTimeUTC"' }, []],
 ])('recognizes %s', (_, tree, recipes) => {

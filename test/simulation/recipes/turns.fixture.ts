@@ -196,6 +196,7 @@ export const withoutTurns: Record<string, string> = {
   'queue/simple-queue.ts': 'any consumer may take an item',
   'schedule/controls.ts': 'a second conflict proves that a run follows',
   'schedule/scheduler.ts': 'only the leader writes',
+  'shards/roster.ts': "another instance's write has the same effect",
   'telemetry/': 'writes nothing',
   'value/conditional-write.ts': 'one attempt',
   'work/exactly-once.ts': 'only its own client writes a mark',
