@@ -22,7 +22,8 @@ const OLD_MS = 3000;
 function Body({ recipe: { active, details }, now }: CardProps<ShardsDetails>) {
   const unowned = details && Math.max(details.keys - details.owned - details.unreadable, 0);
   const sizes = details?.shares.filter(({ knownKeys }) => knownKeys !== undefined).map(({ owned }) => owned) ?? [];
-  const range = [...new Set([Math.min(...sizes), Math.max(...sizes)])].map(number).join(' to ');
+  sizes.sort((a, b) => a - b);
+  const range = [...new Set([sizes[0], sizes.at(-1)])].map(number).join(' to ');
   return (
     <>
       <Facts
@@ -85,7 +86,7 @@ function SharesAndKeys(props: ViewProps & CardProps<ShardsDetails>) {
 }
 
 function Shares({ details: { shares, shareCount } }: { details: ShardsDetails }) {
-  const largest = Math.max(1, ...shares.map(({ owned }) => owned));
+  const largest = shares.reduce((most, { owned }) => Math.max(most, owned), 1);
   return (
     <table class="shares violet" aria-label="Instances">
       <thead>
