@@ -6,6 +6,7 @@ import { DistributedAtomicInteger } from 'zookeeper-recipes-ts';
 import { requestRun } from '../../../recipes/src/schedule/controls.ts';
 import { statePathOf } from '../../../recipes/src/schedule/schedule-znodes.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf } from '../../support/recipes/queue.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 import { Count, PATH, places, update, type Writer, withoutTurns } from './turns.fixture.ts';
@@ -131,6 +132,33 @@ it(
   },
   60_000,
 );
+
+it('a delete gets through a line that never empties', { tags: ['long'], timeout: 60_000 }, async () => {
+  const run = await start();
+  const { writer, rival = writer } = places["a model's delete"];
+  const all = [];
+  while (all.length < 20) all.push(await run.keepWriting(rival, 1 + (all.length % 10)));
+  await run.world.runFor(5000);
+  const far = await run.join(FAR_MS);
+  await far.perform(await writer(far.client), 15_000);
+  for (const busy of all) await busy.stop();
+  expect(await run.marksLeft()).toEqual([]);
+});
+
+it('a write whose reply was lost is not repeated because the gate has closed since', async () => {
+  const faults = [];
+  const run = await connected({ faults });
+  await run.perform(() => Count.at(run.client).set(0));
+  // The fourth request is the transaction.
+  faults.push({ direction: 'request', message: run.wire.messages.request + 4, kind: 'cut after' });
+  const [updated] = await run.perform(() => [Count.at(run.client).update((count) => count + 1)]);
+  await run.runUntil(() => run.textAt(PATH) === '1', 1000);
+  run.wire.refuses = true;
+  await run.performElsewhere(() => run.other.create(GATE, { mode: 'EPHEMERAL' }));
+  run.wire.refuses = false;
+  expect([await run.perform(() => updated), run.textAt(PATH)]).toEqual([1, '1']);
+  expect(run.states).toContain('SUSPENDED');
+});
 
 it('runNow ends beside a near client that never pauses', async () => {
   const run = await start();
