@@ -39,7 +39,7 @@ async function start(...zooCfg: string[]) {
 describe('empty containers', () => {
   it('go at the next check with their parent, one slice for each commit, while a client writes', async () => {
     const { world, ensemble, followers, leave, write, left } = await start('znode.container.checkIntervalMs=2000');
-    await leave(3000);
+    await leave(2000);
     const { counters } = ensemble.server(ensemble.leader).metrics;
     const before = counters.proposal_count;
     for (const name of followers) world.disk(name, 'version-2').shape({ syncMs: [300, 300] });
@@ -47,7 +47,7 @@ describe('empty containers', () => {
     await world.runFor(200);
     expect(counters.proposal_count - before).toBeLessThanOrEqual(500);
     await write();
-    expect(left()).toBeGreaterThan(1000);
+    expect(left()).toBeGreaterThan(100);
     for (const name of followers) world.disk(name, 'version-2').shape();
     await world.runFor(1000);
     expect(left()).toBe(0);

@@ -190,7 +190,7 @@ describe('a turn', () => {
     expect(await marksLeft()).toEqual([]);
   });
 
-  it('ends with the signal of its call', async () => {
+  it('ends with the signal of its call', { tags: ['long'] }, async () => {
     const { far, near, wanted, updated, marksLeft } = await inTurn();
     await far.perform(async () => wanted.abort(new Error('enough')));
     await expect(far.perform(() => updated)).rejects.toThrow('enough');
