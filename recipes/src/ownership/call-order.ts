@@ -3,7 +3,7 @@
  * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
  *
  * What must always hold: a caller is placed only behind the znode of its predecessor, which is placed too. It is granted
- * nothing before it is placed.
+ * nothing before it is placed. The earliest caller never makes way, so all get their place in the end.
  */
 import type { OwnedZnode } from './owned-znode.ts';
 
@@ -21,10 +21,9 @@ export class CallOrder {
   /** The znodes of the callers that wait for their predecessor's place. */
   unplaced: Map<Caller, OwnedZnode> | undefined;
 
-  /** Whether a znode of a later caller stands in front of this placed one. */
-  hasOvertaken({ token }: OwnedZnode): boolean {
-    for (const other of this.unplaced?.values() ?? []) if (other.token < token) return true;
-    return false;
+  /** The znodes of later callers that stand in front of this placed one. They are about to be given up. */
+  overtakersOf({ token }: OwnedZnode): OwnedZnode[] {
+    return [...(this.unplaced?.values() ?? [])].filter((other) => other.token < token);
   }
 
   /** Resolves when all present callers have a place in the line, or have given up. */

@@ -102,8 +102,10 @@ export class Contender {
     if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
     for (const standing of standings) standing.noteJoining();
     try {
-      if (this.#entrance === undefined) await standings[0]?.join(options, signal);
-      else {
+      if (this.#entrance === undefined) {
+        Entrance.flush(this.#client);
+        await standings[0]?.join(options, signal);
+      } else {
         const joined = await this.#entrance.join({ lines: standings, options, signal, wake: this.#loop.wake });
         for (const [index, each] of joined.entries()) standings[index]?.noteJoined(each);
       }

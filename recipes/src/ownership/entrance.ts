@@ -85,7 +85,7 @@ export class Entrance {
     this.#client = client;
     this.#together = together;
     this.#newZnodes = new NewZnodes(client);
-    this.#batches = new TurnBatches(client.clock, () => this.flush());
+    this.#batches = new TurnBatches(client.clock, () => this.#flush());
   }
 
   /** Undefined for a client of an earlier version, in another copy of the package. */
@@ -103,8 +103,13 @@ export class Entrance {
     });
   }
 
-  /** Sends what waits for the end of the turn. */
-  flush(): void {
+  /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
+  static flush(client: CuratorFramework): void {
+    const entrance = entrances.get(client);
+    if (entrance !== undefined) entrance.#flush();
+  }
+
+  #flush(): void {
     const [joins, leaves] = [this.#joins, this.#leaves];
     this.#joins = [];
     this.#leaves = [];

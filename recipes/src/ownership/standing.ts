@@ -39,7 +39,9 @@ export class Standing {
   #isFirst = false;
   /** Present from the first blocker that is watched until the end of the wait. */
   #blockers: BlockerWatch | undefined;
-  /** Present while the nearest blocker is a neighbour. */
+  /** The znodes of later callers that were in front of ours, by name. None of them was ever granted. */
+  #overtakers: Map<string, OwnedZnode> | undefined;
+  /** Present while it waits for a neighbour or an overtaker. */
   #stopListening: (() => void) | undefined;
 
   /** Call {@link endCall} and `line.exit` at the end of the acquire. */
@@ -91,10 +93,27 @@ export class Standing {
     if (!znode?.isOfThisSession) return 'lost';
     const order = this.#caller?.place(znode) ?? 'behind';
     if (order !== 'behind') return order === 'ahead' ? 'lost' : 'unknown';
-    // The later caller is about to make way, and must not pass for a holder.
-    if (!mayWait && this.#caller !== undefined && this.line.calls.hasOvertaken(znode)) return 'lost';
+    if (!mayWait && this.#awaitsOvertaker(znode)) return 'unknown';
     this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
     return 'taken';
+  }
+
+  /** A later caller that is about to make way must not pass for a holder. */
+  #awaitsOvertaker(znode: OwnedZnode): boolean {
+    if (this.#caller === undefined) return false;
+    const overtakers = this.line.calls.overtakersOf(znode);
+    for (const other of overtakers) this.#overtakers = (this.#overtakers ?? new Map()).set(other.name, other);
+    if (overtakers[0] !== undefined) this.#listenTo(overtakers[0]);
+    return overtakers.length > 0;
+  }
+
+  #listenTo(other: OwnedZnode | undefined): void {
+    this.#stopListening?.();
+    this.#stopListening = other?.onGivenUp(this.#wake);
+  }
+
+  #isGivenUp(name: string): boolean {
+    return (this.line.neighbour(name) ?? this.#overtakers?.get(name))?.isGivenUp ?? false;
   }
 
   get isFirst(): boolean {
@@ -105,7 +124,7 @@ export class Standing {
   async blockers(signal: AbortSignal): Promise<readonly string[] | undefined> {
     for (let place = this.#place; place !== undefined && place === this.#place; ) {
       const blockers = await place.blockers(signal);
-      const givenUp = blockers?.filter((name) => this.line.neighbour(name)?.isGivenUp) ?? NONE;
+      const givenUp = blockers?.filter((name) => this.#isGivenUp(name)) ?? NONE;
       for (const name of givenUp) place.noteGone(name);
       if (givenUp.length > 0) continue;
       this.#isFirst = blockers?.length === 0 && place === this.#place;
@@ -119,8 +138,7 @@ export class Standing {
     const znode = this.#znode;
     const neighbour = this.line.neighbour(blockers[0] ?? '');
     if (znode === undefined) return false;
-    this.#stopListening?.();
-    this.#stopListening = neighbour?.onGivenUp(this.#wake);
+    this.#listenTo(neighbour);
     // While our znode is new, nobody needs the server. It wakes us when it no longer is.
     if (neighbour !== undefined && this.#handsOver && znode.isConfirmed && !znode.isWatched) return true;
     this.#blockers ??= new BlockerWatch(this.#client, this.path, this.naming.warnings, (gone) => {
@@ -143,8 +161,7 @@ export class Standing {
   stopWaiting(outcome: { readonly isGranted: boolean }): void {
     this.#place?.leave(outcome);
     this.#blockers?.stop();
-    this.#stopListening?.();
-    this.#stopListening = undefined;
+    this.#listenTo(undefined);
     this.#place = undefined;
     this.#blockers = undefined;
     this.#isFirst = false;
