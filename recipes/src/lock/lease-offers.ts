@@ -3,7 +3,7 @@
  * offers them to the callers of its client that wait behind it. An offer grants nothing: each caller still counts.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { childrenOf, lineUp } from '../ownership/contender-names.ts';
+import { readLine } from '../ownership/line-order.ts';
 
 /** A caller that waits for its turn. */
 export interface LeaseWaiter {
@@ -68,7 +68,7 @@ export class LeaseOffers {
   }
 
   async #list(): Promise<void> {
-    const { names } = lineUp(await childrenOf(this.#client, this.#path), 'lock-');
+    const names = await readLine(this.#client, this.#path, { lineName: 'lock-' });
     const ours = new Map([...this.#waiters].map((waiter) => [waiter.turnName, waiter]));
     this.#line = names.map((name) => ours.get(name));
     this.#places = new Map(names.map((name, place) => [name, place]));

@@ -30,8 +30,8 @@ import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../c
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
-import { childrenOf, lineUp } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
+import { readLine } from '../ownership/line-order.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
@@ -164,10 +164,10 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
   /** Lists the lease znodes of all processes, including those that are not granted yet. */
   async getParticipantNodes(options: CallLimit = {}): Promise<string[]> {
     const folder = joinPath(this.path, LEASES);
-    const children = await this.#calls.run('getParticipantNodes(options)', options, (signal) =>
-      childrenOf(this.#client, folder, { signal }),
+    const names = await this.#calls.run('getParticipantNodes(options)', options, (signal) =>
+      readLine(this.#client, folder, { lineName: LEASE, signal }),
     );
-    return lineUp(children, LEASE).names.map((name) => joinPath(folder, name));
+    return names.map((name) => joinPath(folder, name));
   }
 
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
@@ -204,7 +204,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     const line = this.exclusion && Line.of(client, this.path);
     if (line !== undefined) return line.readFirst((name) => readContender(client, this.path, name));
     const folder = joinPath(this.path, LEASES);
-    return readContender(client, folder, lineUp(await childrenOf(client, folder), LEASE).names[0]);
+    return readContender(client, folder, (await readLine(client, folder, { lineName: LEASE }))[0]);
   }
 
   get #parts(): LeaseTakerParts {

@@ -186,6 +186,20 @@ const idQueue = (client: CuratorFramework, path: string) =>
 
 export const ORDERED_LINES: Readonly<Record<string, OrderedLine>> = {
   'a mutex': takingTurns(mutex),
+  'the participants of a mutex': takingTurns(mutex, {
+    async look({ other, path }) {
+      expect(await new InterProcessMutex(other, path).getParticipantNodes()).toEqual(await byAge(other, path));
+    },
+  }),
+  'the participants of a semaphore': {
+    folders: ['leases'],
+    async check({ one, path }) {
+      const semaphore = new InterProcessSemaphoreV2(one, path, IDS.length);
+      const leases: string[] = [];
+      for (const _ of IDS) leases.push((await semaphore.acquire()).path);
+      expect(await semaphore.getParticipantNodes()).toEqual(leases);
+    },
+  },
   'a multi lock': takingTurns((client, path, _id, work) => new InterProcessMultiLock(client, [path]).using(work)),
   'a read-write lock': takingTurns((client, path, id, work) =>
     new InterProcessReadWriteLock(client, path)[['g', 'e', 'c'].includes(id) ? 'readLock' : 'writeLock'].using(work),
