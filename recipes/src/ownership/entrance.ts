@@ -85,7 +85,7 @@ export class Entrance {
     this.#client = client;
     this.#together = together;
     this.#newZnodes = new NewZnodes(client);
-    this.#batches = new TurnBatches(client.clock, () => this.#flush());
+    this.#batches = new TurnBatches(client, () => this.#flush());
   }
 
   /** Undefined for a client of an earlier version, in another copy of the package. */

@@ -5,11 +5,12 @@
  * others to join it. Each turn passes on one shared reply, and sends what its callers do next. So the server works on
  * that while this process works on the next reply, instead of each waiting for the other.
  */
-import type { Clock } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
 import { inBackground } from 'zookeeper-client-ts/internal';
+import { canWrite } from './outage.ts';
 
 export class TurnBatches {
-  readonly #clock: Clock;
+  readonly #client: CuratorFramework;
   readonly #send: () => void;
   #underWay = 0;
   /** Whether the end of this turn is awaited. */
@@ -17,8 +18,8 @@ export class TurnBatches {
   readonly #heldReplies: (() => void)[] = [];
 
   /** @param send sends the calls that have gathered, if there are any */
-  constructor(clock: Clock, send: () => void) {
-    this.#clock = clock;
+  constructor(client: CuratorFramework, send: () => void) {
+    this.#client = client;
     this.#send = send;
   }
 
@@ -46,12 +47,13 @@ export class TurnBatches {
     if (this.#isTurnOpen) return;
     this.#isTurnOpen = true;
     // What is sent then belongs to none of its callers.
-    inBackground(() => this.#clock.soon(this.#endTurn));
+    inBackground(() => this.#client.clock.soon(this.#endTurn));
   }
 
   readonly #endTurn = (): void => {
     this.#isTurnOpen = false;
     this.#send();
+    if (canWrite(this.#client)) this.#client.zookeeper.sendNow();
     this.#heldReplies.shift()?.();
   };
 }
