@@ -1,10 +1,11 @@
 /**
  * Spares a short hold the request that would watch its znode. A znode that the server has just created counts as
- * confirmed for up to {@link NEW_MS}, and gets its watch then. So a deletion by hand is noticed that much later. The end
+ * confirmed for up to {@link NEW_MS}, and gets its watch then, or at the first doubt about the connection. So a deletion by hand is noticed that much later. The end
  * of a session is not: the lease guards against that.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
 import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { LeaseWatch } from './lease-watch.ts';
 import type { Cover } from './owned-znode.ts';
 
 const NEW_MS = 20;
@@ -13,7 +14,8 @@ const NEW_MS = 20;
 export class NewZnodes {
   readonly client: CuratorFramework;
   readonly #all = new ChurnMap<Newness, true>();
-  #timer: Timer | undefined;
+  /** Present while there are any. */
+  #ends: { readonly timer: Timer; readonly stopWatching: () => void } | undefined;
 
   constructor(client: CuratorFramework) {
     this.client = client;
@@ -21,7 +23,11 @@ export class NewZnodes {
 
   add(newness: Newness): void {
     this.#all.set(newness, true);
-    this.#timer ??= this.client.clock.after(NEW_MS, this.#endAll);
+    this.#ends ??= {
+      timer: this.client.clock.after(NEW_MS, this.#endAll),
+      // This also keeps the lease's timer, which each of many short holds would otherwise start and stop.
+      stopWatching: LeaseWatch.of(this.client).add(this.#endAll),
+    };
   }
 
   has(newness: Newness): boolean {
@@ -30,15 +36,19 @@ export class NewZnodes {
 
   delete(newness: Newness): void {
     this.#all.delete(newness);
-    if (this.#all.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    if (this.#all.size === 0) this.#stop();
+  }
+
+  #stop(): void {
+    this.#ends?.timer.cancel();
+    this.#ends?.stopWatching();
+    this.#ends = undefined;
   }
 
   readonly #endAll = (): void => {
     const ended = [...this.#all.keys()];
     this.#all.clear();
-    this.#timer = undefined;
+    this.#stop();
     for (const newness of ended) newness.tellEnd();
   };
 }

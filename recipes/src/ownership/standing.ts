@@ -94,6 +94,8 @@ export class Standing {
     const order = this.#caller?.place(znode) ?? 'behind';
     if (order !== 'behind') return order === 'ahead' ? 'lost' : 'unknown';
     if (!mayWait && this.#awaitsOvertaker(znode)) return 'unknown';
+    // A free lock that nobody else here asks for needs no place.
+    if (this.#isFirst && this.line.isForOne) return 'taken';
     this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
     return 'taken';
   }
