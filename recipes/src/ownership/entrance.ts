@@ -62,8 +62,8 @@ interface Leave {
   readonly resolve: (deleted: Promise<void> | undefined) => void;
 }
 
-/** About thirty names. With more, client and server would take turns instead of working at the same time. */
-const TRANSACTION_BYTES_MAX = 8 * 1024;
+/** About sixty names. With more, client and server would take turns instead of working at the same time. */
+const TRANSACTION_BYTES_MAX = 14 * 1024;
 /** What the operations for a znode and its folder take, besides paths and data. */
 const ZNODE_BYTES = 200;
 /** So few lists are not worth a multiRead, whose result the lines do not keep. */
