@@ -320,15 +320,20 @@ export class DataTree {
     return this.#ephemerals.keys();
   }
 
-  containers(): ReadonlySet<Znode> {
-    return this.#containers;
+  containers(): IterableIterator<Znode> {
+    return this.#containers.values();
   }
 
-  ttlZnodes(): ReadonlySet<Znode> {
-    return this.#ttlZnodes;
+  ttlZnodes(): IterableIterator<Znode> {
+    return this.#ttlZnodes.values();
   }
 
-  /** The number of containers and TTL znodes. */
+  /** @internal */
+  get containerCount(): number {
+    return this.#containers.size;
+  }
+
+  /** @internal The number of containers and TTL znodes. */
   get expiringCount(): number {
     return this.#containers.size + this.#ttlZnodes.size;
   }

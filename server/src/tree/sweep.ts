@@ -95,11 +95,14 @@ export class Sweep {
 
 /** Oldest first. Each kind ends after as many as there were at its start, so that a stream of new ones ends too. */
 function* candidatesOf(tree: DataTree): Generator<Znode> {
-  for (const nodes of [tree.containers(), tree.ttlZnodes()]) {
-    let left = nodes.size;
-    for (const node of nodes) {
-      if (left-- === 0) break;
-      yield node;
-    }
+  yield* firstOf(tree.containers(), tree.containerCount);
+  yield* firstOf(tree.ttlZnodes(), tree.expiringCount - tree.containerCount);
+}
+
+function* firstOf(nodes: Iterable<Znode>, count: number): Generator<Znode> {
+  let left = count;
+  for (const node of nodes) {
+    if (left-- === 0) return;
+    yield node;
   }
 }
