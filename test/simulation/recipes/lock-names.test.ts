@@ -208,6 +208,14 @@ describe('a list', () => {
     expect([run.childrenAt('/locks'), znodes().length]).toEqual([['b'], 1]);
   });
 
+  it('may have 1,000 names, and a longer or larger one is refused', async () => {
+    const { run, locks, znodes } = await start();
+    expect(await run.perform(() => locks.request(times(1_000, String), () => znodes().length))).toBe(1_000);
+    for (const names of [times(1_001, String), ['a', 'b'.repeat(100_000)]])
+      await expect(run.perform(() => locks.request(names, nothing))).rejects.toMatchObject({ argument: 'name' });
+    expect(run.childrenAt('/locks')).toEqual([]);
+  });
+
   it('is lost with any of its names', async () => {
     const { run, locks, sleep } = await start();
     const work = async ({ signal }) => {
