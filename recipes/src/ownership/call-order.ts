@@ -2,8 +2,8 @@
  * Keeps the callers of one client in a line in the order of their calls. Their creates travel together, so a later one
  * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
  *
- * What must always hold: a caller is placed only behind the znode of its predecessor, which is placed too. It is granted
- * nothing before it is placed. The earliest caller never makes way, so all get their place in the end.
+ * What must always hold: a caller is placed only when it stands behind a placed predecessor in each of its lines. It is
+ * granted nothing before that, and only a fault takes its place away. The earliest caller never makes way, so all get theirs.
  */
 import type { OwnedZnode } from './owned-znode.ts';
 
@@ -43,7 +43,7 @@ export class Caller {
   #isHeldUp = false;
   #placedListeners: (() => void)[] | undefined;
 
-  /** @param wake called when {@link mayJoin} or {@link place} may give another answer */
+  /** @param wake called when {@link mayJoin} or {@link compare} may give another answer */
   constructor(order: CallOrder, wake: () => void) {
     this.#order = order;
     this.#wake = wake;
@@ -67,16 +67,17 @@ export class Caller {
   }
 
   /** Compares its znode with that of its predecessor. `unknown`: that one is not placed yet. */
-  place(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
+  compare(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
     const earlier = this.#earlier;
-    if (earlier !== undefined) {
-      const theirs = earlier.#phase;
-      if (Caller.#isAbsent(earlier) || ('znode' in theirs && theirs.znode.token > znode.token)) return 'ahead';
-      this.#isHeldUp = theirs.kind !== 'placed';
-    } else this.#isHeldUp = false;
-    const kind = this.#isHeldUp ? 'joined' : 'placed';
-    if (this.#phase.kind !== kind) this.#enter({ kind, znode });
+    const theirs = earlier === undefined ? undefined : earlier.#phase;
+    if (Caller.#isAbsent(earlier) || (theirs && 'znode' in theirs && theirs.znode.token > znode.token)) return 'ahead';
+    this.#isHeldUp = theirs !== undefined && theirs.kind !== 'placed';
     return this.#isHeldUp ? 'unknown' : 'behind';
+  }
+
+  noteJoined(znode: OwnedZnode, isPlaced: boolean): void {
+    const kind = isPlaced ? 'placed' : 'joined';
+    if (this.#phase.kind !== kind) this.#enter({ kind, znode });
   }
 
   /** Leaves the order. */

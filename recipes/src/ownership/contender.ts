@@ -74,9 +74,8 @@ export class Contender {
       if (!standings.every((standing) => standing.mayJoin())) return SLEEP;
       if (!(await this.#join(signal, mayWait))) return PAUSE;
     }
-    const places = standings.map((standing) => standing.takePlace(mayWait));
-    if (places.includes('lost')) return this.#startOver();
-    if (places.includes('unknown')) return SLEEP;
+    const places = Standing.takePlaces(standings, mayWait);
+    if (places !== 'taken') return places === 'lost' ? this.#startOver() : SLEEP;
     for (const standing of standings) {
       const blockers = standing.isFirst ? [] : await standing.blockers(signal);
       if (blockers === undefined) return this.#startOver();
@@ -88,7 +87,7 @@ export class Contender {
     // Many grants that share a reply, or need none, would not let the event loop turn.
     if (this.#options.usesEntrance) await turnToStart(this.#client.clock);
     // An earlier caller may have lost its place meanwhile.
-    if (!standings.every((each) => isConfirmed(each) && each.takePlace(mayWait) === 'taken')) return AGAIN;
+    if (!standings.every(isConfirmed) || Standing.takePlaces(standings, mayWait) !== 'taken') return AGAIN;
     const handles = standings.flatMap(({ znode }) => znode?.grant() ?? []);
     if (handles.length < standings.length) return this.#startOver();
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;

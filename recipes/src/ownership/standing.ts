@@ -87,17 +87,32 @@ export class Standing {
     }
   }
 
-  /** `lost`: our znode is of an earlier session, or in front of an earlier caller's. `unknown`: that one has none yet. */
-  takePlace(mayWait: boolean): 'taken' | 'unknown' | 'lost' {
+  /**
+   * Places a contender in all its lines, or in none. `lost`: a znode is of an earlier session, or in front of an earlier
+   * caller's. `unknown`: it must wait for another caller of this client to find its place.
+   */
+  static takePlaces(standings: readonly Standing[], mayWait: boolean): 'taken' | 'unknown' | 'lost' {
+    let isBehind = true;
+    for (const standing of standings) {
+      const znode = standing.#znode;
+      const order = znode?.isOfThisSession ? (standing.#caller?.compare(znode) ?? 'behind') : undefined;
+      if (order === undefined || order === 'ahead') return 'lost';
+      isBehind &&= order === 'behind';
+    }
+    let isTaken = true;
+    for (const standing of standings) if (!standing.#takePlace(isBehind, mayWait)) isTaken = false;
+    return isTaken ? 'taken' : 'unknown';
+  }
+
+  #takePlace(isBehind: boolean, mayWait: boolean): boolean {
     const znode = this.#znode;
-    if (!znode?.isOfThisSession) return 'lost';
-    const order = this.#caller?.place(znode) ?? 'behind';
-    if (order !== 'behind') return order === 'ahead' ? 'lost' : 'unknown';
-    if (!mayWait && this.#awaitsOvertaker(znode)) return 'unknown';
+    if (znode === undefined) return false;
+    this.#caller?.noteJoined(znode, isBehind);
+    if (!isBehind || (!mayWait && this.#awaitsOvertaker(znode))) return false;
     // A free lock that nobody else here asks for needs no place.
-    if (this.#isFirst && this.line.isForOne) return 'taken';
-    this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
-    return 'taken';
+    if (!this.#isFirst || !this.line.isForOne)
+      this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
+    return true;
   }
 
   /** A later caller that is about to make way must not pass for a holder. */
