@@ -14,16 +14,27 @@ const LOSSES_BEFORE_TURN_BESIDE = 6;
 /** Thrown by an attempt that has written nothing, because another writer has its turn. {@link Contest} catches it. */
 export class GateClosed extends Error {}
 
+interface ContestOptions {
+  /** Whether the caller has a turn already. */
+  readonly hasTurn?: boolean;
+  /** How many more races it loses before it asks for a turn. */
+  readonly extraRaces?: number;
+}
+
 /** The attempts of one change. */
 export class Contest {
   readonly #client: CuratorFramework;
   readonly #paths: Set<string>;
   readonly #hasTurn: boolean;
-  #losses = 0;
+  #losses: number;
   #attemptMs = 0;
 
-  /** @param hasTurn whether the caller has a turn already */
-  constructor(client: CuratorFramework, paths: readonly string[], hasTurn = false) {
+  constructor(
+    client: CuratorFramework,
+    paths: readonly string[],
+    { hasTurn = false, extraRaces = 0 }: ContestOptions = {},
+  ) {
+    this.#losses = -extraRaces;
     this.#client = client;
     this.#paths = new Set(paths);
     this.#hasTurn = hasTurn;
@@ -140,7 +151,9 @@ export class Comparisons {
     const turn = losses >= LOSSES_BEFORE_TURN ? await waitForTurn(client, path, request) : undefined;
     let hasLost = false;
     try {
-      const result = await call(new Contest(client, [path], turn !== undefined || last?.turn?.isOver === false));
+      const result = await call(
+        new Contest(client, [path], { hasTurn: turn !== undefined || last?.turn?.isOver === false }),
+      );
       hasLost = isLost(result);
       if (hasLost) this.#last = { expected, at: client.clock.now(), losses: losses + 1, ...(turn && { turn }) };
       return result;

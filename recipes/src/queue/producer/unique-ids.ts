@@ -34,6 +34,9 @@ export interface KnownIds {
   readonly unchanged: TransactionOp;
 }
 
+/** Many equal producers often lose a few races in a row. With a turn for each of those, a put would take five times the requests. */
+const PATIENT = { extraRaces: 4 };
+
 export class UniqueIds {
   readonly #client: CuratorFramework;
   readonly #path: string;
@@ -51,7 +54,7 @@ export class UniqueIds {
     this.#path = path;
     this.#versionPath = `${path}-ids`;
     this.#backoff = new Backoff(client);
-    this.#contest = new Contest(client, [this.#versionPath]);
+    this.#contest = new Contest(client, [this.#versionPath], PATIENT);
   }
 
   /**
@@ -86,7 +89,7 @@ export class UniqueIds {
   /** The transaction after the last look was applied. */
   onStored(): void {
     this.#backoff.onSuccess();
-    this.#contest = new Contest(this.#client, [this.#versionPath]);
+    this.#contest = new Contest(this.#client, [this.#versionPath], PATIENT);
   }
 
   /** Another producer was faster. */
