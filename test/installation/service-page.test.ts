@@ -167,7 +167,8 @@ it('the tracing file records the wait for a lock and its requests', async () => 
   finishWork(service);
   expect(await checkout).toMatchObject({ status: 200 });
   await service.prints("name: 'acquire lock'");
-  await service.prints("'db.operation.name': 'delete'");
+  // The release.
+  await service.prints(/name: 'acquire lock'.*'db\.operation\.name': 'multi'/s);
   expect(await service.stop()).toBe('SIGTERM');
 });
 

@@ -161,7 +161,9 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
   const running = started.filter(({ process }) => !process.hasExited);
   expect(running).toHaveLength(3);
   expect(await Promise.all(running.map(({ process }) => process.end('SIGTERM')))).toEqual([0, 0, 0]);
-  for (const service of running) expect(await service.printed()).toMatch(/^(ran .*\n)*$/);
+  // A run that the freeze or the outage has caught holds up later ticks, and is rightly reported.
+  const overrun = /^.* is late in attempt \d+: .* has been running for .*\n( {4}at .*\n)*/gm;
+  for (const service of running) expect((await service.printed()).replace(overrun, '')).toMatch(/^(ran .*\n)*$/);
 
   const runs = await readRuns();
   const first = Date.parse(runs[0]?.due ?? '');
