@@ -6,7 +6,7 @@
  */
 import type { ZnodeData } from 'zookeeper-client-ts';
 import { counterAfter, sequenceSuffix, stepsBetween } from 'zookeeper-client-ts/internal';
-import { isLate } from '../../ownership/stopped-counter.ts';
+import { isAtEnd, isLate } from '../../ownership/stopped-counter.ts';
 import type { Reader } from './reader.ts';
 
 export interface Link {
@@ -51,7 +51,9 @@ export class KeyLinks {
   async isUsedUp(): Promise<boolean> {
     if (this.end !== HALF_RANGE - 1) return this.end === -1 && this.next < -HALF_RANGE / 2;
     // A counter that wraps stands here too, but has not given this number yet.
-    return (await this.#reader.children(this.#path)).some((name) => isLate(Number(name)));
+    if (!(await this.#reader.children(this.#path)).some((name) => isLate(Number(name)))) return false;
+    // Unless another job has joined since the first read. Such a counter has moved on then.
+    return isAtEnd((await this.#reader.data(this.#path))?.stat);
   }
 
   /** Yields the links in order, a few at a time. Jobs that have left leave gaps. It lists if a gap costs more than that. */
