@@ -29,9 +29,7 @@ export interface ServerTlsOptions {
    * The certificates to trust: root authorities, intermediate ones or single certificates. Public authorities are never
    * trusted by default.
    *
-   * Two authorities may have the same name, also without key ids. The server then checks chains itself, but leaves name
-   * constraints, RSA-PSS and short keys to OpenSSL. Such a peer needs key ids, and its host's first connection is
-   * refused.
+   * Two authorities may have the same name, also without key ids.
    */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   readonly keyStore?: TlsStore | undefined;

@@ -1,4 +1,4 @@
-/** Reads the names and limits in an X.509 certificate (RFC 5280, 4.1). Node's own texts lose the string types, which Java's ids depend on. */
+/** Reads the names in an X.509 certificate (RFC 5280, 4.1). Node's own texts lose the string types, which Java's ids depend on. */
 import { MarshallingError } from 'zookeeper-protocol-ts';
 import { Asn1Value } from 'zookeeper-protocol-ts/internal';
 import type { PeerCertificate } from '../ports.ts';
@@ -16,40 +16,6 @@ export function certificateNames(der: Buffer): Pick<PeerCertificate, 'subject' |
   };
 }
 
-/** What a certificate's extensions forbid (RFC 5280, 4.2). */
-export interface CertificateLimits {
-  /** Version 1 has no extensions, so such a root can't say that it is an authority. */
-  readonly isVersion1: boolean;
-  /** The OID of the algorithm that signed it. */
-  readonly signature: string;
-  /** How many authorities may stand between it and a leaf. */
-  readonly pathLengthMax: number;
-  /** Whether its key may sign a handshake. */
-  readonly maySign: boolean;
-  /** Whether it has name constraints, or a critical extension that only OpenSSL understands. */
-  readonly hasOtherLimits: boolean;
-}
-
-/** @throws MarshallingError */
-export function certificateLimits(der: Buffer): CertificateLimits {
-  const [contents, algorithm] = childrenOf(Asn1Value.listFromDer(der)[0]);
-  const field = childrenOf(contents).find(({ tag }) => tag === Tag.extensions);
-  const extensions = childrenOf(childrenOf(field)[0]).map(childrenOf);
-  const contentOf = (oid: string) => childrenOf(extensions.find(([type]) => oidOf(type) === oid)?.at(-1))[0];
-  const pathLength = childrenOf(contentOf(BASIC_CONSTRAINTS)).find(({ tag }) => tag === Tag.integer)?.integer;
-  // The first byte of a bit string counts its unused bits.
-  const usages = contentOf(KEY_USAGE)?.contents;
-  return {
-    isVersion1: childrenOf(contents)[0]?.tag !== Tag.version,
-    signature: oidOf(childrenOf(algorithm)[0]),
-    pathLengthMax: pathLength ?? Number.POSITIVE_INFINITY,
-    maySign: usages === undefined || (usages[1] ?? 0) >= 0x80,
-    hasOtherLimits: extensions.some(
-      ([type, ...rest]) => oidOf(type) === NAME_CONSTRAINTS || (rest.length > 1 && !UNDERSTOOD.has(oidOf(type))),
-    ),
-  };
-}
-
 /** A DER name as `X500Principal.getName()` writes it. @throws MarshallingError */
 export const x500Name = (der: Buffer): string =>
   childrenOf(Asn1Value.listFromDer(der)[0])
@@ -57,14 +23,9 @@ export const x500Name = (der: Buffer): string =>
     .reverse()
     .join(',');
 
-const Tag = { integer: 0x02, version: 0xa0, extensions: 0xa3, dnsName: 0x82, ipAddress: 0x87 } as const;
+const Tag = { version: 0xa0, extensions: 0xa3, dnsName: 0x82, ipAddress: 0x87 } as const;
 const COMMON_NAME = '2.5.4.3';
 const SUBJECT_ALT_NAME = '2.5.29.17';
-const KEY_USAGE = '2.5.29.15';
-const BASIC_CONSTRAINTS = '2.5.29.19';
-const NAME_CONSTRAINTS = '2.5.29.30';
-const EXTENDED_KEY_USAGE = '2.5.29.37';
-const UNDERSTOOD: ReadonlySet<string> = new Set([SUBJECT_ALT_NAME, KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE]);
 
 const KEYWORDS: ReadonlyMap<string, string> = new Map([
   [COMMON_NAME, 'CN'],

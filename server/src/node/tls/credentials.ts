@@ -11,6 +11,7 @@ import {
 import { ConfigError } from '../../config/config.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import { hasNamesakes, isNamesake, withoutKey } from './namesakes.ts';
+import { HAS_SECOND_VERDICT } from './second-verdict.ts';
 
 /** Keys, certificates, protocols and ciphers, loaded and checked. */
 export interface Credentials {
@@ -51,9 +52,10 @@ export function loadCredentials(name: string, given: ServerTlsOptions): Credenti
       secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
     };
     const secureContext = named(keyStore?.location ?? name, () => createSecureContext(options));
-    const caWithoutNamesakes = hasNamesakes(trusted)
-      ? trusted.map((each) => toTrustAnchor(String(isNamesake(each, trusted) ? withoutKey(each) : each)))
-      : undefined;
+    const caWithoutNamesakes =
+      HAS_SECOND_VERDICT && hasNamesakes(trusted)
+        ? trusted.map((each) => toTrustAnchor(String(isNamesake(each, trusted) ? withoutKey(each) : each)))
+        : undefined;
     return { options, secureContext, certificate, trusted, caWithoutNamesakes };
   } catch (error) {
     throw new ConfigError(toError(error).message, { cause: error });

@@ -1,6 +1,7 @@
 /**
  * Authorities with one name, as a trust store has them during a rotation. For a certificate without a key id, OpenSSL
- * tries only the first of them. A wrong guess also breaks the handshake of a Node server.
+ * tries only the first of them. A wrong guess also breaks the handshake of a Node server. So the handshake runs without
+ * their keys, and `second-verdict.ts` then gives OpenSSL the right one.
  */
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { Asn1Value, sequence } from 'zookeeper-protocol-ts/internal';

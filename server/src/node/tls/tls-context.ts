@@ -1,5 +1,6 @@
+import type { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
-import { connect, createServer, type Server, TLSSocket } from 'node:tls';
+import { connect, createServer, type PeerCertificate, type Server, TLSSocket } from 'node:tls';
 import { toError } from 'zookeeper-protocol-ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { Millis, RunLog, TlsReport } from '../../ports.ts';
@@ -7,7 +8,7 @@ import { certificateNames } from '../../tls/certificate-names.ts';
 import { clearTimeout, setTimeout } from '../time/real-timers.ts';
 import type { Credentials } from './credentials.ts';
 import { RenewedCredentials } from './renewed-credentials.ts';
-import { leadsToTrusted, problemOfChain, UNJUDGED } from './trusted-chain.ts';
+import { secondVerdict, type Usage } from './second-verdict.ts';
 
 export type HandshakeOutcome =
   /** Without `tls`, the peer speaks plain text. */
@@ -32,10 +33,7 @@ const HANDSHAKE_RECORD = 0x16;
 export class TlsContext {
   readonly credentials: RenewedCredentials;
   readonly #options: TlsContextOptions;
-  /** By the trust store that OpenSSL gets. */
-  readonly #servers = new WeakMap<object, Server>();
-  /** Hosts that showed a chain which only OpenSSL can judge. For them it gets the keys of authorities with one name too. */
-  readonly #unjudgedHosts = new Set<string | undefined>();
+  readonly #servers = new WeakMap<Credentials, Server>();
   /** Inbound handshakes, by the addresses of their connections. */
   readonly #accepting = new Map<string, Settle>();
   readonly #unfinished = new Set<Settle>();
@@ -68,7 +66,7 @@ export class TlsContext {
       socket.pause().unshift(bytes);
       if (bytes[0] !== HANDSHAKE_RECORD) return settle({ kind: 'open', socket: socket.resume() });
       this.#accepting.set(key, settle);
-      this.#server(socket.remoteAddress).emit('connection', socket);
+      this.#server().emit('connection', socket);
     });
   }
 
@@ -94,7 +92,11 @@ export class TlsContext {
   /** Whether this trust store covers the peer of a connection that another context has admitted. */
   trusts(socket: Socket): boolean {
     try {
-      return socket instanceof TLSSocket && leadsToTrusted(socket, this.credentials.current.trusted);
+      const { trusted } = this.credentials.current;
+      if (!(socket instanceof TLSSocket)) return false;
+      return (
+        isListed(socket.getPeerCertificate(), trusted) || secondVerdict(socket, trusted, 'clientAuth') === undefined
+      );
     } catch {
       // The peer has sent a certificate or a key that can't be read.
       return false;
@@ -124,10 +126,10 @@ export class TlsContext {
   }
 
   /** It never listens: it only wraps the sockets that it is given. */
-  #server(host: string | undefined): Server {
+  #server(): Server {
     const { current } = this.credentials;
-    const ca = this.#unjudgedHosts.has(host) ? undefined : current.caWithoutNamesakes;
-    const known = this.#servers.get(ca ?? current);
+    const ca = current.caWithoutNamesakes;
+    const known = this.#servers.get(current);
     if (known !== undefined) return known;
     const requestCert = this.#options.tls.clientAuth !== 'none';
     const server = createServer({ ...current.options, ...(ca && { ca }), requestCert, rejectUnauthorized: false });
@@ -136,12 +138,7 @@ export class TlsContext {
       secure.on('error', () => secure.destroy());
       const settle = this.#accepting.get(keyOf(secure));
       if (settle === undefined) return void secure.destroy();
-      const outcome = established(secure, current, 'clientAuth');
-      if (ca !== undefined && outcome.kind === 'open' && UNJUDGED.test(outcome.tls?.certificate?.problem ?? '')) {
-        if (this.#unjudgedHosts.size >= UNJUDGED_HOSTS_MAX) this.#unjudgedHosts.clear();
-        this.#unjudgedHosts.add(secure.remoteAddress);
-      }
-      settle(outcome);
+      settle(established(secure, current, 'clientAuth'));
     });
     server.on('tlsClientError', (error, secure) => {
       // A failed socket has lost its addresses, but the one below has not. Without it, `close` reports a vaguer cause.
@@ -149,7 +146,7 @@ export class TlsContext {
       this.#accepting.get(keyOf(below))?.(failed(this.#explain(error) ?? HUNG_UP));
       secure.destroy();
     });
-    this.#servers.set(ca ?? current, server);
+    this.#servers.set(current, server);
     return server;
   }
 
@@ -175,17 +172,12 @@ export class TlsContext {
   }
 }
 
-const UNJUDGED_HOSTS_MAX = 10_000;
-
 const HUNG_UP = "the peer closed the connection: does it trust this server's certificate?";
 
 const failed = (failure: string): HandshakeOutcome => ({ kind: 'closed', failure });
 
 const keyOf = (socket: Socket): string =>
   [socket.remoteAddress, socket.remotePort, socket.localAddress, socket.localPort].join();
-
-/** What the peer's certificate must permit. */
-type Usage = 'serverAuth' | 'clientAuth';
 
 function established(socket: TLSSocket, credentials: Credentials, usage: Usage): HandshakeOutcome {
   try {
@@ -196,14 +188,19 @@ function established(socket: TLSSocket, credentials: Credentials, usage: Usage):
 }
 
 function reportOf(socket: TLSSocket, { trusted, caWithoutNamesakes }: Credentials, usage: Usage): TlsReport {
-  const { raw, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate();
+  const peer = socket.getPeerCertificate();
+  const { raw, valid_from: validFrom, valid_to: validTo } = peer;
   if (raw === undefined) return { certificate: undefined };
-  // Java trusts a certificate that is itself in the trust store, whoever issued it.
-  const isCurrent = Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
-  const isTrusted = socket.authorized || (isCurrent && trusted.some((each) => each.raw.equals(raw)));
+  const isTrusted = socket.authorized || isListed(peer, trusted);
   const verdict = () =>
-    caWithoutNamesakes ? problemOfChain(socket, trusted, usage) : String(socket.authorizationError);
+    caWithoutNamesakes ? secondVerdict(socket, trusted, usage) : String(socket.authorizationError);
   const problem = isTrusted ? undefined : verdict();
   // In Deno, `raw` is a plain Uint8Array.
   return { certificate: { ...certificateNames(Buffer.from(raw)), validFrom, validTo, problem } };
 }
+
+/** Java trusts a certificate that is itself in the trust store, whoever issued it. */
+const isListed = ({ raw, valid_from, valid_to }: PeerCertificate, trusted: readonly X509Certificate[]): boolean =>
+  Date.parse(valid_from) <= Date.now() &&
+  Date.now() <= Date.parse(valid_to) &&
+  trusted.some((each) => each.raw.equals(raw));
