@@ -21,6 +21,8 @@ RUN chmod -R a+rX . && mkdir bin \
 
 # Log and snapshots share a volume, so a member has all of its history or none.
 ENV PATH=/opt/curator-ts/bin:$PATH ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/data
+# No other server runs here, so the volumes and files of other images are meant for this one.
+ENV ZOO_IN_CONTAINER=true
 USER 1000:0
 EXPOSE 2181 2888 3888 8080
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["zkserver", "status"]

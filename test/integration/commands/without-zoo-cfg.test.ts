@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
+import { connect as connectClient } from 'zookeeper-client-ts';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
@@ -47,6 +48,18 @@ it('every command works with flags alone, and status finds a free port', async (
   expect(await run('stop')).toEqual(success('STOPPED'));
   expect(existsSync(join(cwd, 'zookeeper-data', 'zookeeper_server.port'))).toBe(false);
   expect(await run('status --port 0')).toEqual({ code: 1, output: expect.stringContaining('Client port not found') });
+});
+
+it('a log that the server would leave out stops the start, until a variable names it', async () => {
+  const { run, log } = container({ ZOO_ADMINSERVER_ENABLED: 'false', ZOO_DATA_DIR: 'data', ZOO_MY_ID: '2' });
+  const [start, withLog] = [`start --host ${host} --port 0`, { ZOO_DATA_LOG_DIR: 'datalog' }];
+  expect(await run(start, withLog)).toEqual(success('STARTED'));
+  expect(log()).toContain('ZOO_MY_ID has no effect');
+  const session = await connectClient(/serving on (\S+:\d+)/.exec(log())?.[1] ?? '');
+  await session.close();
+  await run('stop');
+  expect(await run(start)).toEqual({ code: 2, output: expect.stringMatching(/set ZOO_DATA_LOG_DIR=\S+datalog/) });
+  expect(await run(start, withLog)).toEqual(success('STARTED'));
 });
 
 it('a taken port of an optional AdminServer only causes a warning', async () => {

@@ -45,6 +45,7 @@ const TABLE: readonly (readonly [names: readonly string[], Treatment])[] = [
   [['ZOO_LOG_DIR', 'ZOOPIDFILE', 'CLIENT_JVMFLAGS'], { kind: 'ofEnvironment' }],
   [['ZOO_LOG_LEVEL', 'ZOO_LOG_FORMAT', 'ZOO_MEMORY_LIMIT', 'NODE_OPTIONS'], { kind: 'ofEnvironment' }],
   [[...KEY_VARIABLES.keys(), ...LIST_VARIABLES, 'ZOO_MY_ID', 'ZOO_CONF_DIR'], { kind: 'ofEnvironment' }],
+  [['ZOO_IN_CONTAINER', 'ZOO_IGNORED_SIGNS'], { kind: 'ofEnvironment' }],
   [['JMXPORT', 'JMXHOSTNAME', 'JMXAUTH', 'JMXSSL', 'JMXLOG4J', 'JMXLOCALONLY'], withoutEffect(NO_JMX)],
   [['JMXDISABLE'], withoutEffect(NO_JMX, { inOrder: /^(?!false$)/ })],
   [['ZOO_LOG4J_PROP'], withoutEffect(OF_RUN_LOG)],
@@ -86,7 +87,7 @@ export const warningsOfEnvironment = (environment: Environment): string[] =>
   });
 
 /** Kubernetes sets these in every pod, for each service whose name begins with `zoo`. */
-const isServiceLink = (name: string, value: string): boolean =>
+export const isServiceLink = (name: string, value: string): boolean =>
   /_SERVICE_(HOST|PORT)|_PORT_\d+_/.test(name) || /^(tcp|udp):\/\//.test(value);
 
 /** A typo, or a variable of another image. */

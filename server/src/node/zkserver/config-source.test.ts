@@ -88,7 +88,6 @@ it.each<[string[], Record<string, string>, ConfigArguments, string]>([
     'ZOO_TICK_TIME, ZOO_SERVERS: without effect',
   ],
   [['zoo.cfg', 'logback.xml'], {}, {}, 'logback.xml is not read: ZOO_LOG_LEVEL'],
-  [[], { ZOO_MY_ID: '2' }, {}, 'ZOO_MY_ID has no effect: this server is alone'],
 ])('among %j, %j with %j causes a warning', async (files, environment, given, warning) => {
   prepare(files, environment);
   expect((await readConfig(find(given))).warnings).toEqual([expect.stringContaining(warning)]);

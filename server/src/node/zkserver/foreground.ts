@@ -23,6 +23,7 @@ import { followLimit, memoryPlanOf } from './memory.ts';
 import { keepMyid } from './myid-file.ts';
 import { forgetPorts, notePorts } from './port-file.ts';
 import { runLogOfEnvironment } from './run-log-settings.ts';
+import { answerSigns } from './signs.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
 
@@ -44,6 +45,7 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;
   try {
+    for (const warning of answerSigns(config)) runLog.warn(warning);
     server = await Promise.race([ZooKeeperServer.start({ ...sized, runLog, httpHandlers }), interruption]);
   } catch (error) {
     const reason = placed(error, zooCfg);

@@ -47,12 +47,7 @@ export const ENVIRONMENT = 'the environment';
 export async function readConfig(source: ConfigSource, { skipsSasl = false } = {}): Promise<Configuration> {
   const { file, flags, warnings = [] } = source;
   const parsed = await (file === undefined ? readEnvironment(flags, { skipsSasl }) : readZooCfg(file, { skipsSasl }));
-  // Such a server was meant to be one of several. The official image gives the id 1 to a server that is alone too.
-  const lacksMembers = parsed.config.ensemble === undefined && (process.env.ZOO_MY_ID?.trim() || '1') !== '1';
-  const ofId = lacksMembers
-    ? [`ZOO_MY_ID has no effect: this server is alone, because ${file ?? 'ZOO_SERVERS'} lists no others`]
-    : [];
-  return { ...parsed, warnings: [...warnings, ...ofId, ...parsed.warnings] };
+  return { ...parsed, warnings: [...warnings, ...parsed.warnings] };
 }
 
 /** @throws ConfigError */
