@@ -49,10 +49,21 @@ async function decide() {
     if (silent === '' && ownState() === 'empty') createMarker();
     if (states.includes('server') || states.every((state) => state === 'new'))
       return 'all members were empty: this is a new ensemble';
-    if (silent !== '' && silent !== reported) console.log(`${dataDir} is empty: waiting for an answer from ${silent}`);
+    if (silent !== '' && silent !== reported)
+      console.log(`${dataDir} is empty: waiting for an answer from ${silent}\n${remedy()}`);
     reported = silent;
     await sleep(PAUSE_MS);
   }
+}
+
+/** A rolling update waits for this pod to get ready, and this pod waits for the others. So only the operator can replace them. */
+function remedy() {
+  const [, namespace] = /\.([^.]+)\.svc\./.exec(hosts[0]) ?? [];
+  return [
+    'If this lasts, `kubectl describe pod` shows why they do not start. If they find no node, set antiAffinity=preferred.',
+    'While no pod is ready, an upgrade replaces only the last one. After you have corrected the values, replace them all:',
+    `    kubectl ${namespace ? `-n ${namespace} ` : ''}delete pod ${hosts.map(nameOf).join(' ')}`,
+  ].join('\n');
 }
 
 /** @returns `server`, `empty` or `new`; undefined if the member doesn't answer */

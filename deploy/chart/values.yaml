@@ -1,5 +1,12 @@
 # docs/operate/deploy.md has the procedures.
 
+# A parent chart sets `enabled: true`, for its `condition`. The objects are then named RELEASE-CHART, after the chart or its
+# alias, and global.imageRegistry and global.imagePullSecrets apply. Without it, they are named RELEASE.
+
+# Names the objects RELEASE-nameOverride, or fullnameOverride. A release can't change its names, because its volumes have them.
+nameOverride: ""
+fullnameOverride: ""
+
 # Build it from deploy/Dockerfile, and push it to your registry.
 image:
   repository: curator-ts
@@ -14,6 +21,8 @@ replicas: 3
 membersRemoved: false
 # A Secret whose key `digest` is `super:BASE64(SHA1(super:PASSWORD))`. Only the super user can run `reconfig`.
 superUserSecret: ""
+# A member's pod, such as zk-0. All servers stop, and an idle pod gets that member's volume and settings, for `zkserver recover`.
+maintenance: ""
 
 storage:
   size: 8Gi
@@ -49,14 +58,32 @@ logLevel: info
 config: {}
 # More variables, as in a container's `env`.
 env: []
+# As in a pod's `volumes`, and in the server's `volumeMounts`.
+extraVolumes: []
+extraVolumeMounts: []
 
-# `required` gives each member its own node. `preferred` is for a cluster with fewer nodes than members.
-antiAffinity: required
+# - `auto` lets members share a node only if the cluster has fewer nodes than members. It means `required` for a release
+#   that has that already, and under `helm template`, which can't see the release.
+# - `required` gives each member its own node, or lets it wait for one.
+# - `preferred` lets members share a node whenever no other has room.
+antiAffinity: auto
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-podAnnotations: {}
 clusterDomain: cluster.local
+
+# For all objects. The pods get these labels too, but the volumes don't.
+commonLabels: {}
+commonAnnotations: {}
+podLabels: {}
+podAnnotations: {}
+
+# The servers don't call Kubernetes, so the account's token is not mounted.
+serviceAccount:
+  create: false
+  # Default: the objects' name if `create` is set, and otherwise the namespace's default account.
+  name: ""
+  annotations: {}
 
 # Where the platform chooses the ids, set runAsUser and fsGroup to null.
 podSecurityContext:

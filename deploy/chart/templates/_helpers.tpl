@@ -1,22 +1,46 @@
+{{/* Kubernetes refuses to change a StatefulSet's selector, so no value goes into it. A chart's alias is its name here. */}}
 {{- define "zk.selector" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{- define "zk.labels" -}}
-{{ include "zk.selector" . }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- define "zk.objectLabels" -}}
+{{- $own := dict "app.kubernetes.io/managed-by" .Release.Service }}
+{{- toJson (merge $own (include "zk.selector" . | fromYaml) (.Values.commonLabels | default dict)) }}
+{{- end }}
+
+{{/* What all objects have beside their name. */}}
+{{- define "zk.metadata" -}}
+namespace: {{ .Release.Namespace | quote }}
+labels: {{ include "zk.objectLabels" . }}
+{{- with .Values.commonAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* The names of all members' pods, separated by spaces. */}}
+{{- define "zk.pods" -}}
+{{- range $index := until (int .Values.replicas) }}
+{{- if $index }} {{ end }}{{ include "zk.objectName" $ }}-{{ $index }}
+{{- end }}
+{{- end }}
+
+{{/* Empty for the namespace's default account. After `--reuse-values`, the values may lack `serviceAccount`. */}}
+{{- define "zk.account" -}}
+{{- with .Values.serviceAccount }}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ include "zk.objectName" $ }}{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* What follows a pod's name in its DNS name. */}}
 {{- define "zk.domain" -}}
-{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "zk.objectName" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{/* The lines of all members, separated by spaces. Pod 0 is server 1. */}}
 {{- define "zk.servers" -}}
-{{- range $index := until (int .Values.replicas) }}
-{{- if $index }} {{ end }}server.{{ add1 $index }}={{ $.Release.Name }}-{{ $index }}.{{ include "zk.domain" $ }}:2888:3888;2181
+{{- range $index, $pod := include "zk.pods" . | splitList " " }}
+{{- if $index }} {{ end }}server.{{ add1 $index }}={{ $pod }}.{{ include "zk.domain" $ }}:2888:3888;2181
 {{- end }}
 {{- end }}
 
@@ -57,15 +81,4 @@ metricsProvider.httpPort=7000
 {{- /* As text, Helm would write 1000000 as 1e+06. Kubernetes reads $$ as $. */}}
 {{ $key }}={{ kindIs "string" $value | ternary (toString $value) (toJson $value) | replace "$" "$$" }}
 {{- end }}
-{{- end }}
-
-{{/* What the init container and the server's container share. */}}
-{{- define "zk.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
-securityContext:
-  readOnlyRootFilesystem: true
-  allowPrivilegeEscalation: false
-  capabilities: { drop: [ALL] }
-resources: {{ toJson .Values.resources }}
 {{- end }}

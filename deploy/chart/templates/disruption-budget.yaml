@@ -3,9 +3,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "zk.labels" . | nindent 4 }}
+  name: {{ include "zk.objectName" . | quote }}
+  {{- include "zk.metadata" . | nindent 2 }}
 spec:
   # Also with five pods: two of them may not be voters yet.
   maxUnavailable: 1

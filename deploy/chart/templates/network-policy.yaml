@@ -2,9 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "zk.labels" . | nindent 4 }}
+  name: {{ include "zk.objectName" . | quote }}
+  {{- include "zk.metadata" . | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- include "zk.selector" . | nindent 6 }}

@@ -2,9 +2,8 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-members
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "zk.labels" . | nindent 4 }}
+  name: {{ include "zk.objectName" . }}-members
+  {{- include "zk.metadata" . | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -18,9 +17,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "zk.labels" . | nindent 4 }}
+  name: {{ include "zk.objectName" . | quote }}
+  {{- include "zk.metadata" . | nindent 2 }}
 spec:
   selector: {{- include "zk.selector" . | nindent 4 }}
   ports:

@@ -2,46 +2,39 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "zk.labels" . | nindent 4 }}
+  name: {{ include "zk.objectName" . | quote }}
+  {{- include "zk.metadata" . | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicas }}
-  serviceName: {{ .Release.Name }}-members
+  replicas: {{ if .Values.maintenance }}0{{ else }}{{ .Values.replicas }}{{ end }}
+  serviceName: {{ include "zk.objectName" . }}-members
   # No pod is ready before there is a quorum, so none may wait for another.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  # Without `partition`, a pod that is deleted during an update can come back with the former template.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   # Lets services and DNS learn a pod's new address before the next pod goes.
   minReadySeconds: 10
   selector:
     matchLabels: {{- include "zk.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "zk.labels" . | nindent 8 }}
+      labels: {{ include "zk.podLabels" . }}
       {{- with .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # A service named zoo would add variables that begin with ZOO_.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      securityContext: {{ toJson .Values.podSecurityContext }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{ toJson . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{ toJson . }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{ toJson . }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
+      {{- include "zk.podSpec" . | nindent 6 }}
+      {{- if eq (include "zk.antiAffinity" .) "auto" }}
+      # Members share a node only if the cluster has fewer nodes than members. A tainted or drained node counts.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {{- include "zk.selector" . | nindent 14 }}
       {{- end }}
       affinity:
         podAntiAffinity:
-          {{- if eq .Values.antiAffinity "required" }}
+          {{- if eq (include "zk.antiAffinity" .) "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -62,38 +55,14 @@ spec:
           command: [node, /opt/curator-ts/first-start.js]
           args:
             - '8080'
-            {{- range until (int .Values.replicas) }}
-            - {{ $.Release.Name }}-{{ . }}.{{ include "zk.domain" $ }}
+            {{- range include "zk.pods" . | splitList " " }}
+            - {{ . }}.{{ include "zk.domain" $ }}
             {{- end }}
           volumeMounts:
             - { name: data, mountPath: /data }
       containers:
         - name: zookeeper
-          {{- include "zk.container" . | nindent 10 }}
-          env:
-            {{- with .Values.superUserSecret }}
-            - name: SUPER_DIGEST
-              valueFrom:
-                secretKeyRef: { name: {{ quote . }}, key: digest }
-            {{- end }}
-            # The pod's host name selects its line.
-            - name: ZOO_SERVERS
-              value: {{ include "zk.servers" . | quote }}
-            - { name: ZOO_STANDALONE_ENABLED, value: 'false' }
-            - { name: ZOO_ADMINSERVER_ENABLED, value: 'true' }
-            - { name: ZOO_LOG_LEVEL, value: {{ .Values.logLevel | default "info" }} }
-            - name: ZOO_CFG_EXTRA
-              value: |- {{- include "zk.settings" . | nindent 16 }}
-            {{- if .Values.tls.secret }}
-            # For zkcli in the pod.
-            - name: CLIENT_JVMFLAGS
-              value: >-
-                -Dzookeeper.client.secure=true
-                {{- include "zk.stores" "-Dzookeeper.ssl." | nindent 16 }}
-            {{- end }}
-            {{- range .Values.env }}
-            - {{ toJson . }}
-            {{- end }}
+          {{- include "zk.serverContainer" . | nindent 10 }}
           ports:
             - { name: client, containerPort: 2181 }
             - { name: quorum, containerPort: 2888 }
@@ -120,19 +89,14 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            {{- if .Values.tls.secret }}
-            - { name: tls, mountPath: /tls, readOnly: true }
-            {{- end }}
-      {{- with .Values.tls.secret }}
-      volumes:
-        - name: tls
-          # 288 is the mode 0440.
-          secret: { secretName: {{ quote . }}, defaultMode: 288 }
+      {{- with include "zk.volumes" . }}
+      volumes: {{- . | trim | nindent 8 }}
       {{- end }}
+  # Kubernetes refuses to change these too, so they get no labels or annotations from the values.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
