@@ -7,7 +7,7 @@ import type { IssuedCertificate } from 'zookeeper-protocol-ts/tls';
 import type { Container } from './container.fixture.ts';
 import { type Deployment, filesOf, JSON_POST, reconfigure, type Site, SUPER_DIGEST } from './deployment.fixture.ts';
 import { Dialer, type Endpoint } from './network.fixture.ts';
-import { Pod } from './pod.fixture.ts';
+import { Pod, type Surroundings } from './pod.fixture.ts';
 import { exactly, only, type Rendered, renderChart } from './rendering.fixture.ts';
 
 /** Nothing here enforces them. `rendered.test.ts` reads them. */
@@ -41,6 +41,14 @@ export class ChartDeployment implements Deployment {
     return this.#site.network.gateway.forward(() => this.#nextEndpoint());
   }
 
+  /** Starts one pod of a new release, as if the others could not start. @returns what reads its log */
+  async startAlone(index: number): Promise<() => string> {
+    this.#objects = await renderChart(this.#values);
+    // It fails when the pod is deleted, because its init container never completes.
+    this.create(index).catch(() => undefined);
+    return () => (this.#pods.has(index) ? this.member(index).log : '');
+  }
+
   async rollOutSuperUser(): Promise<void> {
     this.#values.superUserSecret = 'zk-super';
     await this.#upgrade();
@@ -53,6 +61,31 @@ export class ChartDeployment implements Deployment {
     await reconfigure(this.member(0), `${this.#dnsName(0)}:2181`, lines);
   }
 
+  async recover(index: number, command: readonly string[], input?: Uint8Array): Promise<string> {
+    const indexes = [...this.#pods.keys()];
+    const objects = await renderChart({ ...this.#values, maintenance: `zk-${index}` });
+    const specOf = (kind: string) => objects.find((object) => object.kind === kind).spec;
+    exactly('the number of servers', specOf('StatefulSet').replicas, 0);
+    await this.uninstall();
+    for (const each of indexes) await this.remove(each);
+
+    const { template } = specOf('Deployment');
+    exactly('the claim', template.spec.volumes[0], {
+      name: 'data',
+      persistentVolumeClaim: { claimName: `data-zk-${index}` },
+    });
+    const host = await this.#site.network.addHost(undefined);
+    const pod = new Pod('zk-maintenance', template, host, this.#site, this.#surroundingsOf(index));
+    await pod.start();
+    const { isOk, output } = await pod.container.exec(command, input);
+    await pod.container.stop().finally(() => pod.delete());
+    if (!isOk) throw new Error(output);
+
+    for (const each of indexes) if (each !== index) this.deleteVolume(each);
+    await Promise.all(indexes.map((each) => this.create(each)));
+    return output;
+  }
+
   async uninstall(): Promise<void> {
     await Promise.all([...this.#pods.values()].map((pod) => pod.container.stop()));
   }
@@ -63,13 +96,7 @@ export class ChartDeployment implements Deployment {
 
   async create(index: number): Promise<void> {
     const host = await this.#site.network.addHost(this.#dnsName(index));
-    const pod = new Pod(`zk-${index}`, this.#set.template, host, this.#site, {
-      folderOf: (volume) => this.#folderOf(volume, index),
-      secretValue: (name, key) => {
-        exactly('a key of a Secret', [name, key], ['zk-super', 'digest']);
-        return SUPER_DIGEST;
-      },
-    });
+    const pod = new Pod(`zk-${index}`, this.#set.template, host, this.#site, this.#surroundingsOf(index));
     this.#pods.set(index, pod);
     await pod.start();
   }
@@ -123,7 +150,11 @@ export class ChartDeployment implements Deployment {
     const kinds = this.#objects.map(({ kind }) => kind).filter((kind) => !POLICIES.includes(kind));
     exactly('the objects', kinds, ['Service', 'Service', 'StatefulSet']);
     const { replicas, podManagementPolicy, updateStrategy, template } = this.#set;
-    exactly('the policies', [podManagementPolicy, updateStrategy], ['Parallel', { type: 'RollingUpdate' }]);
+    exactly(
+      'the policies',
+      [podManagementPolicy, updateStrategy],
+      ['Parallel', { type: 'RollingUpdate', rollingUpdate: { partition: 0 } }],
+    );
     if (this.#certificate !== undefined && this.#secretVersion === 0) this.#projectSecret();
     const indexes = Array.from({ length: replicas }, (_, index) => index);
     await Promise.all(indexes.filter((index) => !this.#pods.has(index)).map((index) => this.create(index)));
@@ -136,6 +167,16 @@ export class ChartDeployment implements Deployment {
       await this.untilReady(index);
     }
     for (const index of indexes) await this.untilReady(index);
+  }
+
+  #surroundingsOf(index: number): Surroundings {
+    return {
+      folderOf: (volume) => this.#folderOf(volume, index),
+      secretValue: (name, key) => {
+        exactly('a key of a Secret', [name, key], ['zk-super', 'digest']);
+        return SUPER_DIGEST;
+      },
+    };
   }
 
   get #set(): Rendered {

@@ -61,6 +61,26 @@ export class ComposeDeployment implements Deployment {
     await reconfigure(this.member(0), 'zk1:2181', this.#services.zk5.environment.ZOO_SERVERS);
   }
 
+  async recover(index: number, command: readonly string[], input?: Uint8Array): Promise<string> {
+    const names = [...this.#containers.keys()];
+    await this.uninstall();
+    for (const name of names) await this.#remove(name);
+
+    // `docker compose run --no-deps`. Here only a second process can have an input.
+    const host = await this.#site.network.addHost(undefined);
+    const spec = { ...this.#specOf(nameOf(index)), command: ['sleep', 'infinity'] };
+    const container = await Container.start(this.#site.image, host, spec);
+    await container.until('started', async () => (await container.exec(['true'])).isOk);
+    const { isOk, output } = await container.exec(command, input);
+    await container.kill();
+    await host.remove();
+    if (!isOk) throw new Error(output);
+
+    for (const each of [0, 1, 2, 3, 4]) if (each !== index) this.deleteVolume(each);
+    await this.#start(names);
+    return output;
+  }
+
   member(index: number): Container {
     return this.#container(nameOf(index));
   }

@@ -90,7 +90,7 @@ export class Container {
   }
 
   /** Runs a command inside, as the container's user and with its variables. */
-  exec(command: readonly string[], input = ''): Promise<{ isOk: boolean; output: string }> {
+  exec(command: readonly string[], input: string | Uint8Array = ''): Promise<{ isOk: boolean; output: string }> {
     const pid = this.#firstPid();
     if (pid === undefined) return Promise.resolve({ isOk: false, output: 'the container does not run' });
     const enter = [`--target=${pid}`, '--net', '--mount', '--uts', '--pid', '--root', '--wd'];

@@ -21,6 +21,11 @@ export interface Deployment extends AsyncDisposable {
   /** Restarts one member after the other, with the super user that growth needs. */
   rollOutSuperUser(): Promise<void>;
   growToFive(): Promise<void>;
+  /**
+   * Stops the servers, runs a command with one member's volume and settings, and deletes the other volumes.
+   * Then it starts all members, and doesn't wait for a quorum. @returns the command's output @throws Error if the command fails
+   */
+  recover(index: number, command: readonly string[], input?: Uint8Array): Promise<string>;
   /** Stops all containers at once. @throws Error unless each ends with 0 */
   uninstall(): Promise<void>;
 

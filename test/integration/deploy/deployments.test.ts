@@ -63,6 +63,13 @@ describe.skipIf(isSkipped('deployments', ['helm', 'docker-compose', 'setpriv'], 
     await second.stop();
   });
 
+  it('a pod of the chart that waits for the others names the command that replaces them', async () => {
+    const deployment = ended(new ChartDeployment(await newSite()));
+    const log = await deployment.startAlone(2);
+    await expect.poll(log).toContain('\n    kubectl -n shop delete pod zk-0 zk-1 zk-2\n');
+    expect(log()).toContain('antiAffinity=preferred');
+  });
+
   describe.each(DEPLOYMENTS)('$name', ({ Kind }) => {
     it('keeps writes and a lock through a rolling restart, a lost volume, a new certificate and growth', async () => {
       const site = await newSite();
@@ -158,6 +165,18 @@ describe.skipIf(isSkipped('deployments', ['helm', 'docker-compose', 'setpriv'], 
       await deployment.create(2);
       for (const index of THREE) await deployment.untilReady(index);
       for (const index of THREE) await members.expectWrites(index, ['acknowledged']);
+    });
+
+    it("runs a command on a stopped member's volume, and starts no new ensemble on the emptied ones", async () => {
+      const deployment: Deployment = ended(new Kind(await newSite()));
+      await deployment.install();
+      const script = 'cat; hostname; echo $ZOO_SERVERS; ls /data/version-2; touch /data/version-2/currentEpoch';
+      const output = await deployment.recover(1, ['sh', '-ec', script], Buffer.from('input\n'));
+      expect(output).toMatch(/^input\n(zk-1|zk2)\nserver\.1=.*\nacceptedEpoch\n/);
+      for (const emptied of [deployment.member(0), deployment.member(2)]) {
+        await emptied.until('warned', () => emptied.log.includes('does not vote'));
+        expect(await emptied.exec(['test', '!', '-e', '/data/initialize'])).toMatchObject({ isOk: true });
+      }
     });
   });
 });

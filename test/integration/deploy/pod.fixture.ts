@@ -8,7 +8,7 @@ import { exactly, only, type Rendered } from './rendering.fixture.ts';
 /** They choose a node or fetch the image, and change nothing inside the pod. */
 const PLACEMENT = 'affinity nodeSelector tolerations priorityClassName imagePullSecrets';
 const POD_FIELDS = `${PLACEMENT} initContainers containers volumes securityContext terminationGracePeriodSeconds
-  automountServiceAccountToken enableServiceLinks`;
+  automountServiceAccountToken enableServiceLinks hostname`;
 const CONTAINER_FIELDS = `name image imagePullPolicy command args env ports resources securityContext volumeMounts
   startupProbe livenessProbe readinessProbe`;
 
@@ -45,11 +45,13 @@ export class Pod {
     return this.#container;
   }
 
-  /** Resolves when the init containers have completed, and the startup probe has passed. */
+  /** Resolves when the init containers have completed, and the container runs and has passed its startup probe. */
   async start(): Promise<void> {
     const { initContainers = [], containers } = this.template.spec;
     for (const each of initContainers) await (await this.#run(each)).completed();
     const container = await this.#run(containers[0]);
+    if (containers[0].startupProbe === undefined)
+      return container.until('started', async () => (await container.exec(['true'])).isOk);
     await container.until('started', () => this.passes('startupProbe'));
     void this.#followReadiness();
   }
@@ -116,7 +118,7 @@ export class Pod {
     }
     const args = container.args ?? (container.command ? [] : image.cmd);
     return {
-      hostname: this.#name,
+      hostname: spec.hostname ?? this.#name,
       command: [...(container.command ?? image.entrypoint), ...args].map(expand),
       env,
       user: { uid: runAsUser, gid: image.user.gid, groups: [fsGroup] },

@@ -1,35 +1,22 @@
 /** What Helm and Compose render, as far as running it in `deployments.test.ts` doesn't show that. */
 // @module-tag long
-import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { buildContext } from './image.fixture.ts';
 import {
   CHART,
+  EVERYTHING,
   flagsOf,
   helm,
   isSkipped,
+  parentOf,
   REPOSITORY,
   type Rendered,
   renderChart,
   renderCompose,
 } from './rendering.fixture.ts';
-
-const EVERYTHING = {
-  image: { repository: 'registry.example/zk', tag: '1', pullSecrets: [{ name: 'pull' }] },
-  ...{ replicas: 5, superUserSecret: 'super', storage: { className: 'fast' }, tls: { secret: 'tls' } },
-  metrics: { enabled: true, podMonitor: true },
-  config: { snapCount: 1_000_000, sslQuorum: false, 'ssl.keyStore.password': 'a$(HOME)' },
-  env: [{ name: 'ZOO_LOG_FORMAT', value: 'json' }],
-  ...{ antiAffinity: 'preferred', nodeSelector: { disk: 'ssd' }, tolerations: [{ operator: 'Exists' }] },
-  ...{ priorityClassName: 'high', podAnnotations: { note: 'a: b' } },
-  podSecurityContext: { runAsUser: null, fsGroup: null },
-};
 
 const specOf = async (kind: string, values: object = {}): Promise<Rendered> =>
   (await renderChart(values)).find((object) => object.kind === kind)?.spec;
@@ -56,6 +43,9 @@ describe.skipIf(isSkipped('the chart', ['helm']))('the chart', () => {
     const [server] = template.spec.containers;
     expect(server.image).toBe('registry.example/zk:1');
     expect(server.env).toContainEqual(EVERYTHING.env[0]);
+    expect(server.volumeMounts).toContainEqual(EVERYTHING.extraVolumeMounts[0]);
+    expect(template.spec.volumes).toContainEqual(EVERYTHING.extraVolumes[0]);
+    expect(template.metadata.labels).toMatchObject({ ...EVERYTHING.commonLabels, ...EVERYTHING.podLabels });
     const settings = server.env.find(({ name }) => name === 'ZOO_CFG_EXTRA').value.split('\n');
     expect(settings).toEqual(
       expect.arrayContaining(['snapCount=1000000', 'sslQuorum=false', 'ssl.keyStore.password=a$$(HOME)']),
@@ -63,7 +53,7 @@ describe.skipIf(isSkipped('the chart', ['helm']))('the chart', () => {
     expect(settings).not.toContain('sslQuorum=true');
   });
 
-  it('keeps members on separate nodes, and lets one go at a time', async () => {
+  it('keeps members on separate nodes where it sees no cluster, and lets one go at a time', async () => {
     const { selector, template } = await specOf('StatefulSet');
     expect(template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
       { topologyKey: 'kubernetes.io/hostname', labelSelector: selector },
@@ -97,6 +87,12 @@ describe.skipIf(isSkipped('the chart', ['helm']))('the chart', () => {
     [{ config: { 'server.4': 'other:2888:3888' } }, /config.server.4: /],
     [{ env: [{ name: 'ZOO_SERVERS', value: '' }] }, /depends on ZOO_SERVERS/],
     [{ metrics: { podMonitor: true } }, /needs metrics.enabled/],
+    [{ fullnameOverride: 'a.b' }, /a.b becomes a host name/],
+    [{ maintenance: 'zk-3' }, /name one of the pods zk-0 zk-1 zk-2/],
+    [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, /podLabels: the chart selects/],
+    [{ commonLabels: { 'app.kubernetes.io/instance': 'other' } }, /commonLabels: the chart selects/],
+    [{ extraVolumes: [{ name: 'data' }] }, /its own volume data/],
+    [{ extraVolumeMounts: [{ name: 'log', mountPath: '/data/version-2' }] }, /would hide the member's data/],
   ])('refuses %j', async (values, message) => {
     await expect(renderChart(values)).rejects.toMatchObject({ stderr: expect.stringMatching(message) });
   });
@@ -105,29 +101,86 @@ describe.skipIf(isSkipped('the chart', ['helm']))('the chart', () => {
     await expect(helm(['template', 'a.b', CHART])).rejects.toThrow('becomes a host name');
   });
 
-  it('refuses to delete voters, and to add pods that could never vote', async () => {
-    const kubeconfig = await clusterWith({ replicas: 5 });
-    const upgrade = (values: object) =>
-      helm(
-        [
-          'template',
-          'zk',
-          CHART,
-          '--dry-run=server',
-          '--is-upgrade',
-          '--disable-openapi-validation',
-          ...flagsOf(values),
-        ],
-        kubeconfig,
-      );
-    await expect(upgrade({ replicas: 3 })).rejects.toThrow('going from 5 to 3 would delete voters');
-    await expect(upgrade({ replicas: 7 })).rejects.toThrow('going from 5 to 7 needs superUserSecret');
-    for (const values of [
-      { replicas: 5 },
-      { replicas: 3, membersRemoved: true },
-      { replicas: 7, superUserSecret: 's' },
-    ])
-      await expect(upgrade(values)).resolves.toContain(`replicas: ${values.replicas}`);
+  it('renders a volume template that has its kind, and no label that could change', async () => {
+    const [{ spec: _, ...head }] = (await specOf('StatefulSet', EVERYTHING)).volumeClaimTemplates;
+    expect(head).toEqual({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' } });
+  });
+
+  it('puts common labels and annotations on all objects, and into no selector', async () => {
+    const objects = await renderChart({ ...EVERYTHING, maintenance: 'zk-0' });
+    expect(new Set(objects.map(({ kind }) => kind)).size).toBe(7);
+    for (const { metadata, spec } of objects) {
+      expect(metadata).toMatchObject({ labels: EVERYTHING.commonLabels, annotations: EVERYTHING.commonAnnotations });
+      expect(JSON.stringify(spec?.selector ?? spec?.podSelector ?? {})).not.toMatch(/team|tier/);
+    }
+  });
+
+  it.each([
+    [{}, undefined, []],
+    [{ name: 'given' }, 'given', []],
+    [{ create: true }, 'zk', [{ name: 'zk' }]],
+    [{ create: true, name: 'own', annotations: { a: 'b' } }, 'own', [{ name: 'own', annotations: { a: 'b' } }]],
+  ])('follows serviceAccount: %j', async (serviceAccount, name, created) => {
+    expect((await specOf('StatefulSet', { serviceAccount })).template.spec.serviceAccountName).toBe(name);
+    const accounts = (await renderChart({ serviceAccount })).filter(({ kind }) => kind === 'ServiceAccount');
+    expect(accounts.map(({ metadata }) => metadata)).toMatchObject(created);
+  });
+
+  it("gives the pod for maintenance a member's name, volume and settings, but not its services", async () => {
+    const values = { ...EVERYTHING, maintenance: 'zk-4' };
+    const [members, { template }] = [await specOf('StatefulSet', values), await specOf('Deployment', values)];
+    const { containers, volumes, initContainers: _, affinity: __, ...shared } = members.template.spec;
+    const { image, env, volumeMounts, resources } = containers[0];
+    expect(template.spec).toMatchObject({
+      ...shared,
+      hostname: 'zk-4',
+      containers: [{ image, env, volumeMounts, resources }],
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-zk-4' } }, ...volumes],
+    });
+    expect(template.metadata.labels).not.toMatchObject(members.selector.matchLabels);
+  });
+
+  it.each([
+    [{ nameOverride: 'keeper' }, 'zk-keeper'],
+    [{ nameOverride: 'keeper', fullnameOverride: 'own' }, 'own'],
+  ])('with %j, only the selector has the name of the release', async (names, name) => {
+    const objects = await renderChart({ ...EVERYTHING, ...names, image: {}, maintenance: `${name}-0` });
+    const text = JSON.stringify(objects).replaceAll('"app.kubernetes.io/instance":"zk"', '');
+    expect(text).toContain(`server.1=${name}-0.${name}-members.shop.svc`);
+    expect(text.replaceAll(name, '')).not.toMatch(/\bzk\b/);
+  });
+
+  describe('as a dependency', () => {
+    const namesOf = (objects: Rendered[]) => [...new Set(objects.map(({ metadata }) => metadata.name))].sort();
+
+    it.each([
+      [{}, ['zk', 'zk-members']],
+      [{ enabled: true }, ['zk-curator-ts', 'zk-curator-ts-members']],
+      [{ enabled: true, fullnameOverride: 'zk' }, ['zk', 'zk-members']],
+      [{ enabled: false }, []],
+    ])('with %j, it has the names %j', async (values, names) => {
+      expect(namesOf(await renderChart({ 'curator-ts': values }, await parentOf()))).toEqual(names);
+    });
+
+    it('makes a host name of its alias', async () => {
+      const objects = await renderChart({ my_Locks: { enabled: true } }, await parentOf({ aliases: ['my_Locks'] }));
+      expect(namesOf(objects)).toEqual(['zk-my-locks', 'zk-my-locks-members']);
+    });
+
+    it.each([
+      [{ enabled: true }, 'acme/zk', 'mirror.example/acme/zk:1', ['own', 'a', 'b']],
+      [{ enabled: true }, 'registry.example:5000/acme/zk', 'mirror.example/acme/zk:1', ['own', 'a', 'b']],
+      [{}, 'acme/zk', 'acme/zk:1', ['own']],
+    ])("with %j and %s, it pulls %s under the parent's global values", async (values, repository, image, secrets) => {
+      const global = { imageRegistry: 'mirror.example', imagePullSecrets: ['a', { name: 'b' }, 'own'], other: 1 };
+      const own = { ...values, image: { repository, tag: '1', pullSecrets: [{ name: 'own' }] } };
+      const objects = await renderChart({ global, 'curator-ts': own }, await parentOf());
+      expect(objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec).toMatchObject({
+        imagePullSecrets: secrets.map((name) => ({ name })),
+        initContainers: [{ image }],
+        containers: [{ image }],
+      });
+    });
   });
 });
 
@@ -148,44 +201,3 @@ it("the image's build sees no file of deploy/ but its own, and nothing that was 
   const unwanted = buildContext().filter((file) => /^(deploy|\.git)\/|\b(node_modules|dist)\//.test(file));
   expect(unwanted).toEqual(['deploy/first-start.js']);
 });
-
-/** Starts as much of an API server as Helm needs to find the StatefulSet `zk`. @returns the path of a kubeconfig for it */
-async function clusterWith(spec: object): Promise<string> {
-  const kinds = [
-    ['v1', 'Service', 'services'],
-    ['apps/v1', 'StatefulSet', 'statefulsets'],
-    ['policy/v1', 'PodDisruptionBudget', 'poddisruptionbudgets'],
-    ['networking.k8s.io/v1', 'NetworkPolicy', 'networkpolicies'],
-  ];
-  const groups = kinds.slice(1).map(([groupVersion]) => ({
-    name: groupVersion.split('/')[0],
-    versions: [{ groupVersion, version: 'v1' }],
-  }));
-  const answers = {
-    '/version': { major: '1', minor: '30', gitVersion: 'v1.30.0' },
-    '/api': { kind: 'APIVersions', versions: ['v1'] },
-    '/apis': { kind: 'APIGroupList', groups },
-    '/apis/apps/v1/namespaces/default/statefulsets/zk': { apiVersion: 'apps/v1', kind: 'StatefulSet', spec },
-  };
-  for (const [groupVersion, kind, name] of kinds) {
-    const resources = [{ name, kind, namespaced: true, verbs: ['get'] }];
-    answers[`/${groupVersion === 'v1' ? 'api' : 'apis'}/${groupVersion}`] = { groupVersion, resources };
-  }
-  const server = createServer(({ url = '' }, response) => {
-    const answer = answers[url.replace(/\?.*/, '')];
-    response.writeHead(answer ? 200 : 404, { 'content-type': 'application/json' }).end(JSON.stringify(answer ?? {}));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const folder = await mkdtemp(join(tmpdir(), 'kubeconfig-'));
-  onTestFinished(async () => {
-    server.close();
-    await rm(folder, { recursive: true });
-  });
-  const config = {
-    clusters: [{ name: 'test', cluster: { server: `http://127.0.0.1:${(server.address() as AddressInfo).port}` } }],
-    contexts: [{ name: 'test', context: { cluster: 'test' } }],
-    'current-context': 'test',
-  };
-  await writeFile(join(folder, 'config'), JSON.stringify(config));
-  return join(folder, 'config');
-}

@@ -1,13 +1,30 @@
 /** Runs Helm and Compose, and reads what they render. */
 import { execFile, spawnSync } from 'node:child_process';
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { devNull, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 
 export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 export const CHART = join(REPOSITORY, 'deploy/chart');
+
+export const EVERYTHING = {
+  image: { repository: 'registry.example/zk', tag: '1', pullSecrets: [{ name: 'pull' }] },
+  ...{ replicas: 5, superUserSecret: 'super', storage: { className: 'fast' }, tls: { secret: 'tls' } },
+  metrics: { enabled: true, podMonitor: true },
+  config: { snapCount: 1_000_000, sslQuorum: false, 'ssl.keyStore.password': 'a$(HOME)' },
+  env: [{ name: 'ZOO_LOG_FORMAT', value: 'json' }],
+  ...{ antiAffinity: 'preferred', nodeSelector: { disk: 'ssd' }, tolerations: [{ operator: 'Exists' }] },
+  ...{ priorityClassName: 'high', podAnnotations: { note: 'a: b' } },
+  ...{ commonLabels: { team: 'shop' }, commonAnnotations: { owner: 'a: b' }, podLabels: { tier: '1' } },
+  serviceAccount: { create: true, annotations: { role: 'none' } },
+  extraVolumes: [{ name: 'users', secret: { secretName: 'users' } }],
+  extraVolumeMounts: [{ name: 'users', mountPath: '/users', readOnly: true }],
+  podSecurityContext: { runAsUser: null, fsGroup: null },
+};
 
 export const run = promisify(execFile);
 
@@ -37,15 +54,34 @@ export async function helm(words: readonly string[], kubeconfig = devNull): Prom
   return (await run('helm', words, { env })).stdout;
 }
 
-export const flagsOf = (values: object): string[] => ['--set-json', JSON.stringify(values)];
+export const flagsOf = (values: object): string[] =>
+  Object.entries(values).map(([key, value]) => `--set-json=${key}=${JSON.stringify(value)}`);
 
 /** The objects of the release `zk`. */
-export async function renderChart(values: object): Promise<Rendered[]> {
-  const text = await helm(['template', 'zk', CHART, '--namespace=shop', ...flagsOf(values)]);
+export async function renderChart(values: object, chart = CHART): Promise<Rendered[]> {
+  const text = await helm(['template', 'zk', chart, '--namespace=shop', ...flagsOf(values)]);
   return parseAllDocuments(text).map((document) => {
     if (document.errors[0] !== undefined) throw document.errors[0];
     return document.toJS();
   });
+}
+
+/** Makes an application's chart that has `chart` as a dependency, once for each alias. @returns its folder */
+export async function parentOf({ chart = CHART, aliases = [] as string[], template = '' } = {}): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'parent-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const dependencies = (aliases.length > 0 ? aliases : [undefined]).map((alias) => ({
+    ...{ name: 'curator-ts', version: '*', alias },
+    condition: `${alias ?? 'curator-ts'}.enabled`,
+  }));
+  await writeFile(
+    join(folder, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
+  );
+  await cp(chart, join(folder, 'charts', basename(chart)), { recursive: true });
+  await mkdir(join(folder, 'templates'));
+  await writeFile(join(folder, 'templates/own.yaml'), template);
+  return folder;
 }
 
 /** @param variables what a user would put into `.env` */
