@@ -71,6 +71,9 @@ describe.skipIf(isSkipped('the chart in a cluster', ['helm', ...CLUSTER_PROGRAMS
       const areWrong = async () =>
         Object.values(await list('pods')).map(({ spec }) => spec.containers[0].image.startsWith(MISSING_IMAGE));
       await expect.poll(areWrong).toEqual([true, true, false]);
+      // Also a pod that goes before the others must return with the new image.
+      await kubectl('delete pod zk-0');
+      await expect.poll(areWrong).toEqual([false, true, false]);
       await expect.poll(states).toEqual(waiting);
       await follow(notes, 'delete pod');
       await untilRolledOut();
