@@ -11,7 +11,9 @@ import {
 import { ConfigError } from '../../config/config.ts';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import { hasNamesakes, isNamesake, withoutKey } from './namesakes.ts';
-import { HAS_SECOND_VERDICT } from './second-verdict.ts';
+
+/** Bun and Deno have no OpenSSL. There, `second-verdict.ts` refuses every chain, so the handshake needs all keys. */
+const HAS_SECOND_VERDICT = process.versions.bun === undefined && process.versions.deno === undefined;
 
 /** Keys, certificates, protocols and ciphers, loaded and checked. */
 export interface Credentials {

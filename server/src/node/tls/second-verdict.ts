@@ -11,9 +11,6 @@ import { connect, createSecureContext, type DetailedPeerCertificate, TLSSocket }
 import { codeOf } from 'zookeeper-protocol-ts';
 import { CertificateAuthority, type IssuedCertificate, toTrustAnchor } from 'zookeeper-protocol-ts/tls';
 
-/** Bun and Deno have no OpenSSL. There, a second verdict refuses every chain. */
-export const HAS_SECOND_VERDICT = process.versions.bun === undefined && process.versions.deno === undefined;
-
 /** What the peer's certificate must permit. */
 export type Usage = 'serverAuth' | 'clientAuth';
 
