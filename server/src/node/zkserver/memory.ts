@@ -1,9 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { bufferSizesFor } from '../../config/buffer-sizes.ts';
 import type { ServerConfigOptions } from '../../config/config.ts';
 import { type MemoryPlan, planMemory } from '../../config/scripts/memory-limit.ts';
 import type { RunLog } from '../../ports.ts';
 import { limitSpentBuffers } from '../spent-buffers.ts';
+import { cgroupMemoryLimit } from './cgroup.ts';
 import type { Configuration } from './zoo-cfg-file.ts';
 
 const MIB = 1024 * 1024;
@@ -13,8 +15,7 @@ const ENOUGH_BYTES = 128 * MIB;
 /** @throws ConfigError */
 export function memoryPlanOf({ config, heapFlags }: Configuration): MemoryPlan {
   const machineBytes = totalmem();
-  // Without a limit, Node reports nothing, 0 or 2^64, depending on its version.
-  const constrained = process.constrainedMemory?.() || machineBytes;
+  const constrained = cgroupMemoryLimit(readIfPossible);
   return planMemory({
     setting: config.memoryBytesMax,
     variable: process.env.ZOO_MEMORY_LIMIT,
@@ -22,6 +23,15 @@ export function memoryPlanOf({ config, heapFlags }: Configuration): MemoryPlan {
     machineBytes,
     heapFlags,
   });
+}
+
+function readIfPossible(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    // Only Linux has these files, and a group has them only for its controllers.
+    return undefined;
+  }
 }
 
 /** Makes the process follow the limit. @returns the settings, without the sizes that now come from it */
