@@ -144,6 +144,20 @@ export interface Disk {
   remove(name: string, done: Done): void;
   /** Makes creations, renames and removals durable: a new file may vanish in a power loss before this is done. */
   syncDirectory(done: Done): void;
+  /**
+   * The space of the folder's volume; undefined if it has no known size. A server that purges keeps within it.
+   * @throws when the system refuses to tell
+   */
+  space?(): Space | undefined;
+}
+
+/**
+ * The size of a volume, and how much of it may still be written.
+ * @inline
+ */
+export interface Space {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
 }
 
 export interface DiskFile {
@@ -214,6 +228,10 @@ export interface Machine {
   usage(): { readonly residentBytes: number; readonly cpuSeconds: number; readonly startedAtSeconds: number };
   /** The JavaScript heap. The process ends when it reaches the limit. */
   heap?(): { readonly usedBytes: number; readonly limitBytes: number };
+  /** The machine's memory, in bytes. */
+  memoryBytes?(): number;
+  /** The space of a folder's volume; undefined if it is unknown. */
+  spaceOf?(folder: string): Space | undefined;
   /** Bytes of the files directly in a folder; 0 for a missing one. */
   folderBytes(folder: string): number;
   /** A wall-clock time as Apache ZooKeeper writes it: `Mon Nov 23 03:35:05 UTC 2026`. */

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
-import type { Disk, DiskFile, Done } from '../ports.ts';
+import type { Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { whenNotHeld } from './held-files.ts';
@@ -73,6 +73,10 @@ export class FileDisk implements Disk {
     });
   }
 
+  space(): Space | undefined {
+    return spaceOf(this.name);
+  }
+
   /** Another disk for the same folder, which stays open when this one is closed. */
   reopened(): FileDisk {
     return new FileDisk(this.name, this.#fileMode);
@@ -82,6 +86,12 @@ export class FileDisk implements Disk {
   close(): Promise<void> {
     return new Promise((resolve) => this.#operations.close(resolve));
   }
+}
+
+/** Some file systems in user space report no size. @throws Error with a system code */
+export function spaceOf(folder: string): Space | undefined {
+  const { blocks, bavail, bsize } = fs.statfsSync(folder);
+  return blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
 /** Asks for write access first, because Windows needs it to sync. */

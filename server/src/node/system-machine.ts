@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { arch, homedir, hostname, release, type, userInfo } from 'node:os';
+import { arch, homedir, hostname, release, totalmem, type, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
-import type { Machine, Millis } from '../ports.ts';
+import type { Machine, Millis, Space } from '../ports.ts';
+import { spaceOf } from './file-disk.ts';
 
 /** The real {@link Machine}. Only admin requests call it, so a call may take a millisecond. */
 export class SystemMachine implements Machine {
@@ -48,6 +49,14 @@ export class SystemMachine implements Machine {
   heap(): { readonly usedBytes: number; readonly limitBytes: number } {
     const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
     return { usedBytes, limitBytes };
+  }
+
+  memoryBytes(): number {
+    return orElse(0, totalmem);
+  }
+
+  spaceOf(folder: string): Space | undefined {
+    return orElse(undefined, () => spaceOf(folder));
   }
 
   folderBytes(folder: string): number {

@@ -39,7 +39,12 @@ export class Maintenance {
       bytes: snapshotLogBytes,
       random: options.random,
     });
-    this.#nextPurge = purgeIntervalMs === 0 ? Number.POSITIVE_INFINITY : options.clock.now();
+    const { clock, snapshots } = options;
+    this.#nextPurge = purgeIntervalMs === 0 ? Number.POSITIVE_INFINITY : clock.now();
+    snapshots.timeWriting = () => {
+      const start = clock.now();
+      return () => this.onSnapshotTaken(clock.now() - start);
+    };
   }
 
   /** The newest complete snapshot. Its time is -1 if it existed at the start. */
@@ -64,12 +69,7 @@ export class Maintenance {
 
   /** Writes a snapshot that has all transactions delivered so far. */
   requestSnapshot(done: (outcome: SnapshotOutcome) => void): void {
-    const { clock, database, snapshots } = this.#options;
-    const start = clock.now();
-    snapshots.request(database, (outcome) => {
-      if (!('error' in outcome)) this.onSnapshotTaken(clock.now() - start);
-      done(outcome);
-    });
+    this.#options.snapshots.request(this.#options.database, done);
   }
 
   /**

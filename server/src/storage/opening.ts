@@ -1,4 +1,4 @@
-import { toHex } from 'zookeeper-protocol-ts';
+import { toError, toHex } from 'zookeeper-protocol-ts';
 import type { Database } from '../database.ts';
 import type { RunLog } from '../ports.ts';
 import { type Recovered, type RecoveryOptions, recover } from './recovery.ts';
@@ -44,6 +44,17 @@ export function openStorage(
       compressor: compressorOf(compression, gzip),
       recoveredFrom: recovered.snapshot?.zxid,
     });
+    const { snapshot } = recovered;
+    // Only a file shows how well the tree compresses.
+    if (compression !== 'none' && snapshot?.compression === compression) {
+      try {
+        const file = options.snapshotDisk.open(snapshot.name, 'read');
+        snapshots.noteSize(database, file.size);
+        file.close();
+      } catch (error) {
+        return opened({ error: toError(error) });
+      }
+    }
     const ready = { database, snapshots, recovered };
     if (recovered.snapshot !== undefined || recovered.transactions > 0) return opened(ready);
     snapshots.take(database, (error) => opened(error === null ? ready : { error }));

@@ -16,6 +16,8 @@ export interface RetentionOptions {
   readonly good: Zxid;
 }
 
+type Disks = Pick<RetentionOptions, 'logDisk' | 'snapshotDisk'>;
+
 /** The files that are no longer needed. */
 export interface Obsolete {
   readonly snapshots: readonly string[];
@@ -33,7 +35,26 @@ export function obsoleteFiles({ logDisk, snapshotDisk, snapshots, good }: Retent
   const whole = all.filter((snapshot) => looksWhole(snapshotDisk, snapshot));
   const oldestKept = whole[Math.min(snapshots, whole.length) - 1];
   if (oldestKept === undefined || whole.length <= snapshots) return { snapshots: [], logs: [] };
-  const from = oldestKept.zxid < good ? oldestKept.zxid : good;
+  return filesBefore({ logDisk, snapshotDisk }, oldestKept.zxid < good ? oldestKept.zxid : good);
+}
+
+/**
+ * The least that can go on a volume that is short of room: the logs that the oldest snapshot doesn't need, or else that
+ * snapshot. The good snapshot stays, and all logs from it on (SNAP-3).
+ */
+export function oldestFiles(options: Omit<RetentionOptions, 'snapshots'>): Obsolete {
+  const { snapshotDisk, good } = options;
+  const older = snapshotsIn(snapshotDisk.list()).filter(({ zxid }) => zxid < good);
+  for (const { zxid } of older.toReversed()) {
+    const files = filesBefore(options, zxid);
+    if (files.snapshots.length + files.logs.length > 0) return files;
+  }
+  return filesBefore(options, good);
+}
+
+/** The files that a recovery from a snapshot at `from` doesn't read. */
+function filesBefore({ logDisk, snapshotDisk }: Disks, from: Zxid): Obsolete {
+  const all = snapshotsIn(snapshotDisk.list());
   const logs = logsInOrder(logDisk.list());
   const needed = new Set(logsFrom(logs, from));
   return {
@@ -43,7 +64,7 @@ export function obsoleteFiles({ logDisk, snapshotDisk, snapshots, good }: Retent
 }
 
 /** Removes snapshots, oldest first, and then logs. Any snapshot that survives a crash still has its logs. */
-export function removeObsolete({ logDisk, snapshotDisk }: RetentionOptions, obsolete: Obsolete, done: Done): void {
+export function removeObsolete({ logDisk, snapshotDisk }: Disks, obsolete: Obsolete, done: Done): void {
   const oldestFirst = [...obsolete.snapshots].reverse();
   const steps: Step[] = [
     ...oldestFirst.map(

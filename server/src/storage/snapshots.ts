@@ -1,7 +1,8 @@
 import { toError, type Zxid } from 'zookeeper-protocol-ts';
 import type { Database } from '../database.ts';
 import type { Disk, Done, RunLog } from '../ports.ts';
-import { obsoleteFiles, removeObsolete } from './retention.ts';
+import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';
+import { type Obsolete, obsoleteFiles, oldestFiles, removeObsolete } from './retention.ts';
 import type { SnapshotCompressor } from './snapshot-format.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
 
@@ -21,6 +22,15 @@ export interface SnapshotsOptions {
   readonly runLog: RunLog;
 }
 
+export interface PurgeOptions {
+  /** Removes the oldest files, however few snapshots are left. Default: false. */
+  readonly isUrgent?: boolean;
+  /** Also removes logs that learners are being sent. Default: false. */
+  readonly despiteLearners?: boolean;
+  /** Called when files have been removed, or the purge has failed. */
+  readonly done?: Done;
+}
+
 export type WrittenSnapshot = Pick<SnapshotWriter, 'name' | 'zxid'>;
 export type SnapshotOutcome = WrittenSnapshot | { readonly error: Error };
 
@@ -34,9 +44,14 @@ export class Snapshots {
   /** Requests that wait for the current writer. */
   readonly #waiting: (() => void)[] = [];
   #purging = false;
-  #closing: (() => void)[] = [];
+  readonly #onIdle: (() => void)[] = [];
+  #isClosed = false;
   /** The newest snapshot that is known to be good. */
   #good: Zxid | undefined;
+  /** The size of a snapshot's file, and what `plainBytesOf` had said. */
+  #sample = { fileBytes: 1, plainBytes: 1 };
+  /** Called when a snapshot begins. The function that it returns is called when the snapshot is durable. */
+  timeWriting: (() => () => void) | undefined;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
@@ -52,6 +67,31 @@ export class Snapshots {
     return this.#writing !== undefined;
   }
 
+  get isPurging(): boolean {
+    return this.#purging;
+  }
+
+  get isBusy(): boolean {
+    return this.isWriting || this.#purging;
+  }
+
+  /** How far the snapshot in progress is; 0 without one. */
+  get writtenBytes(): number {
+    return this.#writing?.bytes ?? 0;
+  }
+
+  /** The size that a snapshot would have now. What the tree has gained since the last one may not compress. */
+  expectedBytes(database: Database): number {
+    const { fileBytes, plainBytes } = this.#sample;
+    const now = plainBytesOf(database);
+    return now > plainBytes ? fileBytes + now - plainBytes : (fileBytes * now) / plainBytes;
+  }
+
+  /** Notes that a snapshot of this database has about so many bytes. */
+  noteSize(database: Database, fileBytes: number): void {
+    this.#sample = { fileBytes, plainBytes: plainBytesOf(database) };
+  }
+
   /**
    * Begins a snapshot of the database as it is now, unless one is being written.
    * @param done called when the snapshot is durable or has failed; not called if none was started
@@ -63,62 +103,83 @@ export class Snapshots {
   /** Like {@link take}, but waits for a snapshot in progress, which may lack the latest writes. Always calls `done`. */
   request(database: Database, done: (outcome: SnapshotOutcome) => void): void {
     if (this.isWriting) return void this.#waiting.push(() => this.request(database, done));
-    if (this.#closing.length > 0) return done({ error: new Error('the data folder is being closed') });
+    if (this.#isClosed) return done({ error: new Error('the data folder is being closed') });
     const { snapshotDisk: disk, runLog, compressor, withDigest, withLastZxid } = this.#options;
     const writer = new SnapshotWriter({ disk, database, compressor, withDigest, withLastZxid });
+    const plainBytes = plainBytesOf(database);
+    const onDurable = this.timeWriting?.();
     this.#writing = writer;
     writer.write((error) => {
       this.#writing = undefined;
       if (error === null) {
         this.#good = writer.zxid;
+        this.#sample = { fileBytes: writer.bytes, plainBytes };
+        onDurable?.();
         runLog.info(`${writer.name} written: ${writer.bytes} bytes`);
-      } else if (this.#closing.length === 0) {
+      } else if (!this.#isClosed) {
         runLog.warn(`${writer.name} could not be written: ${error.message}`);
       }
       done(error === null ? writer : { error });
       for (const next of this.#waiting.splice(0)) next();
-      this.#closeIfIdle();
+      this.#notifyIfIdle();
     });
   }
 
   /**
    * Removes the snapshots beyond those that are kept, and the logs that only they need. Does nothing during another
    * purge.
+   * @returns whether it has begun to remove files
    */
-  purge(): void {
+  purge({ isUrgent = false, despiteLearners = false, done = () => undefined }: PurgeOptions = {}): boolean {
     let good = this.#good;
-    if (this.#purging || good === undefined) return;
+    if (this.#purging || this.#isClosed || good === undefined) return false;
     const { logDisk, snapshotDisk, retained, neededFrom, runLog } = this.#options;
-    const needed = neededFrom?.();
+    const needed = despiteLearners ? undefined : neededFrom?.();
     if (needed !== undefined && needed < good) good = needed;
     const options = { logDisk, snapshotDisk, snapshots: retained, good };
-    const failed = (error: Error): void => runLog.warn(`old snapshots and logs could not be removed: ${error.message}`);
-    let obsolete: ReturnType<typeof obsoleteFiles>;
+    const failed = (error: Error): void => {
+      runLog.warn(`old snapshots and logs could not be removed: ${error.message}`);
+      done(error);
+    };
+    let obsolete: Obsolete;
     try {
-      obsolete = obsoleteFiles(options);
+      obsolete = isUrgent ? oldestFiles(options) : obsoleteFiles(options);
     } catch (error) {
-      return failed(toError(error));
+      failed(toError(error));
+      return false;
     }
     const { snapshots, logs } = obsolete;
-    if (snapshots.length + logs.length === 0) return;
+    if (snapshots.length + logs.length === 0) return false;
     this.#purging = true;
     removeObsolete(options, obsolete, (error) => {
       this.#purging = false;
-      if (error === null) runLog.info(`purged ${snapshots.length} snapshots and ${logs.length} logs`);
-      else failed(error);
-      this.#closeIfIdle();
+      if (error === null) {
+        runLog.info(`purged ${snapshots.length} snapshots and ${logs.length} logs`);
+        done(null);
+      } else failed(error);
+      this.#notifyIfIdle();
     });
+    return true;
   }
 
-  /** Abandons any snapshot in progress. Calls `closed` when no write or purge is running, synchronously if none is. */
+  /** Calls `run` when no write or purge is running, synchronously if none is. */
+  whenIdle(run: () => void): void {
+    this.#onIdle.push(run);
+    this.#notifyIfIdle();
+  }
+
+  /** Abandons any snapshot in progress, and begins nothing more. Calls `closed` as {@link whenIdle} does. */
   close(closed: () => void): void {
-    this.#closing.push(closed);
+    this.#isClosed = true;
     this.#writing?.abandon();
-    this.#closeIfIdle();
+    this.whenIdle(closed);
   }
 
-  #closeIfIdle(): void {
-    if (this.isWriting || this.#purging) return;
-    for (const closed of this.#closing.splice(0)) closed();
+  #notifyIfIdle(): void {
+    while (!this.isBusy && this.#onIdle.length > 0) this.#onIdle.shift()?.();
   }
 }
+
+/** The size of a snapshot without compression and ACLs. A znode has its stat, its ACL's number and two lengths. */
+const plainBytesOf = ({ tree, sessions }: Database): number =>
+  tree.approximateDataSize + tree.nodeCount * (PERSISTED_STAT_BYTES + 16) + sessions.size * 12;

@@ -8,6 +8,16 @@ import { LOG_HEADER_BYTES, logName, paddedSize, writeLogEntries, writeLogHeader 
 /** Apache ZooKeeper's `preAllocSize`: a log file grows by this many bytes of zeros at a time. */
 export const PREALLOCATE_BYTES_DEFAULT = 64 * 1024 * 1024;
 
+/** The limits that the volume sets. */
+export interface LogRoom {
+  /** A file ends after about this many bytes. Infinity: no limit. */
+  readonly fileBytes: number;
+  /** Calls `write`, at once or when room has been made for so many bytes. */
+  admit(bytes: number, write: () => void): void;
+}
+
+const ANY_ROOM: LogRoom = { fileBytes: Number.POSITIVE_INFINITY, admit: (_, write) => write() };
+
 export interface TxnLogOptions {
   readonly disk: Disk;
   /** The last zxid of the history that is already on disk: the first append must be above it. */
@@ -18,6 +28,8 @@ export interface TxnLogOptions {
   readonly preallocateBytes?: number;
   /** Once a file exceeds this size, the next append starts a new one. Default: no limit. */
   readonly fileBytesMax?: number | undefined;
+  /** Default: the log takes what it needs. */
+  readonly room?: LogRoom | undefined;
   /** If false, writes are reported as synced without a sync, and a power loss may lose them. Default: true. */
   readonly forceSync?: boolean;
   /** Called before each new log file, which is not created until `done`. */
@@ -80,6 +92,7 @@ export class TxnLog {
   readonly #disk: Disk;
   readonly #preallocateBytes: number;
   readonly #fileBytesMax: number;
+  readonly #room: LogRoom;
   readonly #beforeFile: (done: Done) => void;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #syncWarningMs: Millis;
@@ -107,6 +120,8 @@ export class TxnLog {
   #startsFile: Zxid | undefined;
   /** The next append starts a file. */
   #rolled = true;
+  /** The bytes of the transactions that were appended since the last roll. */
+  #appendedBytes = 0;
   /** Groups that a roll has cut off, oldest first, not yet in flight. */
   readonly #sealed: Group[] = [];
   #sealedBytes = 0;
@@ -120,6 +135,7 @@ export class TxnLog {
     this.#disk = options.disk;
     this.#preallocateBytes = options.preallocateBytes ?? PREALLOCATE_BYTES_DEFAULT;
     this.#fileBytesMax = options.fileBytesMax ?? Number.POSITIVE_INFINITY;
+    this.#room = options.room ?? ANY_ROOM;
     this.#beforeFile = options.beforeFile ?? ((done) => done(null));
     this.#clock = options.clock;
     this.#syncWarningMs = options.syncWarningMs ?? Number.POSITIVE_INFINITY;
@@ -148,17 +164,26 @@ export class TxnLog {
     return inFlight + this.#sealedBytes + this.#writer.length;
   }
 
+  /** How many bytes of writes may wait for their commit. No snapshot has them, so no purge frees their room. */
+  get uncommittedBytesMax(): number {
+    return 2 * this.#room.fileBytes;
+  }
+
   /** Copies a batch for the next {@link flush}. */
   append(batch: Batch): void {
     if (this.#state.kind === 'failed') return;
     assert(this.#state.kind !== 'closed' && this.#closing === undefined, 'LOG-1: nothing is appended to a closed log');
     assert(batch.first > this.#lastAppended, 'LOG-1: appended zxids rise');
+    // Rolling here, and not after the write, also keeps a backlog from becoming one group that outgrows the room.
+    if (this.#appendedBytes > this.#room.fileBytes) this.roll();
     if (this.#rolled) {
       this.#rolled = false;
+      this.#appendedBytes = 0;
       this.#startsFile = batch.first;
       writeLogHeader(this.#writer);
     }
     writeLogEntries(this.#writer, batch);
+    this.#appendedBytes += batch.txnBytes;
     this.#lastAppended = batch.last;
   }
 
@@ -216,6 +241,12 @@ export class TxnLog {
     if (group === undefined) return;
     this.#sealedBytes -= group.bytes.length;
     this.#state = { kind: 'writing', group };
+    this.#room.admit(group.bytes.length, () => this.#begin(group));
+  }
+
+  #begin(group: Group): void {
+    // The mark failed while the group waited.
+    if (this.#state.kind === 'failed') return;
     const { startsFile } = group;
     if (startsFile === undefined) return this.#preallocate(group);
     this.#beforeFile(this.#then(() => this.#startFile(group, startsFile)));
@@ -256,9 +287,11 @@ export class TxnLog {
   #preallocate(group: Group): void {
     const start = Math.max(this.#position, LOG_HEADER_BYTES);
     const end = this.#position + group.bytes.length;
-    let size = paddedSize(start, this.#fileBytes, this.#preallocateBytes);
+    // Padding takes room on a file system without sparse files.
+    const step = Math.min(this.#preallocateBytes, Math.floor(this.#room.fileBytes / 4));
+    let size = paddedSize(start, this.#fileBytes, step);
     // Apache ZooKeeper looks at the position before each transaction; one group may need several allocations.
-    if (end > size) size = paddedSize(end, size, this.#preallocateBytes);
+    if (end > size) size = paddedSize(end, size, step);
     if (size === this.#fileBytes) return this.#write(group);
     this.#open().truncate(
       size,

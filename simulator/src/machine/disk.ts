@@ -23,7 +23,7 @@ export interface DiskOptions {
   /** The fraction of operations that take an extra `stallMs`. Default 0. */
   readonly stallRate: number;
   readonly stallMs: Range;
-  /** Bytes in all files together. Default: no limit. */
+  /** Bytes in all files together. The zeros that `truncate` adds take none until they are written. Default: no limit. */
   readonly capacityBytes: number;
 }
 
@@ -86,6 +86,8 @@ interface Inode {
   readonly unsynced: Change[];
   /** Changes that have left `unsynced`: makes positions in it absolute. */
   forgotten: number;
+  /** The file is a hole from here on. */
+  allocatedBytes: number;
   /** One at a time, as the port demands. */
   changing: boolean;
 }
@@ -183,7 +185,7 @@ export class SimulatedDisk {
 
   get usedBytes(): number {
     let bytes = 0;
-    for (const inode of this.#entries.values()) bytes += inode.cached.size;
+    for (const inode of this.#entries.values()) bytes += inode.allocatedBytes;
     return bytes;
   }
 
@@ -200,6 +202,7 @@ export class SimulatedDisk {
   place(name: string, bytes: Uint8Array): void {
     const inode = makeInode();
     for (const content of [inode.cached, inode.durable]) content.write(0, bytes);
+    inode.allocatedBytes = bytes.length;
     this.#entries.set(name, inode);
     this.#durableEntries.set(name, inode);
   }
@@ -241,6 +244,10 @@ export class SimulatedDisk {
         const upTo = this.#forgottenEntries + this.#unsyncedEntries.length;
         this.#start(owner, 'syncDirectory', '', done, (part) => this.#syncEntries(upTo, part));
       },
+      space: () =>
+        Number.isFinite(this.capacityBytes)
+          ? { totalBytes: this.capacityBytes, freeBytes: Math.max(this.capacityBytes - this.usedBytes, 0) }
+          : undefined,
     };
   }
 
@@ -270,6 +277,7 @@ export class SimulatedDisk {
       const found = this.#imageOf(inode, image, key + crash);
       survivor.durable.write(0, found.read(0, found.size));
       survivor.cached.write(0, found.read(0, found.size));
+      survivor.allocatedBytes = Math.min(inode.allocatedBytes, found.size);
       this.#entries.set(name, survivor);
       images.set(name, image);
     }
@@ -409,7 +417,7 @@ export class SimulatedDisk {
   #write(inode: Inode, name: string, offset: number, bytes: Uint8Array, part: number): void {
     const wanted = part === 1 ? bytes.length : Math.floor(bytes.length * part);
     const free = Math.max(this.capacityBytes - this.usedBytes, 0);
-    const room = Math.max(inode.cached.size - offset, 0) + free;
+    const room = Math.max(inode.allocatedBytes - offset, 0) + free;
     // Copy only now, so that a caller that modifies the buffer too early corrupts the file.
     const written = Uint8Array.from(bytes.subarray(0, Math.min(wanted, room)));
     applyCached(inode, { kind: 'write', offset, bytes: written });
@@ -495,6 +503,7 @@ const makeInode = (): Inode => ({
   durable: new Content(),
   unsynced: [],
   forgotten: 0,
+  allocatedBytes: 0,
   changing: false,
 });
 
@@ -524,6 +533,9 @@ const applyEntry = (entries: Map<string, Inode>, change: EntryChange): void => {
 
 const applyCached = (inode: Inode, change: Change): void => {
   inode.cached.apply(change);
+  if (change.kind === 'truncate') inode.allocatedBytes = Math.min(inode.allocatedBytes, change.size);
+  else if (change.bytes.length > 0)
+    inode.allocatedBytes = Math.max(inode.allocatedBytes, change.offset + change.bytes.length);
   inode.unsynced.push(change);
 };
 
