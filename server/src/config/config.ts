@@ -163,9 +163,12 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly snapshotSizeFactor: number;
   /** How snapshots are compressed (`snapshot.compression.method`: `gz` or `snappy`). Default: not at all. */
   readonly snapshotCompression: SnapshotCompression;
-  /** How many snapshots a purge keeps (`autopurge.snapRetainCount`), at least 3. Default: 3. */
+  /** How many snapshots a purge keeps (`autopurge.snapRetainCount`), if the volume has room. At least 3. Default: 3. */
   readonly snapshotRetainCount: number;
-  /** How often old snapshots and logs are purged (`autopurge.purgeInterval`, in hours); 0: never. Default: 0. */
+  /**
+   * How often old snapshots and logs are purged (`autopurge.purgeInterval`, in hours); 0: never. On a volume that
+   * fills, snapshots and purges come sooner. Default: 0.
+   */
   readonly purgeIntervalMs: Millis;
   /** Assume that logs without a snapshot are the whole history (`snapshot.trust.empty`). Default: false. */
   readonly trustEmptySnapshot: boolean;

@@ -49,6 +49,8 @@ export interface PipelineOptions {
   readonly tellSynced: (client: ForwardedOrigin) => void;
   /** Bytes of log that are not durable yet. */
   readonly queuedBytes: () => number;
+  /** What the free space allows of writes that wait for their commit. */
+  readonly uncommittedBytesMax?: (() => number) | undefined;
   /** Flushes the proposals so far to the disk and the learners. */
   readonly flushProposals: () => void;
   /** Requests of clients that arrive from this time on wait until the lease is renewed. */
@@ -129,7 +131,8 @@ export class Pipeline implements BatchConsumer {
     this.#writes = options.writes;
     this.#tellSynced = options.tellSynced;
     const { logQueuedBytesMax } = options.config;
-    this.#window = new WriteWindow({ writes: options.writes, logQueuedBytesMax, logQueuedBytes: options.queuedBytes });
+    const { writes, queuedBytes: logQueuedBytes, uncommittedBytesMax } = options;
+    this.#window = new WriteWindow({ writes, logQueuedBytesMax, logQueuedBytes, uncommittedBytesMax });
     this.#flushProposals = options.flushProposals;
     this.#leaseEnd = options.leaseEnd;
     this.#moveSession = options.moveSession;

@@ -154,6 +154,7 @@ export class Serving {
       authentication: new ClientAuthentication(options),
       tellSynced: ({ link }) => agreement.toLearner(link, { kind: 'synced' }),
       queuedBytes: () => (isReadOnly ? 0 : agreement.log.queuedBytes),
+      uncommittedBytesMax: leads ? () => agreement.log.uncommittedBytesMax : undefined,
       flushProposals: () => agreement.flush(),
       watchNotifier: new WatchNotifier(watches, metrics),
       audit: config.auditEnabled ? new WriteAudit(options) : undefined,

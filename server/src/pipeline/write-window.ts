@@ -10,6 +10,8 @@ export interface WriteWindowOptions<R extends Request> {
   readonly logQueuedBytesMax: number;
   /** Bytes of log that are not durable yet. */
   readonly logQueuedBytes: () => number;
+  /** A further limit for the bytes that wait for their commit, which follows the free space. Default: none. */
+  readonly uncommittedBytesMax?: (() => number) | undefined;
 }
 
 /**
@@ -20,17 +22,21 @@ export interface WriteWindowOptions<R extends Request> {
  */
 export class WriteWindow<R extends Request> {
   readonly #writes: Writes<R>;
-  readonly #pendingBytesMax: number;
+  readonly #uncommittedBytesMax: (() => number) | undefined;
   readonly #logQueuedBytesMax: number;
   readonly #logQueuedBytes: () => number;
   readonly #waiting = new Fifo<() => void>();
   #isStopped = false;
 
-  constructor({ writes, logQueuedBytesMax, logQueuedBytes }: WriteWindowOptions<R>) {
+  constructor({ writes, logQueuedBytesMax, logQueuedBytes, uncommittedBytesMax }: WriteWindowOptions<R>) {
     this.#writes = writes;
-    this.#pendingBytesMax = Math.min(logQueuedBytesMax, WINDOW_BYTES_MAX);
+    this.#uncommittedBytesMax = uncommittedBytesMax;
     this.#logQueuedBytesMax = logQueuedBytesMax;
     this.#logQueuedBytes = logQueuedBytes;
+  }
+
+  get #pendingBytesMax(): number {
+    return Math.min(this.#logQueuedBytesMax, WINDOW_BYTES_MAX, this.#uncommittedBytesMax?.() ?? WINDOW_BYTES_MAX);
   }
 
   get isFull(): boolean {

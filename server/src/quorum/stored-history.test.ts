@@ -21,6 +21,7 @@ class Machine {
   readonly noteDisk = this.#newDisk();
   logDisk = this.#newDisk();
   snapshotSizeFactor = 0.33;
+  purgeIntervalMs = 0;
   readonly failures: Error[] = [];
   readonly warnings: string[] = [];
 
@@ -56,6 +57,7 @@ class Machine {
         clientPort: 0,
         preallocateBytes: 0,
         snapshotSizeFactor: this.snapshotSizeFactor,
+        purgeIntervalMs: this.purgeIntervalMs,
       }),
       metrics: new ServerMetrics(),
       onSynced: () => undefined,
@@ -127,6 +129,18 @@ test('a log that an earlier version has written is noted at the start', () => {
   machine.started();
   machine.loseLog();
   expect(machine.start()).toMatchObject({ code: 'LOG_MISSING' });
+});
+
+test('a server that purges removes the rest of a transfer that broke off, when its log goes on instead', () => {
+  const machine = new Machine();
+  machine.purgeIntervalMs = 1;
+  const history = machine.started();
+  const snapshot = history.receive(toZxid(9n), () => undefined);
+  snapshot?.abandon();
+  machine.settle();
+  expect(machine.snapshotDisk.list()).toEqual(['snapshot.0', 'unfinished-snapshot.9']);
+  machine.append(history, 1n);
+  expect([machine.snapshotDisk.list(), history.log.lastSynced, machine.failures]).toEqual([['snapshot.0'], 1n, []]);
 });
 
 test("a leader's snapshot needs no log, until something is written behind it", () => {

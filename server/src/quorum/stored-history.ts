@@ -12,6 +12,7 @@ import { type Opened, type OpeningOptions, openStorage } from '../storage/openin
 import type { Recovered } from '../storage/recovery.ts';
 import { type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
 import type { Snapshots } from '../storage/snapshots.ts';
+import { Room } from '../storage/space/room.ts';
 import { TxnLog } from '../storage/txn-log.ts';
 import { toVitalDisk } from '../storage/vital-disk.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
@@ -40,6 +41,8 @@ interface Open {
   readonly database: Database;
   readonly snapshots: Snapshots;
   readonly log: TxnLog;
+  /** Undefined if the server does not purge. */
+  readonly room: Room | undefined;
   /** Where recovery began to replay the logs. */
   readonly replayedFrom: Zxid;
 }
@@ -113,7 +116,9 @@ export class StoredHistory {
       if ('error' in outcome) return opened(outcome);
       this.#warnOfMissingLog(outcome.recovered);
       this.#begin(outcome);
-      opened(outcome.recovered);
+      const { room } = this.#opened();
+      if (room === undefined) return opened(outcome.recovered);
+      room.reclaim(this.#note, (error) => opened(error === null ? outcome.recovered : { error }));
     });
   }
 
@@ -177,7 +182,9 @@ export class StoredHistory {
 
   /** Whether the files reach back far enough to truncate the history at `zxid`. */
   goesBackTo(zxid: Zxid): boolean {
-    return goesBackTo(this.#folders, zxid);
+    // A snapshot that was taken for room may hold uncommitted transactions. Its purge may be removing the older ones.
+    const { isPurging, newest = ZERO_ZXID } = this.snapshots;
+    return !(isPurging && newest > zxid) && goesBackTo(this.#folders, zxid);
   }
 
   /** Drops all transactions after `after`, which must pass `goesBackTo`. Calls `done` after syncing and recovering. */
@@ -195,8 +202,12 @@ export class StoredHistory {
   receive(zxid: Zxid, onWritten: () => void): ReceivedSnapshot | undefined {
     const { runLog } = this.#options;
     runLog.info(`the leader sends a snapshot at zxid ${toHex(zxid)}`);
+    const onGrown = (): void => {
+      this.#open?.room?.purge();
+      onWritten();
+    };
     try {
-      this.#unfinished = new ReceivedSnapshot(this.#folders, zxid, onWritten, this.#unfinished);
+      this.#unfinished = new ReceivedSnapshot(this.#folders, zxid, onGrown, this.#unfinished);
       return this.#unfinished;
     } catch (error) {
       this.#fail(toError(error));
@@ -255,7 +266,10 @@ export class StoredHistory {
   #begin({ database, snapshots, recovered }: Opened): void {
     this.#database = database;
     const replayedFrom = recovered.snapshot?.zxid ?? ZERO_ZXID;
-    this.#open = { database, snapshots, log: this.#newLog(database.lastZxid), replayedFrom };
+    const { config, clock, runLog, logDisk, snapshotDisk } = this.#options;
+    const parts = { database, snapshots, clock, runLog, logDisk, snapshotDisk, serverId: config.serverId };
+    const room = config.purgeIntervalMs === 0 ? undefined : new Room(parts);
+    this.#open = { database, snapshots, room, log: this.#newLog(database.lastZxid, room), replayedFrom };
   }
 
   #opened(): Open {
@@ -283,13 +297,27 @@ export class StoredHistory {
     };
   }
 
-  #newLog(lastZxid: Zxid): TxnLog {
+  /** If the log goes on after a transfer that broke off, nothing else would remove that file before the next start. */
+  #admit(room: Room, bytes: number, write: () => void): void {
+    const unfinished = this.#unfinished;
+    if (unfinished === undefined) return room.admit(bytes, write);
+    this.#unfinished = undefined;
+    unfinished.discard((error) => (error === null ? room.admit(bytes, write) : this.#fail(error)));
+  }
+
+  #newLog(lastZxid: Zxid, room: Room | undefined): TxnLog {
     const { config, clock, metrics, logDisk, onSynced, onSlowSync, onFailure } = this.#options;
     return new TxnLog({
       disk: logDisk,
       lastZxid,
       preallocateBytes: config.preallocateBytes,
       fileBytesMax: config.logFileBytesMax,
+      room: room && {
+        get fileBytes() {
+          return room.fileBytes;
+        },
+        admit: (bytes, write) => this.#admit(room, bytes, write),
+      },
       forceSync: config.forceSync,
       beforeFile: (done) => (this.#note === undefined ? done(null) : this.#note.keep(done)),
       clock,

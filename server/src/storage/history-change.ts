@@ -174,7 +174,7 @@ export class ReceivedSnapshot {
       this.#writeNext();
     };
     if (former === undefined) this.#empty(begun);
-    else inOrder([(next) => former.#discard(next), (next) => this.#empty(next)], begun);
+    else inOrder([(next) => former.discard(next), (next) => this.#empty(next)], begun);
   }
 
   #opened(): DiskFile {
@@ -190,7 +190,7 @@ export class ReceivedSnapshot {
   }
 
   /** Waits for the write in flight, and removes the file. A recovery may have done that already. */
-  #discard(done: Done): void {
+  discard(done: Done): void {
     const { snapshotDisk } = this.#folders;
     const name = unfinishedSnapshotName(this.#zxid);
     this.#done = () =>
