@@ -18,6 +18,7 @@ import { servedHandlers } from '../http-handlers.ts';
 import { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
+import { adviceFor, freeVolume, hasFullVolume, snapshotAway } from './full-volume.ts';
 import { dieWithParent, heapArgumentsFor, runAgainWith } from './larger-heap.ts';
 import { followLimit, memoryPlanOf } from './memory.ts';
 import { keepMyid } from './myid-file.ts';
@@ -44,11 +45,15 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   const sized = followLimit(zooCfg, memory, runLog);
   const interruption = interrupted();
   let server: ZooKeeperServer | undefined;
+  const start = async (): Promise<ZooKeeperServer> => {
+    if (snapshotAway(config) ?? (config.purgeIntervalMs > 0 && hasFullVolume(config))) await freeVolume(config, runLog);
+    return ZooKeeperServer.start({ ...sized, runLog, httpHandlers });
+  };
   try {
     for (const warning of answerSigns(config)) runLog.warn(warning);
-    server = await Promise.race([ZooKeeperServer.start({ ...sized, runLog, httpHandlers }), interruption]);
+    server = await Promise.race([start(), interruption]);
   } catch (error) {
-    const reason = placed(error, zooCfg);
+    const reason = [placed(error, zooCfg), adviceFor(error, config) ?? []].flat().join('\n');
     console.error(reason);
     await tellStarter({ kind: 'failed', reason });
     return exitCodeOf(error);
@@ -68,6 +73,8 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   for (const line of greetings) runLog.announce(line);
   void tellStarter({ kind: 'serving', greetings });
   const failure = await Promise.race([server.failed, interruption]);
+  const advice = failure && adviceFor(failure, config);
+  if (advice !== undefined) runLog.error(advice);
   forgetPorts(config);
   try {
     await server.close();

@@ -1,0 +1,174 @@
+/** `zkserver` on a small tmpfs, which a mount namespace of this test holds. Needs a superuser. */
+// @module-tag long
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { connect, ZooKeeper } from 'zookeeper-client-ts';
+import { freePorts } from '../../support/process/free-ports.fixture.ts';
+import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
+
+const ZKSERVER = [process.execPath, fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url))];
+const MIB = 1024 * 1024;
+const VOLUME_BYTES = 32 * MIB;
+const VALUE = Buffer.alloc(200_000, 1);
+const PURGES = 'autopurge.purgeInterval=1';
+
+let folder: string;
+let spare: string;
+let port: number;
+/** Runs a command in the namespace. */
+let inside: string[];
+/** `version-2`, as this process sees it. */
+let files: string;
+/** The version of `/0` that the last acknowledged write has made. */
+let acknowledged: number;
+
+beforeEach(async ({ skip }) => {
+  skip(spawnSync('unshare', ['-m', 'true']).status !== 0, 'there are no mount namespaces here');
+  // The spare folder must be on a disk, and /tmp may be in memory.
+  folder = fs.mkdtempSync('/var/tmp/full-');
+  spare = join(folder, 'spare');
+  for (const name of ['data', 'spare']) fs.mkdirSync(join(folder, name));
+  const script = `mount -t tmpfs -o size=${VOLUME_BYTES} none ${folder}/data && echo mounted && exec sleep 600`;
+  const holder = await GuardedProcess.start(['unshare', '-m', 'sh', '-c', script], join(folder, 'output'));
+  onTestFinished(async () => {
+    await holder.end('SIGKILL');
+    fs.rmSync(folder, { recursive: true });
+  });
+  await expect.poll(output).toContain('mounted');
+  inside = ['nsenter', '-m', '-t', String(holder.pid)];
+  files = `/proc/${holder.pid}/root${folder}/data/version-2`;
+  [port = 0] = await freePorts(1);
+  acknowledged = 0;
+});
+
+const output = (): string => fs.readFileSync(join(folder, 'output'), { encoding: 'utf8', flag: 'a+' });
+const freeBytes = (): number => fs.statfsSync(files).bavail * fs.statfsSync(files).bsize;
+const command = (...words: string[]): string[] => [...inside, 'env', `ZOO_SPARE_DIR=${spare}`, ...ZKSERVER, ...words];
+
+async function start(...settings: string[]): Promise<GuardedProcess> {
+  const lines = [`dataDir=${folder}/data`, `clientPort=${port}`, 'clientPortAddress=127.0.0.1'];
+  fs.writeFileSync(join(folder, 'zoo.cfg'), [...lines, 'admin.enableServer=false', ...settings].join('\n'));
+  const from = output().length;
+  const server = await GuardedProcess.start(command('start-foreground', `${folder}/zoo.cfg`), join(folder, 'output'));
+  onTestFinished(async () => void (await server.end('SIGKILL')));
+  await expect.poll(() => server.hasExited || output().includes('serving on', from), { timeout: 30_000 }).toBe(true);
+  return server;
+}
+
+function cleanup(): string {
+  const [program = '', ...words] = command('cleanup', `${folder}/data`, '-n', '3');
+  const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8' });
+  return `${status} ${stdout}${stderr}`;
+}
+
+/** Makes a tree of so many bytes, and writes twice the volume, with many writes under way. @returns any error */
+async function write(treeBytes: number): Promise<unknown> {
+  await using client = new ZooKeeper({ connectString: `127.0.0.1:${port}` });
+  try {
+    for (let i = 0; i * VALUE.length < treeBytes; i++) await client.create(`/${i}`, { data: VALUE });
+    const writes = Array.from({ length: (2 * VOLUME_BYTES) / VALUE.length }, async () => {
+      acknowledged = Math.max((await client.setData('/0', VALUE)).version, acknowledged);
+    });
+    await Promise.all(writes);
+    return undefined;
+  } catch (error) {
+    return error;
+  }
+}
+
+/** Leaves one log, the snapshot of an empty tree, and less room than the tree needs. */
+async function fill(): Promise<void> {
+  const server = await start();
+  const client = new ZooKeeper({ connectString: `127.0.0.1:${port}` });
+  for (let i = 0; i < 10; i++) await client.create(`/${i}`, { data: VALUE });
+  const writeOn = async (): Promise<never> => {
+    for (;;) acknowledged = (await client.setData('/0', VALUE)).version;
+  };
+  await expect(writeOn()).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+  // It would wait for a server for its whole session timeout.
+  void client.close();
+  expect(await server.exited).toBe(1);
+  expect(freeBytes()).toBe(0);
+}
+
+async function expectAllWrites(): Promise<void> {
+  await using client = await connect(`127.0.0.1:${port}`);
+  expect((await client.checkExists('/0'))?.version).toBeGreaterThanOrEqual(acknowledged);
+  await client.setData('/0', VALUE);
+}
+
+function expectFreed(): void {
+  expect(freeBytes()).toBeGreaterThan(VOLUME_BYTES / 2);
+  expect(fs.readdirSync(spare)).toEqual([]);
+  expect(fs.readdirSync(files, { withFileTypes: true }).filter((entry) => entry.isSymbolicLink())).toEqual([]);
+}
+
+it.each([1, 6, 13])('a server that purges outlasts a burst, with a tree of %d MiB in 32', async (mebibytes) => {
+  const server = await start(PURGES);
+  expect(await write(mebibytes * MIB), output()).toBeUndefined();
+  await server.end('SIGKILL');
+  await start(PURGES);
+  await expectAllWrites();
+});
+
+it('a full server names the remedy, and a start with purges frees its volume', async () => {
+  await fill();
+  expect(output()).toContain('set autopurge.purgeInterval=1 and start again, or run "zkserver cleanup -n 3"');
+  await start(PURGES);
+  await expectAllWrites();
+  expectFreed();
+});
+
+it('cleanup frees the volume of a server that does not purge', async () => {
+  await fill();
+  expect(cleanup()).toMatch(/^0 .*replaces 1 logs/s);
+  expectFreed();
+  await start();
+  await expectAllWrites();
+});
+
+it('cleanup leaves the log of a running server, and one that another program has open or has written', async () => {
+  await fill();
+  const refusal = /^0 the volume is still full, and a server may be using it/;
+  const reader = fs.openSync(join(files, 'log.1'), 'r');
+  expect(cleanup()).toMatch(refusal);
+  fs.closeSync(reader);
+  const server = await start();
+  expect(cleanup()).toMatch(refusal);
+  await server.end('SIGKILL');
+  fs.rmSync(join(files, 'txnlog-synced'));
+  expect(cleanup()).toMatch(refusal);
+  expect(fs.readdirSync(files)).toContain('log.1');
+});
+
+it.each([
+  ['is missing', 'missing', /ENOENT/],
+  ['is in memory', 'data', /it is in memory/],
+])('nothing is removed if the spare folder %s', async (_, name, reason) => {
+  await fill();
+  spare = join(folder, name);
+  const said = cleanup();
+  expect(said).toMatch(reason);
+  expect(said).toMatch(/^1 .*Set ZOO_SPARE_DIR to a folder on another disk/s);
+  expect(fs.readdirSync(files)).toEqual(expect.arrayContaining(['log.1', 'snapshot.0']));
+});
+
+it('after a crash has left the snapshot in the spare folder, a start fetches it, and refuses to do without', async () => {
+  await fill();
+  cleanup();
+  const name = fs.readdirSync(files).find((file) => file.startsWith('snapshot.')) ?? '';
+  const away = join(spare, 'zk-spare-abcdef', name);
+  const bytes = fs.readFileSync(join(files, name));
+  fs.rmSync(join(files, name));
+  fs.symlinkSync(away, join(files, name));
+  expect(await (await start()).exited).not.toBe(0);
+  expect(output()).toContain(`it links to ${away}, which is missing`);
+  fs.mkdirSync(join(away, '..'));
+  fs.writeFileSync(away, bytes);
+  await start();
+  await expectAllWrites();
+  expectFreed();
+});
