@@ -161,3 +161,55 @@ tests:
           - exp_labels: { job: zookeeper, severity: warning }
             exp_annotations:
               summary: The JavaScript heap is more than 80 % full.
+  - interval: 1m
+    input_series:
+      - { series: 'tree_memory_bytes{job="zookeeper"}', values: 140000000x9 142000000x9 }
+      - { series: 'memory_limit_bytes{job="zookeeper"}', values: 536870912x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperMemoryNearLimit, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperMemoryNearLimit
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The tree needs more than 90 % of the memory limit.
+  - interval: 1m
+    input_series:
+      - { series: 'tree_memory_bytes{job="zookeeper"}', values: 1000x9 21000000x9 }
+      - { series: 'memory_limit_bytes{job="zookeeper"}', values: 201326592x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperMemoryNearLimit, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperMemoryNearLimit
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The tree needs more than 90 % of the memory limit.
+  - interval: 1m
+    input_series:
+      - { series: 'data_dir_free_bytes{job="zookeeper"}', values: 20x9 19x9 }
+      - { series: 'data_dir_volume_bytes{job="zookeeper"}', values: 100x19 }
+      - { series: 'data_log_dir_free_bytes{job="zookeeper"}', values: 50x19 }
+      - { series: 'data_log_dir_volume_bytes{job="zookeeper"}', values: 100x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperVolumeFilling, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperVolumeFilling
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Less than 20 % of a data volume is free.
+  - interval: 1m
+    input_series:
+      - { series: 'data_dir_free_bytes{job="zookeeper"}', values: 50x19 }
+      - { series: 'data_dir_volume_bytes{job="zookeeper"}', values: 100x19 }
+      - { series: 'data_log_dir_free_bytes{job="zookeeper"}', values: 20x9 19x9 }
+      - { series: 'data_log_dir_volume_bytes{job="zookeeper"}', values: 100x19 }
+    alert_rule_test:
+      - { alertname: ZooKeeperVolumeFilling, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperVolumeFilling
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Less than 20 % of a data volume is free.

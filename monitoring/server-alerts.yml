@@ -88,3 +88,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The JavaScript heap is more than 80 % full.
+      - alert: ZooKeeperMemoryNearLimit
+        # A server needs 192 MiB plus twice its tree. The second part spares a small tree under a small limit.
+        expr: (192 * 1024 * 1024 + 2 * tree_memory_bytes) / memory_limit_bytes > 0.9 and tree_memory_bytes / memory_limit_bytes > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The tree needs more than 90 % of the memory limit.
+      - alert: ZooKeeperVolumeFilling
+        expr: data_dir_free_bytes / data_dir_volume_bytes < 0.2 or data_log_dir_free_bytes / data_log_dir_volume_bytes < 0.2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Less than 20 % of a data volume is free.

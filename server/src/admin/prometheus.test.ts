@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ZnodePath } from '../tree/znode-path.ts';
 import { prometheusText } from './prometheus.ts';
-import { viewWith } from './server-view.fixture.ts';
+import { MACHINE, viewWith } from './server-view.fixture.ts';
 
 test('every metric has its type, its value as a double, and the plain name of the original', () => {
   const view = viewWith();
@@ -41,4 +41,26 @@ test('top-level znodes become escaped labels, at most 100 of them', () => {
   const text = prometheusText(view, { withProcess: false });
   expect(text).toContain('write_per_namespace_sum{key="a\\"",} 15.0\n');
   expect(text.match(/write_per_namespace_sum/g)).toHaveLength(100);
+});
+
+const valuesOf = (view) =>
+  Object.fromEntries(
+    [...prometheusText(view, { withProcess: false }).matchAll(/^(\w+) (.*)$/gm)].map(([, name, value]) => [
+      name,
+      Number(value),
+    ]),
+  );
+
+test('each folder has the space of its volume, unless that is unknown', () => {
+  const spaceOf = (folder: string) => (folder.startsWith('/log/') ? { totalBytes: 9, freeBytes: 4 } : undefined);
+  const values = valuesOf(viewWith({ machine: { ...MACHINE, spaceOf } }));
+  expect(values).toMatchObject({ data_log_dir_free_bytes: 4, data_log_dir_volume_bytes: 9 });
+  expect(values).not.toHaveProperty('data_dir_free_bytes');
+});
+
+test("the tree counts 200 bytes for each znode, against the memory limit or else the machine's memory", () => {
+  const view = viewWith({ machine: { ...MACHINE, memoryBytes: () => 7000 } });
+  const { tree_memory_bytes, approximate_data_size, znode_count, memory_limit_bytes } = valuesOf(view);
+  expect([tree_memory_bytes, memory_limit_bytes]).toEqual([approximate_data_size + 200 * znode_count, 7000]);
+  expect(valuesOf({ ...view, config: { ...view.config, memoryBytesMax: 500 } }).memory_limit_bytes).toBe(500);
 });

@@ -14,7 +14,7 @@ import type { ServerView } from './server-view.ts';
  *     znode_count 5.0
  */
 export function prometheusText(view: ServerView, { withProcess }: { readonly withProcess: boolean }): string {
-  const metrics = withProcess ? [...metricsOf(view), ...processMetrics(view.machine)] : metricsOf(view);
+  const metrics = [...metricsOf(view), ...roomMetrics(view), ...(withProcess ? processMetrics(view.machine) : [])];
   return [...metrics.map(linesOf), ...Object.entries(view.metrics.summarySets).map(linesOfSet)].join('');
 }
 
@@ -43,6 +43,24 @@ function linesOfSet([name, { byKey }]: readonly [string, SummarySet]): string {
 /** A client chooses the key. Text that looks like an escape is escaped too, so that two keys never share a label. */
 const labelValue = (key: string): string =>
   printable(key.replace(/\\(?=u[\da-f]{4})/g, '\\u005c')).replace(/["\\]/g, '\\$&');
+
+/** What a znode takes in memory beside its name and data. */
+const ZNODE_BYTES = 200;
+
+/** How near the volumes and the memory are to their limits. `mntr` keeps to Apache's names, and lacks these. */
+function roomMetrics({ config, machine, database: { tree } }: ServerView): Metric[] {
+  const gauges: Record<string, number> = { tree_memory_bytes: tree.approximateDataSize + tree.nodeCount * ZNODE_BYTES };
+  const limit = config.memoryBytesMax ?? machine.memoryBytes?.();
+  if (limit) gauges.memory_limit_bytes = limit;
+  for (const [name, folder] of Object.entries({ data_dir: config.dataDir, data_log_dir: config.dataLogDir })) {
+    // The subfolder may be a volume of its own.
+    const space = machine.spaceOf?.(`${folder}/version-2`);
+    if (space === undefined) continue;
+    gauges[`${name}_free_bytes`] = space.freeBytes;
+    gauges[`${name}_volume_bytes`] = space.totalBytes;
+  }
+  return Object.entries(gauges).map(([name, value]) => ({ kind: 'gauge', name, value }));
+}
 
 /** The standard process metrics of Prometheus client libraries, which Apache ZooKeeper exports too. */
 function processMetrics(machine: Machine): Metric[] {
