@@ -202,12 +202,11 @@ export class StoredHistory {
   receive(zxid: Zxid, onWritten: () => void): ReceivedSnapshot | undefined {
     const { runLog } = this.#options;
     runLog.info(`the leader sends a snapshot at zxid ${toHex(zxid)}`);
-    const onGrown = (): void => {
-      this.#open?.room?.purge();
-      onWritten();
-    };
+    const [room, unfinished] = [this.#open?.room, this.#unfinished];
+    const discard = (done: Done): void =>
+      room?.clearForTransfer(() => (unfinished === undefined ? done(null) : unfinished.discard(done)));
     try {
-      this.#unfinished = new ReceivedSnapshot(this.#folders, zxid, onGrown, this.#unfinished);
+      this.#unfinished = new ReceivedSnapshot(this.#folders, zxid, onWritten, room ? { discard } : unfinished);
       return this.#unfinished;
     } catch (error) {
       this.#fail(toError(error));

@@ -156,7 +156,12 @@ export class ReceivedSnapshot {
    * @param former a transfer that broke off. Its file is removed first: it takes room, and may have the same name
    * @throws when the file can't be opened at once
    */
-  constructor(folders: Folders, zxid: Zxid, onWritten: () => void = () => undefined, former?: ReceivedSnapshot) {
+  constructor(
+    folders: Folders,
+    zxid: Zxid,
+    onWritten: () => void = () => undefined,
+    former?: Pick<ReceivedSnapshot, 'discard'>,
+  ) {
     this.#folders = folders;
     this.#onWritten = onWritten;
     this.#zxid = zxid;

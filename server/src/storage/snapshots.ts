@@ -23,6 +23,8 @@ export interface SnapshotsOptions {
 }
 
 export interface PurgeOptions {
+  /** How many snapshots to keep. Default: as configured. */
+  readonly retained?: number;
   /** Removes the oldest files, however few snapshots are left. Default: false. */
   readonly isUrgent?: boolean;
   /** Also removes logs that learners are being sent. Default: false. */
@@ -130,10 +132,11 @@ export class Snapshots {
    * purge.
    * @returns whether it has begun to remove files
    */
-  purge({ isUrgent = false, despiteLearners = false, done = () => undefined }: PurgeOptions = {}): boolean {
+  purge(asked: PurgeOptions = {}): boolean {
+    const { retained = this.#options.retained, isUrgent, despiteLearners, done = () => undefined } = asked;
     let good = this.#good;
     if (this.#purging || this.#isClosed || good === undefined) return false;
-    const { logDisk, snapshotDisk, retained, neededFrom, runLog } = this.#options;
+    const { logDisk, snapshotDisk, neededFrom, runLog } = this.#options;
     const needed = despiteLearners ? undefined : neededFrom?.();
     if (needed !== undefined && needed < good) good = needed;
     const options = { logDisk, snapshotDisk, snapshots: retained, good };

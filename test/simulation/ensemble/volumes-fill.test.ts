@@ -69,9 +69,9 @@ class Volumes {
     if (process !== undefined) this.world.powerLoss(process);
   }
 
-  /** Creates znodes with so many bytes in all. The first is `/0`. */
-  grow(bytes: number): Promise<unknown> {
-    return this.#ask((client) => times(bytes, (i) => client.create(`/${i}`, { data: VALUE })));
+  /** Creates znodes with so many bytes in all. The first is `/0`, unless they have a prefix. */
+  grow(bytes: number, prefix = ''): Promise<unknown> {
+    return this.#ask((client) => times(bytes, (i) => client.create(`/${prefix}${i}`, { data: VALUE })));
   }
 
   /** Writes `/0` again and again. All writes are sent at once, and end with the first failure. */
@@ -245,10 +245,11 @@ describe('an ensemble that purges', { tags: ['long'] }, () => {
 
   it('makes room on a follower for the snapshot that it receives', async () => {
     const volumes = await new Volumes({ members: 3, zooCfg: ['commitLogCount=1'] }).start();
-    await volumes.grow(150 * KB);
+    await volumes.grow(100 * KB);
     await volumes.rewrite(VOLUME_BYTES);
     volumes.powerLoss('s1');
-    volumes.leave(220 * KB);
+    volumes.leave(250 * KB);
+    await volumes.grow(200 * KB, 'more');
     await volumes.rewrite(VOLUME_BYTES);
     await volumes.start(['s1']);
     expect(volumes.log.join()).toContain('s1: the leader sends a snapshot');

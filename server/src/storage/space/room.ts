@@ -86,10 +86,14 @@ export class Room implements LogRoom {
     attempt();
   }
 
-  /** Purges for as long as room is short. Call it when something other than the log takes room. */
-  purge(): void {
-    const budget = this.#measure();
-    if (budget !== undefined) this.#purge(budget);
+  /** Makes room for a leader's snapshot, whose size is unknown. It will replace all files, so the older ones go now. */
+  clearForTransfer(cleared: () => void): void {
+    const { snapshots } = this.#options;
+    if (this.#measure()?.isHalfFull !== true) return cleared();
+    snapshots.whenIdle(() => {
+      snapshots.purge({ retained: 1 });
+      snapshots.whenIdle(cleared);
+    });
   }
 
   /**
@@ -125,6 +129,11 @@ export class Room implements LogRoom {
     ];
   }
 
+  #purgeOn(): void {
+    const budget = this.#measure();
+    if (budget !== undefined) this.#purge(budget);
+  }
+
   /** Steps 2 and 3. @returns whether it has begun a purge */
   #purge({ isHalfFull, isShort }: Budget, { despiteLearners = false } = {}): boolean {
     const { snapshots, clock, snapshotDisk } = this.#options;
@@ -132,7 +141,7 @@ export class Room implements LogRoom {
     if (!isShort && !despiteLearners && (!isHalfFull || this.#purgedFor === snapshots.newest)) return false;
     this.#purgedFor = snapshots.newest;
     const done: Done = (error) => {
-      if (error === null) this.purge();
+      if (error === null) this.#purgeOn();
       else this.#purgesFrom = clock.now() + PURGE_PAUSE_MS;
     };
     if (snapshots.purge({ done })) return true;
@@ -154,7 +163,7 @@ export class Room implements LogRoom {
     // A snapshot that frees next to nothing is not worth its time.
     if (this.#loggedBytes <= Math.max(dueBytes, snapshots.expectedBytes(database) / 64)) return;
     this.#loggedBytes = 0;
-    snapshots.take(database, () => this.purge());
+    snapshots.take(database, () => this.#purgeOn());
   }
 
   #measure(): Budget | undefined {
