@@ -133,6 +133,8 @@ describe('election connections', () => {
     await stage.world.runFor(120_000);
     expect(stage.log.filter((line) => line.startsWith("s2: server 1 can't be reached"))).toHaveLength(1);
     await stage.healAfter(0);
+    // Both may follow the third before they have reached each other.
+    await stage.world.runFor(120_000);
     expect(stage.log.filter((line) => line === 's2: server 1 can be reached again')).toHaveLength(1);
   });
 

@@ -214,8 +214,10 @@ describe('observerMasterPort', () => {
     const { world, ensemble } = stage;
     const call = await stage.connect('s4');
     await call((client) => client.create('/mine', { mode: CreateMode.EPHEMERAL }));
-    ensemble.kill('s4');
     const since = world.nowMs;
+    // The next ping tells the leader of that request.
+    await world.runFor(TICK_MS);
+    ensemble.kill('s4');
     await world.runUntil(() => ensemble.server('s3').database.tree.ephemeralCount === 0);
     const delayTicks = (world.nowMs - since) / TICK_MS - 20;
     expect(Math.abs(delayTicks - 1.11 * (20 + 2 * (SYNC_LIMIT + 1)))).toBeLessThan(2);

@@ -47,6 +47,9 @@ describe('a client with the promise', () => {
     for (let count = 0; count < 10; count++) {
       for (const name of ensemble.names) stage.freeze(name);
       await world.runFor(3500);
+      // If another server answered first, the client would be right to move.
+      for (const name of ['s3', holder.server()]) stage.thaw(name);
+      await world.runFor(10);
       for (const name of ensemble.names) stage.thaw(name);
       await world.runFor(1000);
     }
