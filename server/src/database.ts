@@ -41,6 +41,8 @@ export class Database {
   readonly #digestsCountFrom: Zxid | undefined;
   #formerConfig: ConfigText | undefined;
   #digestMismatches = 0;
+  /** The exclusive or of the session ids. */
+  #sessionsDigest = 0n;
   readonly #digestLog: DigestLogEntry[] = [];
 
   /** Creates an empty database, or one with the contents of a snapshot. */
@@ -49,6 +51,7 @@ export class Database {
     this.tree = tree;
     this.quotas = new Quotas(tree);
     this.sessions = sessions;
+    for (const sessionId of sessions.keys()) this.#sessionsDigest ^= sessionId;
     this.last = Stamp.of(lastZxid);
     this.#digestsCountFrom = contents.tree === undefined ? ZERO_ZXID : contents.digestsCountFrom;
   }
@@ -71,6 +74,11 @@ export class Database {
 
   get endingSessions(): ReadonlySet<SessionId> {
     return this.#endingSessions;
+  }
+
+  /** @internal The same on all members at one zxid. Unlike the tree's digest, it covers the sessions. Unsigned 64 bits. */
+  get digest(): bigint {
+    return BigInt.asUintN(64, this.tree.digest ^ this.#sessionsDigest);
   }
 
   /** Counts transactions whose digest differed from this tree's: `digest_mismatches_count`. */
@@ -172,6 +180,7 @@ export class Database {
       case OpCode.check:
         return ErrorCode.OK;
       case OpCode.createSession:
+        if (!this.sessions.has(record.sessionId)) this.#sessionsDigest ^= record.sessionId;
         this.sessions.set(record.sessionId, body.timeoutMs);
         return ErrorCode.OK;
       case OpCode.closeSession:
@@ -224,7 +233,7 @@ export class Database {
   #closeSession({ sessionId, stamp }: TxnRecord, paths: readonly string[], report: ApplyReport | undefined): void {
     for (const path of paths) this.#delete(ZnodePath.of(path), stamp, report);
     for (const path of this.tree.ephemeralsOf(sessionId)) this.#delete(ZnodePath.of(path), stamp, report);
-    this.sessions.delete(sessionId);
+    if (this.sessions.delete(sessionId)) this.#sessionsDigest ^= sessionId;
     this.#endingSessions.delete(sessionId);
   }
 }

@@ -26,7 +26,13 @@ export type Input =
   | { readonly kind: 'membershipSaved'; readonly committed: Ensemble }
   | { readonly kind: 'notification'; readonly from: ServerId; readonly notification: Notification }
   /** The election connection to `server` was lost or can't be made. */
-  | { readonly kind: 'unreachable'; readonly server: ServerId };
+  | { readonly kind: 'unreachable'; readonly server: ServerId }
+  /** Whether this server may take part in elections. A role that is established goes on. */
+  | { readonly kind: 'admission'; readonly isAdmitted: boolean }
+  /** A member of this ensemble has this committed list. */
+  | { readonly kind: 'listSeen'; readonly from: ServerId; readonly configuration: string }
+  /** This server's tree is not its leader's. It is no candidate until it has installed a snapshot. */
+  | { readonly kind: 'treeDiffers' };
 
 export type Output =
   | Exclude<ZabOutput, { readonly kind: 'established' | 'abandoned' }>
@@ -56,6 +62,10 @@ export interface QuorumPeerOptions {
   readonly version?: AnnouncedVersion;
   /** The server doesn't vote until it has a history or has followed a leader. Default: false. */
   readonly abstainsWhileEmpty?: boolean;
+  /** The first election waits for the input `admission`. Default: false. */
+  readonly awaitsAdmission?: boolean;
+  /** As after the input `treeDiffers`. Default: false. */
+  readonly needsSnapshot?: boolean;
   /** The last counter of an epoch, see `leader.ts`. */
   readonly counterMax?: number | undefined;
 }
@@ -75,7 +85,7 @@ const NOT_LEADING = 'this server does not lead';
 /**
  * - `alone`: a standalone server, which needs no election.
  * - `settling`: waits for the previous role's disk writes, because its vote depends on them. After repeated failures it
- *   also backs off until `until`. In a hand-over, it then skips the election.
+ *   also backs off until `until`. It stays here while it is not admitted. In a hand-over, it then skips the election.
  * - `looking`: takes part in an election.
  * - `leading`, `learning`: the election is over. These cover discovery and all later phases.
  */
@@ -135,6 +145,8 @@ export class QuorumPeer {
   #handOver: HandOver | undefined;
   /** When a leader next notifies its absent members. */
   #inviteAt: Millis = 0;
+  #isAdmitted: boolean;
+  #needsSnapshot: boolean;
 
   constructor({
     self,
@@ -149,7 +161,11 @@ export class QuorumPeer {
     counterMax,
     version,
     abstainsWhileEmpty = false,
+    awaitsAdmission = false,
+    needsSnapshot = false,
   }: QuorumPeerOptions) {
+    this.#isAdmitted = !awaitsAdmission;
+    this.#needsSnapshot = needsSnapshot;
     this.#self = self;
     this.#version = version;
     this.#backlogBytesMax = sizes?.backlogBytesMax;
@@ -249,10 +265,12 @@ export class QuorumPeer {
   }
 
   /** What a follower needs to serve observers; undefined unless this server is a learner. */
-  get following(): (Pick<Learner, 'link' | 'epoch' | 'leaderVersion'> & { readonly history: History }) | undefined {
+  get following():
+    | (Pick<Learner, 'link' | 'epoch' | 'leaderVersion' | 'isFollower'> & { readonly history: History })
+    | undefined {
     if (this.#status.kind !== 'learning') return undefined;
-    const { link, epoch, leaderVersion } = this.#status.learner;
-    return { link, epoch, leaderVersion, history: this.#history };
+    const { link, epoch, leaderVersion, isFollower } = this.#status.learner;
+    return { link, epoch, leaderVersion, isFollower, history: this.#history };
   }
 
   /** Allocates the id for a new incoming or outgoing stream. */
@@ -267,7 +285,7 @@ export class QuorumPeer {
   get #statusDeadline(): Millis {
     switch (this.#status.kind) {
       case 'settling':
-        return this.#isDiskBusy ? Number.POSITIVE_INFINITY : this.#status.until;
+        return this.#mustWait ? Number.POSITIVE_INFINITY : this.#status.until;
       case 'looking':
         return this.#election.nextDeadline();
       case 'leading':
@@ -324,6 +342,19 @@ export class QuorumPeer {
         return this.#onNotification(input.from, input.notification, now);
       case 'unreachable':
         return this.#elect(this.#election.onUnreachable(input.server, now), now);
+      case 'admission':
+        this.#isAdmitted = input.isAdmitted;
+        return input.isAdmitted
+          ? this.#settle(now)
+          : this.#withdraw('it must first find out who is at the listed addresses', now);
+      case 'listSeen': {
+        const isNewer =
+          !('vote' in this.#status) && this.membership.onNotified(input.from, input.configuration) === 'newer';
+        return isNewer ? this.#withdraw('the members have changed', now) : [];
+      }
+      case 'treeDiffers':
+        this.#needsSnapshot = true;
+        return this.#status.kind === 'learning' ? this.#giveUp(this.#status, "its tree is not the leader's", now) : [];
       case 'epochSaved':
         this.#epochs = { ...this.#epochs, [input.which]: input.epoch };
         this.#writes--;
@@ -333,6 +364,7 @@ export class QuorumPeer {
         return this.#onHistoryChanged(now);
       case 'snapshotInstalled':
         this.#history.replace(input.zxid);
+        this.#needsSnapshot = false;
         return this.#onHistoryChanged(now);
       case 'snapshotLost':
         this.#writes--;
@@ -533,6 +565,15 @@ export class QuorumPeer {
     return this.#intercept(roleOf(status).abandon(reason), now);
   }
 
+  /** Leaves an election, or a role that is not established yet. */
+  #withdraw(reason: string, now: Millis): Output[] {
+    const status = this.#status;
+    if ('vote' in status) return roleOf(status).isEstablished ? [] : this.#giveUp(status, reason, now);
+    if (status.kind !== 'looking') return [];
+    this.#election.stop();
+    return this.#look(now);
+  }
+
   #present({ learners }: Leader): Set<ServerId> {
     return new Set([this.#self, ...[...learners].map(({ id }) => id)]);
   }
@@ -585,20 +626,21 @@ export class QuorumPeer {
     return this.#settle(now);
   }
 
-  get #isDiskBusy(): boolean {
-    if (!this.#isListSaved) return true;
+  get #mustWait(): boolean {
+    if (!this.#isListSaved || !this.#isAdmitted) return true;
     return this.#writes > 0 || this.#history.lastSynced < this.#history.lastLogged;
   }
 
   #settle(now: Millis): Output[] {
-    if (this.#status.kind !== 'settling' || now < this.#status.until || this.#isDiskBusy) return [];
+    if (this.#status.kind !== 'settling' || now < this.#status.until || this.#mustWait) return [];
     const successor = this.#handOver?.successor;
     this.#status = { kind: 'looking' };
     const zxid = this.abstains ? NO_HISTORY : this.#history.lastLogged;
     const history = { zxid, peerEpoch: this.#epochs.current };
+    const isCandidate = this.membership.isCandidate && !this.#needsSnapshot;
     const outputs =
       successor === undefined
-        ? this.#elect(this.#election.start(this.membership.isCandidate ? history : undefined, now), now)
+        ? this.#elect(this.#election.start(isCandidate ? history : undefined, now), now)
         : this.#onElected({ ...history, leader: successor }, now);
     const unread = [...this.#unread];
     this.#unread.clear();
@@ -629,7 +671,13 @@ export class QuorumPeer {
       return this.#intercept(outputs, now);
     }
     const link = this.nextLink();
-    const learner = new Learner({ ...options, leader: vote.leader, link, backlogBytesMax: this.#backlogBytesMax });
+    const learner = new Learner({
+      ...options,
+      leader: vote.leader,
+      link,
+      backlogBytesMax: this.#backlogBytesMax,
+      needsSnapshot: this.#needsSnapshot,
+    });
     this.#status = { kind: 'learning', learner, vote, mandate };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
     return [...closes, ...this.#intercept(learner.start(), now)];

@@ -38,6 +38,8 @@ export const QuorumPacketType = {
   RELAY: 0x7472,
   /** Not in Apache ZooKeeper: a leader that stops names its successor, as a long. Sent like SECRET. */
   HANDOVER: 0x7468,
+  /** Not in Apache ZooKeeper: the ensemble's id, and a digest of the data. Sent only to servers that know ids. */
+  CHECK: 0x7463,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 

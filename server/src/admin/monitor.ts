@@ -20,7 +20,11 @@ export function metricsOf(view: ServerView): Metric[] {
   return [
     ...Object.entries(gaugesOf(view)).map(([name, value]) => ({ kind: 'gauge', name, value }) as const),
     ...Object.entries(counters).map(([name, value]) => ({ kind: 'counter', name, value }) as const),
-    { kind: 'counter', name: 'digest_mismatches_count', value: view.database.digestMismatches },
+    {
+      kind: 'counter',
+      name: 'digest_mismatches_count',
+      value: view.database.digestMismatches + (view.ensemble?.differingTrees ?? 0),
+    },
     ...Object.entries(summaries).map(([name, summary]) => ({ kind: 'summary', name, summary }) as const),
   ];
 }

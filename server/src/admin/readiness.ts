@@ -13,6 +13,7 @@ export function whyNotReady({
   if (mode !== undefined && mode !== 'read-only')
     return clientPort === NO_CLIENT_PORT && secureClientPort === undefined ? 'clientPort is not set' : undefined;
   if (view === undefined) return 'the server has stopped';
+  if (view.whyOut !== undefined) return `this server stays out: ${view.whyOut}`;
   if (view.leader === undefined) return `no leader: waiting for a quorum of the ${view.ensemble.voters.length} voters`;
   if (view.leader === view.self) return 'elected as leader: waiting for a quorum of followers to synchronize';
   return `synchronizing with the leader, server ${view.leader}`;

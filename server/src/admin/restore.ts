@@ -1,12 +1,16 @@
-import { epochOf, makeZxid, toEpoch, toHex, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, epochOf, makeZxid, toHex, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
+import type { Ensemble } from '../ensemble.ts';
+import { type EnsembleId, newName } from '../identity.ts';
 import type { Disk, Done, Random, RunLog } from '../ports.ts';
-import { type EpochFile, readEpochs, saveEpoch } from '../storage/epoch-files.ts';
-import { type Folders, removeHistory } from '../storage/history-change.ts';
+import { type EpochFile, readableEpochs, saveEpoch } from '../storage/epoch-files.ts';
+import { type Folders, remove, removeHistory, setAside } from '../storage/history-change.ts';
+import { IdentityFile } from '../storage/identity/identity-file.ts';
+import { EPOCH_MAX } from '../storage/identity/recovery-epoch.ts';
 import { LogNote } from '../storage/log-note.ts';
 import { compressorOf, oldTtlZnode } from '../storage/opening.ts';
-import { compressionOf, type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
+import { compressionOf, type Gzip, snapshotsIn, unfinishedSnapshotName } from '../storage/snapshot-format.ts';
 import { readSnapshot } from '../storage/snapshot-reader.ts';
 import { SnapshotWriter } from '../storage/snapshot-writer.ts';
 import { inOrder, type Step } from '../storage/steps.ts';
@@ -17,10 +21,9 @@ import { CommandRefusal } from './backup-access.ts';
 import type { ServerView } from './server-view.ts';
 
 /**
- * Replaces a server's history with a backup. The backup becomes a snapshot under a new zxid.
+ * Replaces a server's history with a backup. The backup becomes a snapshot in a new epoch, and its ensemble gets a new id.
  *
- * Invariants: a crash leaves the old data or the new. The new zxid is above all that the server and the backup know, so
- * fencing tokens keep rising. No session survives, because its locks and watches refer to the discarded history.
+ * Invariants: a crash leaves the old data or the new. No session survives, because its locks and watches refer to the discarded history.
  */
 
 export interface Backup {
@@ -29,12 +32,11 @@ export interface Backup {
   readonly lastZxid: Zxid;
 }
 
-/** Leaves room for later elections in a signed 32-bit epoch. */
-const EPOCH_MAX = 0x7000_0000;
+/** The file of a backup that is being received. After a crash, recovery removes it like any unfinished snapshot. */
+export const UPLOAD_NAME = unfinishedSnapshotName(toZxid(-1n));
 
 /** Reads a snapshot of any version and compression. @throws StorageError */
-export function readBackup(file: ReadableFile, gzip: Gzip): Backup {
-  const name = 'the uploaded file';
+export function readBackup(file: ReadableFile, gzip: Gzip, name = 'the uploaded file'): Backup {
   const snapshot = readSnapshot(file, { name, zxid: ZERO_ZXID, compression: compressionOf(file) }, gzip);
   const { tree } = snapshot;
   let lastZxid = snapshot.lastZxid ?? snapshot.digest?.zxid ?? ZERO_ZXID;
@@ -65,26 +67,34 @@ export function requireRestorable({ ensemble: view, config }: ServerView): void 
 export interface RestoreOptions extends Folders {
   readonly noteDisk?: Disk | undefined;
   readonly config: ServerConfig;
-  /** What the server had when it stopped. */
-  readonly former: Pick<ServerView, 'database' | 'ensemble'>;
+  /** From `recoveryEpoch`. */
+  readonly epoch: Epoch;
+  /** The list for `/zookeeper/config`; undefined on a standalone server. */
+  readonly members: Ensemble | undefined;
+  /**
+   * What becomes of the former history. `replace` deletes it, and its other members may join the new one with their
+   * folders as they are. `setAside` keeps its files, and those members are strangers.
+   */
+  readonly former: 'replace' | 'setAside';
   readonly gzip?: Gzip;
-  readonly random: Pick<Random, 'next'>;
+  readonly random: Pick<Random, 'bytes'>;
   readonly runLog: RunLog;
 }
 
+/** A member that has missed more restores than these is a stranger. */
+const REPLACED_IDS_MAX = 16;
+
 /**
  * No server may use the folders meanwhile.
- * @param done called when the backup is durable and the old files are gone
- * @throws StorageError if the epoch files can't be read
+ * @param done called when the backup is durable and the old files are out of the history
+ * @throws Error if the folders can't be read
  */
-export function installBackup({ tree, lastZxid }: Backup, options: RestoreOptions, done: Done): void {
-  const { config, former, logDisk, snapshotDisk, noteDisk, gzip, runLog } = options;
-  const stored = snapshotsIn(snapshotDisk.list()).map(({ zxid }) => zxid);
-  const zxid = zxidAbove([lastZxid, former.database.lastZxid, ...stored].reduce(later), options);
+export function installBackup({ tree }: Backup, options: RestoreOptions, done: Done): void {
+  const { config, epoch, members, former, logDisk, snapshotDisk, noteDisk, gzip, random, runLog } = options;
+  // A standalone server's log then starts at counter 2, so recovery can't attach it to older files.
+  const zxid = makeZxid(epoch, 1);
   const database = new Database({ tree, lastZxid: zxid });
   database.deleteOrphans();
-  // The backup may come from another ensemble. The latest list of this one may be only in the log, which is discarded.
-  const members = former.ensemble?.proposed ?? former.ensemble?.ensemble;
   // Clear the znode first: another ensemble's list can have the same version, and would then stay.
   tree.setConfig(Buffer.alloc(0), 0);
   tree.setConfig(Buffer.from(members?.text ?? ''), 0, toZxid(members?.version ?? 0n));
@@ -92,34 +102,35 @@ export function installBackup({ tree, lastZxid }: Backup, options: RestoreOption
     ...{ database, disk: snapshotDisk, compressor: compressorOf(config.snapshotCompression, gzip) },
     ...{ withDigest: config.digestEnabled, withLastZxid: config.serializeLastZxid },
   });
-  const save = (file: EpochFile): Step[] =>
-    config.ensemble === undefined ? [] : [(next) => saveEpoch(snapshotDisk, file, epochOf(zxid), next)];
+  const identity = new IdentityFile(snapshotDisk, runLog);
+  const old = former === 'replace' ? identity.newest.id : undefined;
+  const replaces = old === undefined ? [] : [old.value, ...old.replaces].slice(0, REPLACED_IDS_MAX);
+  const id: EnsembleId = { value: newName(random), state: 'recovered', epoch, replaces };
+  // A standalone server that was a member may become one again.
+  const [accepted] = readableEpochs(snapshotDisk);
+  const ofMember = (...steps: Step[]): Step[] => (members === undefined && accepted === undefined ? [] : steps);
+  const save = (file: EpochFile, value: Epoch): Step[] =>
+    ofMember((next) => saveEpoch(snapshotDisk, file, value, next));
+  // With the old data and the new epoch, this member could follow none of its leaders.
+  const write: Step = (next) =>
+    writer.write((error) => {
+      const isOld = error !== null && !snapshotsIn(snapshotDisk.list()).some((snapshot) => snapshot.zxid === zxid);
+      inOrder(isOld && accepted !== undefined ? save('acceptedEpoch', accepted) : [], (undone) =>
+        next(error ?? undone),
+      );
+    });
   const note = noteDisk && new LogNote({ disk: noteDisk, logDisk, runLog, isLogApart: logDisk !== snapshotDisk });
   inOrder(
     [
-      ...save('acceptedEpoch'),
-      (next) => writer.write(next),
-      ...save('currentEpoch'),
+      ...save('acceptedEpoch', epoch),
+      write,
+      ...ofMember((next) => identity.change({ id, rivals: new Map(), differs: false }, next)),
+      ...save('currentEpoch', epoch),
       (next) => (note === undefined ? next(null) : note.drop(next)),
-      ...removeHistory(options),
+      ...removeHistory(options, former === 'replace' ? remove : setAside(zxid)),
     ],
     done,
   );
-}
-
-/** Real transactions hardly ever reach this counter. */
-const RESTORED_COUNTER_MIN = 0xf000_0000;
-
-/**
- * A standalone server begins a new epoch. Its log then starts at counter 2, so recovery can't attach it to older files.
- *
- * A member can't invent an epoch: a leader may choose the same one. It takes a zxid at the far end of the last epoch,
- * which wins the election. No other member has that zxid, even after a restore of its own, so each gets a snapshot.
- */
-function zxidAbove(known: Zxid, { config, snapshotDisk, former, random }: RestoreOptions): Zxid {
-  if (config.ensemble === undefined) return makeZxid(toEpoch(epochOf(known) + 1), 1);
-  const epoch = toEpoch(Math.max(epochOf(known), readEpochs(snapshotDisk, former.database.lastZxid).accepted));
-  return toZxid(later(known, makeZxid(epoch, RESTORED_COUNTER_MIN)) + BigInt(1 + Math.floor(random.next() * 2 ** 20)));
 }
 
 const later = (a: Zxid, b: Zxid): Zxid => (a > b ? a : b);

@@ -61,6 +61,10 @@ export interface EnsembleView {
   readonly leader: ServerId | undefined;
   /** As in `zab/contract.ts`. */
   readonly zabState: string;
+  /** Why this server keeps its data out of the ensemble, with the remedy. */
+  readonly whyOut?: string | undefined;
+  /** How often this server's tree differed from its leader's. */
+  readonly differingTrees?: number | undefined;
   /** The server that this learner has dialled: the leader, or a follower with `observerMasterPort`. */
   readonly master?: ServerId | undefined;
   /** Set only on a follower with `observerMasterPort`. */

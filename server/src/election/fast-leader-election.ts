@@ -1,8 +1,8 @@
-import { type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
+import type { ServerId } from 'zookeeper-protocol-ts';
 import type { Membership } from '../membership.ts';
 import type { Millis } from '../ports.ts';
 import { NOTIFICATION_VERSION, type Notification } from './notification.ts';
-import { isBetter, isSameVote, NO_HISTORY, type Vote } from './vote.ts';
+import { isBetter, isSameVote, NO_HISTORY, NOBODY, type Vote } from './vote.ts';
 
 /** An election either sends a notification or announces its result. */
 export type ElectionOutput =
@@ -145,7 +145,9 @@ export class FastLeaderElection {
     if (!this.#isLooking || !this.#membership.isVoter(from)) return [];
     if (!this.#membership.isVoter(notification.leader)) {
       // A new voter may not know yet that it is one. It then proposes nobody, but its round counts.
-      const abstains = this.#membership.isDynamic && notification.state === 'LOOKING';
+      // Nor is a server a candidate while it needs a snapshot.
+      const mayAbstain = this.#membership.isDynamic || notification.introduction?.needsSnapshot === true;
+      const abstains = mayAbstain && notification.state === 'LOOKING';
       return abstains ? this.#onLooking(from, { ...notification, ...NOBODY }, now) : [];
     }
     // A non-voter doesn't answer older rounds, so it must keep repeating its own. So must a server that a leader
@@ -154,14 +156,24 @@ export class FastLeaderElection {
       this.#repeatAt = Math.min(now + this.#repeatMs, this.#repeatedAt + this.#timing.repeatMsMax);
     switch (notification.state) {
       case 'LOOKING':
-        if (notification.zxid === NO_HISTORY || this.#initial.zxid === NO_HISTORY) return [];
-        return this.#onLooking(from, notification, now);
+        if (notification.zxid !== NO_HISTORY)
+          return this.#maySupport(from, notification) ? this.#onLooking(from, notification, now) : [];
+        // One of ours supports a recovered member, but not in a round that it has left.
+        return notification.introduction !== undefined && notification.round > this.#round
+          ? this.#onLooking(from, { ...notification, ...NOBODY }, now)
+          : [];
       case 'FOLLOWING':
       case 'LEADING':
         return this.#onDecided(from, notification);
       case 'OBSERVING':
         return [];
     }
+  }
+
+  /** A server that may have lost its data supports only a member whose data was declared to be the whole history. */
+  #maySupport(from: ServerId, notification: Notification): boolean {
+    if (this.#initial.zxid !== NO_HISTORY || isSameVote(notification, this.#proposal)) return true;
+    return notification.leader === from && notification.introduction?.ensemble?.state === 'recovered';
   }
 
   /** Builds a notification with the current vote. */
@@ -244,7 +256,7 @@ export class FastLeaderElection {
   }
 
   #proposes(voter: ServerId): boolean {
-    if (voter === this.#self) return this.#initial.zxid !== NO_HISTORY;
+    if (voter === this.#self) return this.#proposal.zxid !== NO_HISTORY;
     const vote = this.#received.get(voter);
     return vote?.round === this.#round && isSameVote(vote, this.#proposal);
   }
@@ -278,8 +290,3 @@ function isSameDecision(a: Received, b: Received): boolean {
   const isOneOld = (a.version === 0) !== (b.version === 0);
   return isOneOld || a.peerEpoch === b.peerEpoch;
 }
-
-const LONG_MIN = -(2 ** 63);
-
-/** The vote of an observer. */
-const NOBODY: Vote = { leader: toServerId(LONG_MIN), zxid: toZxid(-(1n << 63n)), peerEpoch: toEpoch(LONG_MIN) };

@@ -1,5 +1,15 @@
-import { epochOf, JuteReader, JuteWriter, MarshallingError, toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
-import type { Vote } from './vote.ts';
+import {
+  type Epoch,
+  epochOf,
+  JuteReader,
+  JuteWriter,
+  MarshallingError,
+  toEpoch,
+  toServerId,
+  toZxid,
+} from 'zookeeper-protocol-ts';
+import { formatIntroduction, type Introduction, parseIntroduction } from '../identity.ts';
+import { NOBODY, type Vote } from './vote.ts';
 
 /**
  * The format of messages on the election port (`FastLeaderElection.Notification`):
@@ -8,6 +18,9 @@ import type { Vote } from './vote.ts';
  *     peerEpoch long, version int                             3.4: version 1
  *     configuration: length int, text                         3.5 and later: version 2
  *     proposed: length int, text                              only ours, during a reconfiguration; others ignore it
+ *     introduction: text up to the end                        only ours; `proposed` then has the length -1 if it is missing
+ *
+ * A roll call has version 1, and then only the introduction. So no server adopts a list from it.
  */
 
 /** A server's election state, in the order of the wire values. */
@@ -23,6 +36,7 @@ export interface Notification extends Vote {
   readonly configuration: string;
   /** The uncommitted member list in the sender's history, if there is one. */
   readonly proposed?: string | undefined;
+  readonly introduction?: Introduction | undefined;
 }
 
 const STATES: readonly PeerState[] = ['LOOKING', 'FOLLOWING', 'LEADING', 'OBSERVING'];
@@ -47,22 +61,50 @@ export function readNotification(bytes: Uint8Array): Notification {
   const peerEpoch = toEpoch(reader.readLongAsNumber());
   const version = reader.readInt();
   // 3.4 sends version 1, which is treated like version 0.
-  if (version < NOTIFICATION_VERSION) return { state, leader, zxid, round, peerEpoch, version: 0, configuration: '' };
+  if (version < NOTIFICATION_VERSION)
+    return { state, leader, zxid, round, peerEpoch, version: 0, configuration: '', ...introductionIn(reader) };
   const configuration = reader.readBuffer()?.toString('utf8') ?? '';
   const hasProposed = version === NOTIFICATION_VERSION && reader.remaining > 0;
   const proposed = hasProposed ? reader.readBuffer()?.toString('utf8') : undefined;
-  return { state, leader, zxid, round, peerEpoch, version, configuration, proposed };
+  return { state, leader, zxid, round, peerEpoch, version, configuration, proposed, ...introductionIn(reader) };
 }
 
+function introductionIn(reader: JuteReader): Pick<Notification, 'introduction'> {
+  const introduction = parseIntroduction(Buffer.from(reader.readRemaining()).toString('latin1'));
+  return introduction === undefined ? {} : { introduction };
+}
+
+export const isRollCall = ({ version, introduction }: Notification): boolean =>
+  version === 0 && introduction !== undefined;
+
+export const writeRollCall = (introduction: Introduction): Uint8Array => {
+  const writer = writeVote({ ...NOBODY, state: 'LOOKING', round: 0 }, 1);
+  writer.writeRaw(Buffer.from(formatIntroduction(introduction)));
+  return writer.take();
+};
+
+/** Tells the caller this server's current epoch and its committed list. */
+export const toRollCallAnswer = (peerEpoch: Epoch, configuration: string): Notification => ({
+  ...{ ...NOBODY, peerEpoch, configuration },
+  ...{ state: 'OBSERVING', round: 0, version: NOTIFICATION_VERSION },
+});
+
 export function writeNotification(notification: Notification): Uint8Array {
+  const { configuration, proposed, introduction } = notification;
+  const writer = writeVote(notification, NOTIFICATION_VERSION);
+  writer.writeBuffer(Buffer.from(configuration));
+  if (proposed !== undefined || introduction !== undefined) writer.writeString(proposed ?? null);
+  if (introduction !== undefined) writer.writeRaw(Buffer.from(formatIntroduction(introduction)));
+  return writer.take();
+}
+
+function writeVote(notification: Vote & Pick<Notification, 'state' | 'round'>, version: number): JuteWriter {
   const writer = new JuteWriter();
   writer.writeInt(STATES.indexOf(notification.state));
   writer.writeLongFromNumber(notification.leader);
   writer.writeLong(notification.zxid);
   writer.writeLongFromNumber(notification.round);
   writer.writeLongFromNumber(notification.peerEpoch);
-  writer.writeInt(NOTIFICATION_VERSION);
-  writer.writeBuffer(Buffer.from(notification.configuration));
-  if (notification.proposed !== undefined) writer.writeString(notification.proposed);
-  return writer.take();
+  writer.writeInt(version);
+  return writer;
 }

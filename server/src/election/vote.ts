@@ -1,4 +1,4 @@
-import { type Epoch, type ServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, type ServerId, toEpoch, toServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 
 /** A proposed leader, and how recent its history is. */
 export interface Vote {
@@ -11,6 +11,11 @@ export interface Vote {
 
 /** The zxid in the vote of a member that may have lost its data (`db.autocreate=false`). Such a vote doesn't count. */
 export const NO_HISTORY = toZxid(-1n);
+
+const LONG_MIN = -(2 ** 63);
+
+/** The vote of a server that is no candidate. */
+export const NOBODY: Vote = { leader: toServerId(LONG_MIN), zxid: toZxid(-(1n << 63n)), peerEpoch: toEpoch(LONG_MIN) };
 
 /**
  * Whether `next` beats `current`, by epoch, then zxid, then server id (`FastLeaderElection.totalOrderPredicate`). A

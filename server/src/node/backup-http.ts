@@ -3,15 +3,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { type Id, toError, toHex, toZxid } from 'zookeeper-protocol-ts';
+import { type Id, toError, toHex } from 'zookeeper-protocol-ts';
 import type { AuditLog } from '../admin/audit-log.ts';
 import { authorize, CommandRefusal, identify } from '../admin/backup-access.ts';
 import { BACKUP_COMMANDS, type BackupCommand } from '../admin/commands.ts';
 import { type JsonObject, toJson } from '../admin/json.ts';
-import { type Backup, readBackup, requireRestorable } from '../admin/restore.ts';
+import { type Backup, readBackup, requireRestorable, UPLOAD_NAME } from '../admin/restore.ts';
 import type { AdminServerConfig } from '../config/config.ts';
 import type { Millis, RunLog } from '../ports.ts';
-import { unfinishedSnapshotName } from '../storage/snapshot-format.ts';
 import { liftDeadline } from './admin-http.ts';
 import { versionFolder } from './data-folders.ts';
 import { DATA_FILE_MODE } from './file-modes.ts';
@@ -35,9 +34,6 @@ const RULES = {
   snapshot: { method: 'GET', intervalMs: 300 },
   restore: { method: 'POST', intervalMs: 300_000 },
 } as const;
-
-/** After a crash, recovery removes it like any unfinished snapshot. */
-const UPLOAD_NAME = unfinishedSnapshotName(toZxid(-1n));
 
 /** The AdminServer's commands `snapshot` and `restore`. Both stream through a file, and only one runs at a time. */
 export class BackupHttp {

@@ -43,13 +43,16 @@ export class DataFolders implements OpenFolders {
     this.#locks = locks;
   }
 
-  /** @throws StorageError when a folder can't be used, or another server uses it */
-  static async open(config: DataFolderConfig, runLog: RunLog): Promise<DataFolders> {
+  /**
+   * @param startsServer false for a tool, which may find no data and doesn't use up the file `initialize`
+   * @throws StorageError when a folder can't be used, or another server uses it
+   */
+  static async open(config: DataFolderConfig, runLog: RunLog, { startsServer = true } = {}): Promise<DataFolders> {
     const configDisk = configDiskOf(config, runLog);
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
-    const markers = markersOf(config);
-    const needsMarker = !config.createsDatabase && isEmpty(config);
+    const markers = startsServer ? markersOf(config) : [];
+    const needsMarker = startsServer && !config.createsDatabase && isEmpty(config);
     if (needsMarker && markers.length === 0) reportUninitialized(config, runLog);
     const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name)) as [FileDisk, FileDisk];
     // One folder may have several names. Lock in the order of the real paths, so that two servers can't deadlock.

@@ -7,6 +7,7 @@ import { NOT_SERVING } from '../admin/server-view.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Address } from '../ports.ts';
 import { Server, type ServerOptions } from '../server.ts';
+import { recoveryEpoch } from '../storage/identity/recovery-epoch.ts';
 import type { WrittenSnapshot } from '../storage/snapshots.ts';
 import type { DataFolders } from './data-folders.ts';
 import { SystemClock } from './time/system-clock.ts';
@@ -67,7 +68,11 @@ export class RunningCore {
       await this.close();
       await folders.renewDisks();
       const disks = { snapshotDisk: folders.disks.logDisk, ...folders.disks };
-      await promisify(installBackup)(backup, { ...this.#options, ...disks, former: view });
+      const known = [backup.lastZxid, view.database.lastZxid];
+      const epoch = recoveryEpoch(known, { ...disks, runLog, wallTime: view.wallTime });
+      // The backup may come from another ensemble. The latest list of this one may be only in the log, which is discarded.
+      const members = view.ensemble?.proposed ?? view.ensemble?.ensemble;
+      await promisify(installBackup)(backup, { ...this.#options, ...disks, epoch, members, former: 'replace' });
     } finally {
       // Keep the ports that the system has chosen.
       const clientPort = config.clientPort || view.clientPort;

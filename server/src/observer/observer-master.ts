@@ -109,7 +109,8 @@ export class ObserverMaster {
     const { epoch, leaderVersion } = this.#options;
     if (info.kind !== 'learnerInfo' || info.isVoter) return this.#refuse(link, 'only observers may use this port');
     if (info.acceptedEpoch > epoch) return this.#refuse(link, `it has accepted the newer epoch ${info.acceptedEpoch}`);
-    this.#observers.set(link, { link, id: info.learner, info, phase: 'epoch', lastZxid: ZERO_ZXID, heardAt: now });
+    const { learner: id, introduction } = info;
+    this.#observers.set(link, { link, id, info, introduction, phase: 'epoch', lastZxid: ZERO_ZXID, heardAt: now });
     // The leader's version decides whether the observer gets leases and the secret.
     return [send(link, { kind: 'leaderInfo', epoch, version: leaderVersion })];
   }

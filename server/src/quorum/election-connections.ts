@@ -18,7 +18,7 @@ import { type ElectionGreeting, readGreeting, writeGreeting } from './election-g
 import type { QuorumAuthentication } from './quorum-authentication.ts';
 import { Reachability } from './reachability.ts';
 
-const MESSAGE_BYTES_MAX = 512 * 1024;
+export const MESSAGE_BYTES_MAX = 512 * 1024;
 /** A connection with more unread bytes is closed. A notification takes a few hundred. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 /** Limit for servers that are not in the list. Beyond it the oldest is dropped; a real server connects again. */
@@ -289,7 +289,15 @@ export class ElectionConnections {
   }
 }
 
-const NOWHERE: Address = { host: '127.0.0.1', port: 0 };
+export const NOWHERE: Address = { host: '127.0.0.1', port: 0 };
+
+/** A message with its length in front. */
+export function framed(message: Uint8Array): Uint8Array {
+  const frame = Buffer.allocUnsafe(4 + message.length);
+  frame.writeInt32BE(message.length);
+  frame.set(message, 4);
+  return frame;
+}
 
 /** Nobody can call back a server without an election port. So it uses an id above all others, and keeps its connections. */
 const greetingIdOf = ({ self, ensemble }: ElectionConnectionsOptions): ServerId =>
@@ -334,10 +342,7 @@ abstract class ElectionStream implements StreamHandler {
   abstract get peer(): ServerId | undefined;
 
   send(message: Uint8Array): void {
-    const framed = Buffer.allocUnsafe(4 + message.length);
-    framed.writeInt32BE(message.length);
-    framed.set(message, 4);
-    this.stream.write(framed);
+    this.stream.write(framed(message));
     if (this.stream.queuedBytes > UNREAD_BYTES_MAX) this.close();
   }
 

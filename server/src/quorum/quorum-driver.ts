@@ -1,7 +1,7 @@
 import { type Epoch, type ServerId, type SessionId, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { EnsembleView } from '../admin/server-view.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
-import { readNotification, writeNotification } from '../election/notification.ts';
+import { type Notification, readNotification, writeNotification } from '../election/notification.ts';
 import { assertNever } from '../invariant.ts';
 import { MasterChoice } from '../observer/master-choice.ts';
 import { ObserverRouting } from '../observer/observer-routing.ts';
@@ -28,6 +28,7 @@ import type { BatchConsumer } from './batch-consumer.ts';
 import { dialServer } from './dial-server.ts';
 import { ElectionConnections, type MultiAddressSettings } from './election-connections.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
+import { HistoryGuard, type HistoryGuardOptions } from './history-guard.ts';
 import { listsIn } from './membership/ensemble-text.ts';
 import type { StoredMembership } from './membership/stored-membership.ts';
 import { type PeerPortSettings, PeerPorts } from './peer-ports.ts';
@@ -92,6 +93,8 @@ export interface QuorumDriverOptions {
   /** For timeouts, and for leases: see `QuorumPeer.step`. */
   readonly now: () => Millis;
   readonly clockMs: () => Millis;
+  /** Without it, this server knows no ids and compares no trees. */
+  readonly guard?: Pick<HistoryGuardOptions, 'file' | 'random' | 'configured' | 'stored' | 'comparesTrees'> | undefined;
   readonly user: QuorumDriverUser;
   readonly consumer: BatchConsumer;
 }
@@ -113,6 +116,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   readonly #user: QuorumDriverUser;
   readonly #runLog: RunLog;
   readonly #elections: ElectionConnections | undefined;
+  readonly #guard: HistoryGuard | undefined;
   readonly #links = new Map<LinkId, QuorumStream>();
   readonly #relayed = new RelayedLinks({
     nextLink: () => this.#peer.nextLink(),
@@ -158,9 +162,17 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#masters = new MasterChoice({ self, port, patienceMs: syncLimit * tickTimeMs });
     if (membership.committed.isAlone) return;
     if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => membership.committed.text });
-    const onMessage = (from: ServerId, bytes: Uint8Array) => {
-      this.step({ kind: 'notification', from, notification: readNotification(bytes) });
-    };
+    this.#guard =
+      options.guard &&
+      new HistoryGuard({
+        ...options,
+        ...options.guard,
+        listensOnAllAddresses: ports?.quorumListenOnAllIPs ?? false,
+        step: (input) => this.step(input),
+        send: (link, message) => this.toLearner(link, message),
+        onFailure: (error) => this.#user.onFailure(error),
+      });
+    const onMessage = (from: ServerId, bytes: Uint8Array) => this.#onNotification(from, readNotification(bytes));
     const onUnreachable = (server: ServerId): void => this.step({ kind: 'unreachable', server });
     const onDeadline = (): void => this.#user.askForTurn();
     this.#elections = new ElectionConnections({
@@ -192,6 +204,11 @@ export class QuorumDriver implements QuorumStreamOwner {
     return this.#peer.role;
   }
 
+  /** Why this server must not serve its data, with the remedy. */
+  get whyOut(): string | undefined {
+    return this.#guard?.whyOut;
+  }
+
   /** The zxid that the next proposal must have. */
   get nextZxid(): Zxid {
     return this.#peer.nextZxid;
@@ -219,6 +236,8 @@ export class QuorumDriver implements QuorumStreamOwner {
       own,
       leader,
       zabState,
+      whyOut: this.whyOut,
+      differingTrees: this.#guard?.differingTrees,
       master: this.#masters.last,
       observers: observers && [...observers].map(viewOf),
       reign: reign && { learners, epoch: reign.epoch, pendingSyncs: reign.pendingSyncs },
@@ -237,6 +256,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     const begin = (): void => {
       started(null);
       this.#perform(this.#peer.start(now()));
+      if (!this.#isStopped) this.#guard?.start();
       // The election now has a deadline, which must fire even if no peer responds.
       this.#user.askForTurn();
     };
@@ -284,6 +304,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       this.#peer.nextDeadline(),
       this.#handshakes.nextDeadline(),
       this.#elections.nextDeadline(),
+      this.#guard?.admission.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#ports?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#options.authentication?.nextDeadline() ?? Number.POSITIVE_INFINITY,
     );
@@ -293,6 +314,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (now >= this.#peer.nextDeadline()) this.step({ kind: 'tick' });
     for (const link of this.#handshakes.takeOverdue(now)) this.#links.get(link)?.close('it has not said who it is');
     this.#elections?.wake(now);
+    this.#guard?.admission.wake(now);
     this.#ports?.wake(now);
     this.#options.authentication?.wake(now);
   }
@@ -327,6 +349,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#ports?.close();
     this.#options.authentication?.close();
     this.#elections?.close();
+    this.#guard?.close();
     for (const stream of [...this.#links.values()]) stream.close(reason);
   }
 
@@ -342,8 +365,22 @@ export class QuorumDriver implements QuorumStreamOwner {
     const warning = votersWarning(message, committed);
     if (warning !== undefined) this.#runLog.warn(warning);
     const reason = isDynamic ? undefined : whyNotWith(message, committed);
-    if (reason === undefined) this.step({ kind: 'message', link, message });
+    if (reason === undefined) this.#receive(link, message);
     else this.#user.onFailure(new Error(reason));
+  }
+
+  #receive(link: LinkId, message: QuorumMessage): void {
+    const isFirst = message.kind === 'learnerInfo' || message.kind === 'leaderInfo';
+    const refusal = isFirst ? this.#guard?.onIntroduced(link, message.kind, message.introduction) : undefined;
+    if (refusal === undefined) this.step({ kind: 'message', link, message });
+    else this.#link(link)?.close(refusal);
+  }
+
+  #onNotification(from: ServerId, notification: Notification): void {
+    const verdict = this.#guard?.onNotification(notification) ?? true;
+    if (verdict === true) this.step({ kind: 'notification', from, notification });
+    else if (verdict === false) this.step({ kind: 'unreachable', server: from });
+    else this.#elections?.send(from, writeNotification(verdict));
   }
 
   onLinkClosed(link: LinkId, reason: string): void {
@@ -351,6 +388,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (stream === undefined) return;
     this.#links.delete(link);
     this.#handshakes.delete(link);
+    this.#guard?.onLinkClosed(link);
     this.#written.delete(stream);
     if (this.#toLeader === stream) this.#toLeader = undefined;
     this.#feeds.get(link)?.close();
@@ -438,17 +476,20 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'append':
         return this.#append(output.batch);
       case 'deliver':
-        return this.consumer.onDeliver(output.batch);
+        this.consumer.onDeliver(output.batch);
+        return this.#guard?.onDelivered();
       case 'syncCompleted':
         return this.consumer.onSyncCompleted(output.id);
       case 'send':
-        return this.#link(output.link)?.send(output.message);
+        return this.toLearner(output.link, this.#guard?.beforeSending(output.link, output.message) ?? output.message);
       case 'ask':
         return this.consumer.onAsked(output.link, output.requests);
       case 'touch':
         return this.#user.onTouched(output.sessions);
       case 'secret':
         return this.#user.onSecret(output.link, output.message);
+      case 'check':
+        return this.#guard?.onCheck(output.link, output.message);
       case 'pong':
         return this.#answerPing(output.link, output.zxid);
       case 'revalidate': {
@@ -460,7 +501,10 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'forwardedSyncCompleted':
         return this.consumer.onSyncCompleted(NO_ID);
       case 'notify':
-        return this.#elections?.send(output.to, writeNotification(output.notification));
+        return this.#elections?.send(
+          output.to,
+          writeNotification({ ...output.notification, introduction: this.#guard?.introduction }),
+        );
       case 'dial':
         return this.#dial(output.leader, output.link);
       case 'close':
@@ -480,12 +524,19 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'membershipChanged':
         return this.#onMembershipChanged();
       case 'roleChanged':
-        this.#ports?.acceptObservers(output.role === 'follower');
-        if (output.role !== undefined) this.#masters.onEstablished();
-        return this.#user.onRoleChanged(output.role, output.reason);
+        return this.#onRoleChanged(output.role, output.reason);
       default:
         return assertNever(output);
     }
+  }
+
+  #onRoleChanged(role: Role | undefined, reason: string): void {
+    // The last transactions before this role have shown that the tree differs. The next step ends the role.
+    if (role !== undefined && this.#guard?.needsSnapshot) return;
+    this.#ports?.acceptObservers(role === 'follower');
+    if (role !== undefined) this.#masters.onEstablished();
+    this.#user.onRoleChanged(role, reason);
+    this.#guard?.onRoleChanged(role);
   }
 
   /**
@@ -626,7 +677,10 @@ export class QuorumDriver implements QuorumStreamOwner {
       end: () => {
         this.#receiving = undefined;
         this.step({ kind: 'snapshotReceived', link });
-        this.#history.install(snapshot, zxid, () => this.#onRecovered({ kind: 'snapshotInstalled', zxid }));
+        this.#history.install(snapshot, { zxid, keepsFiles: this.#guard?.keepsFiles ?? false }, () => {
+          this.#guard?.onSnapshotInstalled();
+          this.#onRecovered({ kind: 'snapshotInstalled', zxid });
+        });
         this.#regulate();
       },
     });

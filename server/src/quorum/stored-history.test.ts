@@ -153,7 +153,7 @@ test("a leader's snapshot needs no log, until something is written behind it", (
   for (const slice of snapshotContents(leader, 1024)) snapshot?.write(slice);
   let isInstalled = false;
   if (snapshot !== undefined) {
-    history.install(snapshot, leader.lastZxid, () => {
+    history.install(snapshot, { zxid: leader.lastZxid, keepsFiles: false }, () => {
       isInstalled = true;
     });
   }

@@ -5,7 +5,16 @@ import type { ServerConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, Disk, Done, Millis, RunLog } from '../ports.ts';
-import { type Folders, goesBackTo, notReached, ReceivedSnapshot, truncateHistory } from '../storage/history-change.ts';
+import {
+  asideNotice,
+  type Folders,
+  goesBackTo,
+  notReached,
+  ReceivedSnapshot,
+  remove,
+  setAside,
+  truncateHistory,
+} from '../storage/history-change.ts';
 import { LogCursor } from '../storage/log-cursor.ts';
 import { LogNote } from '../storage/log-note.ts';
 import { type Opened, type OpeningOptions, openStorage } from '../storage/opening.ts';
@@ -215,9 +224,14 @@ export class StoredHistory {
   }
 
   /** Replaces the history with the snapshot. Calls `done` after syncing and recovering. */
-  install(snapshot: ReceivedSnapshot, zxid: Zxid, done: () => void): void {
+  install(
+    snapshot: ReceivedSnapshot,
+    { zxid, keepsFiles }: { zxid: Zxid; keepsFiles: boolean },
+    done: () => void,
+  ): void {
     this.#unfinished = undefined;
-    this.#change((changed) => snapshot.install(changed), zxid, done);
+    if (keepsFiles) this.#options.runLog.warn(asideNotice(this.#folders, zxid));
+    this.#change((changed) => snapshot.install(changed, keepsFiles ? setAside(zxid) : remove), zxid, done);
   }
 
   /** Syncs the log and abandons any snapshot that is being written. */

@@ -1,6 +1,6 @@
 import { type Epoch, epochOf, toEpoch, type Zxid } from 'zookeeper-protocol-ts';
 import type { Disk, Done } from '../ports.ts';
-import { replaceFile } from './steps.ts';
+import { readText, replaceFile } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 
 /**
@@ -46,6 +46,12 @@ export function readEpochs(disk: Disk, lastZxid: Zxid): SavedEpochs {
   return { accepted, current };
 }
 
+/** The epochs in the files, however they fit the history. A damaged file has none. */
+export const readableEpochs = (disk: Disk): Epoch[] =>
+  ['acceptedEpoch', 'currentEpoch']
+    .filter((name) => disk.list().includes(name))
+    .flatMap((name) => epochIn(textOf(disk, name)) ?? []);
+
 /** Whether the member has followed a leader, or was initialized. */
 export const hasCurrentEpoch = (disk: Disk): boolean => disk.list().includes('currentEpoch');
 
@@ -58,12 +64,12 @@ const EPOCH_TEXT_BYTES_MAX = 32;
 
 function readEpoch(disk: Disk, names: readonly string[], name: string): Epoch | undefined {
   if (!names.includes(name)) return undefined;
-  const file = disk.open(name);
-  try {
-    const text = Buffer.from(file.readAt(0, EPOCH_TEXT_BYTES_MAX)).toString('utf8').trim();
-    if (/^\d{1,15}$/.test(text)) return toEpoch(Number(text));
-    throw new StorageError('EPOCH_UNREADABLE', `"${text}" is no epoch`, { file: `${disk.name}/${name}` });
-  } finally {
-    file.close();
-  }
+  const text = textOf(disk, name);
+  const epoch = epochIn(text);
+  if (epoch !== undefined) return epoch;
+  throw new StorageError('EPOCH_UNREADABLE', `"${text}" is no epoch`, { file: `${disk.name}/${name}` });
 }
+
+const epochIn = (text: string): Epoch | undefined => (/^\d{1,15}$/.test(text) ? toEpoch(Number(text)) : undefined);
+
+const textOf = (disk: Disk, name: string): string => readText(disk, name, EPOCH_TEXT_BYTES_MAX).trim();

@@ -66,11 +66,7 @@ export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid,
   const snapshots = snapshotsIn(snapshotDisk.list()).filter(({ zxid }) => zxid > after);
   const steps: Step[] = [
     ...forgetMark(logDisk),
-    ...snapshots.map(
-      ({ name }): Step =>
-        (next) =>
-          snapshotDisk.remove(name, next),
-    ),
+    ...snapshots.map(({ name }) => remove(snapshotDisk, name)),
     (next) => snapshotDisk.syncDirectory(next),
     ...removeFromTheEnd(logDisk, later),
   ];
@@ -79,21 +75,36 @@ export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid,
   inOrder(steps, done);
 }
 
-/** The steps that remove all present logs and snapshots, once a snapshot with a later zxid has replaced them. */
-export const removeHistory = ({ logDisk, snapshotDisk }: Folders): Step[] => [
+/** Takes a log or a snapshot out of the history. */
+export type Discard = (disk: Disk, name: string) => Step;
+
+export const remove: Discard = (disk, name) => (next) => disk.remove(name, next);
+
+/** Keeps the files under names that no server reads. @param zxid of the snapshot that replaces them */
+export const setAside =
+  (zxid: Zxid): Discard =>
+  (disk, name) =>
+  (next) =>
+    disk.rename(name, `${asidePrefix(zxid)}${name}`, next);
+
+const asidePrefix = (zxid: Zxid): string => `aside-${zxid.toString(16)}-`;
+
+export function asideNotice({ logDisk, snapshotDisk }: Folders, zxid: Zxid): string {
+  const files = [...new Set([snapshotDisk.name, logDisk.name])].map((folder) => `${folder}/${asidePrefix(zxid)}*`);
+  return `the former logs and snapshots are kept as ${files.join(' and ')}: delete them when you don't need them`;
+}
+
+/** The steps that discard all present logs and snapshots, once a snapshot with a later zxid has replaced them. */
+export const removeHistory = ({ logDisk, snapshotDisk }: Folders, discard = remove): Step[] => [
   ...forgetMark(logDisk),
-  ...snapshotsIn(snapshotDisk.list()).map(
-    ({ name }): Step =>
-      (next) =>
-        snapshotDisk.remove(name, next),
-  ),
+  ...snapshotsIn(snapshotDisk.list()).map(({ name }) => discard(snapshotDisk, name)),
   (next) => snapshotDisk.syncDirectory(next),
-  ...removeFromTheEnd(logDisk, logsInOrder(logDisk.list())),
+  ...removeFromTheEnd(logDisk, logsInOrder(logDisk.list()), discard),
 ];
 
 /** Removes the newest log first and syncs after each removal, so that a crash leaves no gap. */
-const removeFromTheEnd = (disk: Disk, logs: readonly string[]): Step[] =>
-  logs.toReversed().flatMap((name): Step[] => [(next) => disk.remove(name, next), (next) => disk.syncDirectory(next)]);
+const removeFromTheEnd = (disk: Disk, logs: readonly string[], discard = remove): Step[] =>
+  logs.toReversed().flatMap((name): Step[] => [discard(disk, name), (next) => disk.syncDirectory(next)]);
 
 const FIRST_ZXID = toZxid(1n);
 
@@ -150,6 +161,7 @@ export class ReceivedSnapshot {
   #failure: Error | undefined;
   /** Set when all has arrived. */
   #done: Done | undefined;
+  #discardFormer = remove;
 
   /**
    * @param onWritten called when {@link queuedBytes} has decreased
@@ -220,7 +232,8 @@ export class ReceivedSnapshot {
    * Makes the complete snapshot the folder's history.
    * @param done called when the snapshot is durable and the old history is removed
    */
-  install(done: Done): void {
+  install(done: Done, discard = remove): void {
+    this.#discardFormer = discard;
     this.#done = done;
     this.#writeNext();
   }
@@ -287,6 +300,7 @@ export class ReceivedSnapshot {
   #publish(done: Done): void {
     const { logDisk, snapshotDisk } = this.#folders;
     const name = snapshotName(this.#zxid);
+    const discard = this.#discardFormer;
     const names = snapshotDisk.list();
     const former = snapshotsIn(names).filter((snapshot) => snapshot.name !== name);
     const unfinished = names.filter(
@@ -296,17 +310,16 @@ export class ReceivedSnapshot {
       [
         (next) => this.#opened().sync(next),
         ...forgetMark(logDisk),
+        // Otherwise the rename replaces that file, in one step.
+        ...(discard !== remove && names.includes(name) ? [discard(snapshotDisk, name)] : []),
         (next) => {
           this.#file?.close();
           snapshotDisk.rename(unfinishedSnapshotName(this.#zxid), name, next);
         },
         (next) => snapshotDisk.syncDirectory(next),
-        ...removeFromTheEnd(logDisk, logsInOrder(logDisk.list())),
-        ...[...former.map((snapshot) => snapshot.name), ...unfinished].map(
-          (other): Step =>
-            (next) =>
-              snapshotDisk.remove(other, next),
-        ),
+        ...removeFromTheEnd(logDisk, logsInOrder(logDisk.list()), discard),
+        ...former.map((snapshot) => discard(snapshotDisk, snapshot.name)),
+        ...unfinished.map((other) => remove(snapshotDisk, other)),
         (next) => snapshotDisk.syncDirectory(next),
       ],
       done,

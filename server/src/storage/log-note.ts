@@ -30,14 +30,19 @@ export class LogNote {
     this.#options = options;
   }
 
-  /** @throws StorageError LOG_MISSING if there should be a log and there is none */
+  /** Whether there should be a log, and there is none. */
+  get isLogMissing(): boolean {
+    if (!this.#exists()) return false;
+    const names = this.#options.logDisk.list();
+    return logsInOrder(names).length === 0 && !names.includes(SYNCED_MARK_NAME);
+  }
+
+  /** @throws StorageError LOG_MISSING */
   requireLog(): void {
     const { disk, logDisk } = this.#options;
-    if (!this.#exists()) return;
-    const names = logDisk.list();
-    if (logsInOrder(names).length > 0 || names.includes(SYNCED_MARK_NAME)) return;
+    if (!this.isLogMissing) return;
     const what = `the transaction log is missing, which was in ${this.#read()}: is its disk mounted?`;
-    const way = `To start without it, and without all writes since the last snapshot, remove ${disk.name}/${LOG_NOTE_NAME}`;
+    const way = `To start without it, and without all writes since the last snapshot, run "zkserver recover --accept-loss". Fencing tokens go back if you only remove ${disk.name}/${LOG_NOTE_NAME}`;
     throw new StorageError('LOG_MISSING', `${what} ${way}`, { file: logDisk.name });
   }
 

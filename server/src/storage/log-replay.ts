@@ -16,6 +16,8 @@ export interface Replay {
   apply(record: TxnRecord): void;
   /** Called for each transaction that is left out, because the snapshot should have it. */
   readonly onSkipped?: ((stamp: Stamp) => void) | undefined;
+  /** With it, a log that is damaged, cut or missing only ends the replay. The result is then no basis for repairs. */
+  readonly onLoss?: ((problem: StorageError) => void) | undefined;
 }
 
 /** What comes before the first transaction that is replayed. */
@@ -69,9 +71,21 @@ export interface Replayed {
  * @throws StorageError if an invariant is violated, because the server must not serve a partial history
  */
 export function replayLogs(disk: Disk, start: ReplayStart, database: Replay): Replayed {
+  const history = new History(start, database);
+  try {
+    return replayAll(disk, start, history);
+  } catch (error) {
+    if (database.onLoss === undefined || !(error instanceof StorageError) || !error.code.startsWith('LOG_'))
+      throw error;
+    database.onLoss(error);
+    const { last: lastZxid, transactions } = history;
+    return { lastZxid, transactions, files: [], tornTails: [], emptyFiles: [], unprovenTail: undefined };
+  }
+}
+
+function replayAll(disk: Disk, start: ReplayStart, history: History): Replayed {
   const names = logsInOrder(disk.list());
   const mark = readSyncedMark(disk);
-  const history = new History(start, database);
   const files: string[] = [];
   const tornTails: TornTail[] = [];
   const emptyFiles: string[] = [];

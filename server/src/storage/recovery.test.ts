@@ -305,12 +305,7 @@ describe('a backup that is restored as a file', () => {
       `snapshot.1 comes first`,
       [backup('snapshot.0'), ...new Story().create('/x').snapshot().files],
     ],
-    [
-      'no name of a snapshot',
-      0n,
-      'copy it there as snapshot.0',
-      [backup('backup'), ['currentEpoch', Buffer.from('0')]],
-    ],
+    ['no name of a snapshot', 0n, 'zkserver recover --from', [backup('backup'), ['currentEpoch', Buffer.from('0')]]],
   ])('with %s, the server starts at zxid %d and warns', (_, lastZxid, warning, files) => {
     expect(recovered(files).recovered).toMatchObject({ lastZxid, warnings: [expect.stringContaining(warning)] });
   });

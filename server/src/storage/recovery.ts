@@ -36,6 +36,8 @@ export interface RecoveryOptions {
   readonly trustEmpty: boolean;
   /** Called before a snapshot is read; the function that it returns is called afterwards. */
   readonly timeSnapshotLoad?: () => () => void;
+  /** Only for {@link readHistory}: the history ends before a log that is damaged, cut or missing, and this is told. */
+  readonly onLoss?: ((problem: StorageError) => void) | undefined;
 }
 
 export interface Recovered extends Replayed {
@@ -85,7 +87,7 @@ const CANDIDATES_MAX = 100;
 export function recover(options: RecoveryOptions, done: (outcome: RecoveryOutcome) => void): void {
   let restored: { recovered: Recovered; database: Database };
   try {
-    restored = restore(options);
+    restored = readHistory(options);
   } catch (error) {
     if (!isError(error)) throw error;
     return done({ error });
@@ -93,7 +95,8 @@ export function recover(options: RecoveryOptions, done: (outcome: RecoveryOutcom
   repair(options, restored.recovered, (error) => done(error === null ? restored : { error }));
 }
 
-function restore(options: RecoveryOptions): { recovered: Recovered; database: Database } {
+/** The first half of {@link recover}. It changes no file. @throws StorageError */
+export function readHistory(options: RecoveryOptions): { recovered: Recovered; database: Database } {
   refuseMixedFolders(options);
   const { logDisk, snapshotDisk, trustEmpty } = options;
   const names = snapshotDisk.list();
@@ -123,7 +126,7 @@ function restore(options: RecoveryOptions): { recovered: Recovered; database: Da
     database.applyRecord(record);
     recent.push(record.range);
   };
-  const replayed = withoutSnapshot(logDisk, start, { apply }, problem);
+  const replayed = withoutSnapshot(logDisk, start, { apply, onLoss: options.onLoss }, problem);
   if (problem !== undefined && replayed.transactions === 0) throw problem;
   return {
     recovered: { ...replayed, ...findings, recent: recent.entries, snapshot: undefined, formerName: undefined },
@@ -194,7 +197,7 @@ function replayOver(snapshot: NamedSnapshot, file: string, options: RecoveryOpti
     if (mismatch && (record.digest?.version !== DIGEST_VERSION || database.digestMismatches > 0)) throw mismatch;
     mismatch = check();
   };
-  const replayed = replayLogs(logDisk, { kind: 'snapshot', zxid }, { apply, onSkipped });
+  const replayed = replayLogs(logDisk, { kind: 'snapshot', zxid }, { apply, onSkipped, onLoss: options.onLoss });
   if (mismatch) throw mismatch;
   if (digest !== undefined && digest.zxid > replayed.lastZxid) throw halfReplayed(file, digest, replayed.lastZxid);
   // Later transactions whose digests fit show that a server has gone on from this file.

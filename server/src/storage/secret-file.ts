@@ -7,7 +7,7 @@
  */
 import { type ServerId, toError, toServerId } from 'zookeeper-protocol-ts';
 import type { Disk, Done, Random, RunLog } from '../ports.ts';
-import { replaceFile } from './steps.ts';
+import { readText, replaceFile } from './steps.ts';
 
 export const SECRET_FILE_NAME = 'session-secret';
 const SECRET_BYTES = 32;
@@ -93,12 +93,7 @@ export class SecretFile {
     const disk = [fallbackDisk, preferredDisk].find((each) => each?.list().includes(SECRET_FILE_NAME));
     if (disk === undefined) return;
     this.#disk = disk;
-    const file = disk.open(SECRET_FILE_NAME);
-    try {
-      this.#saved = Buffer.from(file.readAt(0, FILE_BYTES_MAX)).toString();
-    } finally {
-      file.close();
-    }
+    this.#saved = readText(disk, SECRET_FILE_NAME, FILE_BYTES_MAX);
     const secret = parseSecret(this.#saved);
     if (secret !== undefined) this.#secret = secret;
     else

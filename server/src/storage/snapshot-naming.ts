@@ -81,7 +81,7 @@ export function passedOverBackups(folders: Folders): string[] {
   const isEmpty = newest === undefined && logsInOrder(folders.logDisk.list()).length === 0;
   const warningOf = (name: string): string | undefined => {
     if (isEmpty) {
-      const advice = 'stop the server, empty the data folders, and copy it there as snapshot.0';
+      const advice = 'stop the server, and run "zkserver recover --from" with it';
       if (!withFile(folders.snapshotDisk, name, looksLikeSnapshot)) return undefined;
       return `${name} looks like a snapshot, but has no snapshot's name: the server starts without data. To restore it, ${advice}`;
     }

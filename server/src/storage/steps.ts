@@ -41,6 +41,16 @@ export function onFile(disk: Disk, name: string, work: (file: DiskFile, next: Do
   };
 }
 
+/** The start of a small file, as text. @throws Error if it can't be read */
+export function readText(disk: Disk, name: string, bytesMax: number): string {
+  const file = disk.open(name, 'read');
+  try {
+    return Buffer.from(file.readAt(0, bytesMax)).toString();
+  } finally {
+    file.close();
+  }
+}
+
 /**
  * Replaces a small file atomically, by way of `<name>.tmp`. @param done called when the file is durable under its name
  */

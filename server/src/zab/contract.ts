@@ -1,6 +1,6 @@
 import type { Brand, Epoch, ServerId, SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Batch } from './batch.ts';
-import type { ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } from './messages.ts';
+import type { CheckMessage, ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } from './messages.ts';
 
 /**
  * The inputs and outputs of the ZAB state machines. The server reports an event, and performs the returned outputs in
@@ -106,6 +106,8 @@ export type Output =
   | { readonly kind: 'pong'; readonly link: LinkId; readonly zxid: Zxid }
   /** The other end of the link has sent its session secret. */
   | { readonly kind: 'secret'; readonly link: LinkId; readonly message: SecretMessage }
+  /** The other end of the link has sent its id and digest. */
+  | { readonly kind: 'check'; readonly link: LinkId; readonly message: CheckMessage }
   /** Serve in this role from now on. */
   | { readonly kind: 'established'; readonly epoch: Epoch }
   /** Leading or following has ended: look for a leader, unless the last one has designated a `successor`. */

@@ -214,6 +214,8 @@ export class Leader {
         return [{ kind: 'touch', sessions: message.touched }, ...this.#onPong(learner, message.zxid, clockMs)];
       case 'secret':
         return learner.phase === 'serving' && learner.version !== undefined ? [{ kind: 'secret', link, message }] : [];
+      case 'check':
+        return isForwarded(learner.phase) ? [{ kind: 'check', link, message }] : [];
       case 'request':
         return learner.phase === 'serving' ? [{ kind: 'ask', link, requests: message.requests }] : [];
       case 'revalidate':
@@ -366,10 +368,13 @@ export class Leader {
       isVoter,
       acceptedEpoch,
       version,
+      introduction,
       isRelayed = false,
     }: Extract<QuorumMessage, { kind: 'learnerInfo' }>,
     now: Millis,
   ): Output[] {
+    if (isVoter && this.#isTaken(id, introduction?.run, now))
+      return this.#refuse(link, `another server ${id} is following: two servers must not have one number`);
     const outputs: Output[] = [];
     for (const other of this.#learners.values()) {
       if (other.id === id && isVoter)
@@ -382,6 +387,7 @@ export class Leader {
       isVoter,
       isRelayed,
       version,
+      introduction,
       lease: new GrantedLease({ ...this.#timing, obeysLease: version !== undefined }),
       phase: isRelayed ? 'serving' : 'info',
       lastZxid: 0n as Zxid,
@@ -398,6 +404,18 @@ export class Leader {
     }
     if (this.#phase.kind !== 'savingAccepted') return outputs.concat(this.#sendEpoch(learner));
     return outputs;
+  }
+
+  /** Whether another run of this server follows, and still answers pings. One that has ended is silent for longer. */
+  #isTaken(id: ServerId, run: string | undefined, now: Millis): boolean {
+    return [...this.#learners.values()].some(
+      (other) =>
+        other.id === id &&
+        other.phase === 'serving' &&
+        other.introduction !== undefined &&
+        other.introduction.run !== run &&
+        now - other.heardAt < this.#timing.tickTimeMs,
+    );
   }
 
   #discover(): Output[] {

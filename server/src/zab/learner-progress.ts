@@ -1,4 +1,5 @@
 import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
+import type { Introduction } from '../identity.ts';
 import type { Millis } from '../ports.ts';
 import type { LinkId } from './contract.ts';
 import type { GrantedLease } from './lease.ts';
@@ -30,6 +31,7 @@ export interface LearnerProgress {
   /** An observer behind a follower. The follower sends it the transactions, and relays everything else. */
   readonly isRelayed: boolean;
   readonly version: AnnouncedVersion;
+  readonly introduction?: Introduction | undefined;
   readonly lease: GrantedLease;
   phase: LearnerPhase;
   /** How far the learner has this history. It starts as the last zxid in its ACKEPOCH. */

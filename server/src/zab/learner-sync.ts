@@ -7,7 +7,7 @@ import type { LearnerProgress } from './learner-progress.ts';
 import type { QuorumMessage } from './messages.ts';
 
 /** The part of a learner's record that synchronization uses. */
-export type SyncProgress = Pick<LearnerProgress, 'link' | 'id' | 'phase' | 'lastZxid'>;
+export type SyncProgress = Pick<LearnerProgress, 'link' | 'id' | 'phase' | 'lastZxid' | 'introduction'>;
 
 /**
  * Brings a learner up to date from memory, from the log or with a snapshot (`LearnerHandler.syncFollower`). Snapshots
@@ -28,6 +28,7 @@ export class LearnerSync {
   /** Starts synchronization, after the learner has reported its last zxid. */
   begin(learner: SyncProgress): Output[] {
     const { link, lastZxid } = learner;
+    if (learner.introduction?.needsSnapshot) return this.#sendSnapshot(learner);
     const sync = this.#history.syncFor(lastZxid);
     switch (sync.kind) {
       case 'snap':

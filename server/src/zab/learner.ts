@@ -23,6 +23,8 @@ export interface LearnerOptions {
   readonly version?: AnnouncedVersion;
   /** Default: {@link BACKLOG_BYTES_MAX}. */
   readonly backlogBytesMax?: number | undefined;
+  /** Its tree differs from that of its last leader. Default: false. */
+  readonly needsSnapshot?: boolean;
 }
 
 /**
@@ -110,6 +112,7 @@ export class Learner {
   #doubtedAt = Number.NEGATIVE_INFINITY;
   readonly #dialUntil: Millis;
   readonly #backlogBytesMax: number;
+  readonly #needsSnapshot: boolean;
   #nextDial = Number.POSITIVE_INFINITY;
 
   constructor({
@@ -123,7 +126,9 @@ export class Learner {
     now,
     version,
     backlogBytesMax,
+    needsSnapshot = false,
   }: LearnerOptions) {
+    this.#needsSnapshot = needsSnapshot;
     this.#backlogBytesMax = backlogBytesMax ?? BACKLOG_BYTES_MAX;
     this.#self = self;
     this.#version = version;
@@ -274,6 +279,8 @@ export class Learner {
         return [{ kind: 'revalidated', sessionId: message.sessionId, isValid: message.isValid }];
       case 'secret':
         return [{ kind: 'secret', link, message }];
+      case 'check':
+        return [{ kind: 'check', link, message }];
       case 'synced':
         return [{ kind: 'forwardedSyncCompleted' }];
       case 'handOver':
@@ -352,6 +359,8 @@ export class Learner {
   #onSync(message: Extract<QuorumMessage, { kind: 'diff' | 'trunc' | 'snap' }>): Output[] {
     if (this.#phase.kind !== 'accepted')
       return this.abandon(`${message.kind} is unexpected: it must follow ACKEPOCH, once`);
+    if (this.#needsSnapshot && message.kind !== 'snap')
+      return this.abandon(`it needs a snapshot, and can't ask server ${this.#leader} for one: make another the leader`);
     switch (message.kind) {
       case 'diff':
         // All of this history is in the leader's.

@@ -21,6 +21,14 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import {
+  type EnsembleId,
+  formatId,
+  formatIntroduction,
+  type Introduction,
+  parseId,
+  parseIntroduction,
+} from '../identity.ts';
 import { assert, assertNever } from '../invariant.ts';
 import { Batch } from './batch.ts';
 import { type ForwardedRequest, writeBatch, writeRequests, writeZxids, type ZxidRun } from './packet-runs.ts';
@@ -41,11 +49,17 @@ export type QuorumMessage =
       /** The version of its committed list. An Apache leader with an older one refuses it; ours compares histories. */
       readonly listVersion?: bigint | undefined;
       readonly version?: AnnouncedVersion;
+      readonly introduction?: Introduction | undefined;
       /** It has arrived in a {@link RelayMessage}: a follower has synchronized this observer. */
       readonly isRelayed?: boolean;
     }
   /** The leader's new epoch. */
-  | { readonly kind: 'leaderInfo'; readonly epoch: Epoch; readonly version?: AnnouncedVersion }
+  | {
+      readonly kind: 'leaderInfo';
+      readonly epoch: Epoch;
+      readonly version?: AnnouncedVersion;
+      readonly introduction?: Introduction | undefined;
+    }
   /**
    * The learner accepts the epoch. If it did so before, it omits `currentEpoch` and doesn't count toward the quorum.
    */
@@ -78,8 +92,21 @@ export type QuorumMessage =
   | { readonly kind: 'synced' }
   /** The leader stops. Only for members that have announced a version. */
   | { readonly kind: 'handOver'; readonly successor: ServerId }
+  | CheckMessage
   | RelayMessage
   | SecretMessage;
+
+/**
+ * From a leader: the id of its ensemble, and the digest of its database at `zxid`. A follower sends it back with the id
+ * that it has stored. Only between members that have introduced themselves. A long and a string.
+ */
+export interface CheckMessage {
+  readonly kind: 'check';
+  readonly ensemble: EnsembleId | undefined;
+  readonly zxid: Zxid;
+  /** Unsigned 64 bits. */
+  readonly digest: bigint;
+}
 
 /**
  * A message between our leader and an observer behind our follower. On the wire, the zxid is the channel and the data
@@ -95,7 +122,8 @@ export interface RelayMessage {
 
 /**
  * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the
- * data of the member's first packet as `curator-ts/<version>`, which those servers ignore.
+ * data of the member's first packet as `curator-ts/<version>`, which those servers ignore. A space and the
+ * member's introduction follow.
  */
 export type AnnouncedVersion = string | undefined;
 
@@ -152,7 +180,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
         learner: serverId,
         isVoter: type === QuorumPacketType.FOLLOWERINFO,
         acceptedEpoch: epochOf(zxid),
-        version: readVersion(reader),
+        ...readAnnouncement(reader),
       };
     }
     case QuorumPacketType.LEADERINFO: {
@@ -160,7 +188,7 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       if (reader.readInt() < LEARNER_PROTOCOL_VERSION) {
         throw new MarshallingError('a leader that speaks an older protocol than ZAB 1.0');
       }
-      return { kind: 'leaderInfo', epoch: epochOf(zxid), version: readVersion(reader) };
+      return { kind: 'leaderInfo', epoch: epochOf(zxid), ...readAnnouncement(reader) };
     }
     case QuorumPacketType.ACKEPOCH: {
       const epoch = contents(data, 'acknowledged epoch').readInt();
@@ -211,6 +239,11 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       return readRelay({ type, zxid, data, authinfo }, sender);
     case QuorumPacketType.SECRET:
       return readSecret(contents(data, 'secret'));
+    case QuorumPacketType.CHECK: {
+      const reader = contents(data, 'digest');
+      const digest = BigInt.asUintN(64, reader.readLong());
+      return { kind: 'check', zxid, digest, ensemble: parseId(reader.readString() ?? '') };
+    }
     case QuorumPacketType.HANDOVER:
       return { kind: 'handOver', successor: toServerId(contents(data, 'successor').readLongAsNumber()) };
     default:
@@ -230,7 +263,7 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
         makeZxid(acceptedEpoch, 0),
         written((writer) => {
           learnerInfo.write(writer, info);
-          writeVersion(writer, message.version);
+          writeAnnouncement(writer, message);
         }),
       );
     }
@@ -240,7 +273,7 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
         makeZxid(message.epoch, 0),
         written((writer) => {
           writer.writeInt(LEARNER_PROTOCOL_VERSION);
-          writeVersion(writer, message.version);
+          writeAnnouncement(writer, message);
         }),
       );
     case 'ackEpoch': {
@@ -299,6 +332,8 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       return toRelayPacket(message);
     case 'secret':
       return packet(QuorumPacketType.SECRET, NO_ZXID, writeSecret(message));
+    case 'check':
+      return packet(QuorumPacketType.CHECK, message.zxid, writeCheck(message));
     case 'handOver':
       return packet(QuorumPacketType.HANDOVER, NO_ZXID, writeActivation(message.successor, EMPTY));
     default:
@@ -366,12 +401,25 @@ function required(data: Uint8Array | null, what: string): Uint8Array {
 
 const contents = (data: Uint8Array | null, what: string): JuteReader => new JuteReader(required(data, what));
 
-const readVersion = (reader: JuteReader): AnnouncedVersion =>
-  /^curator-ts\/([\w.+-]{1,64})/.exec(Buffer.from(reader.readRemaining()).toString('latin1'))?.[1];
+type Announcement = Pick<Extract<QuorumMessage, { kind: 'leaderInfo' }>, 'version' | 'introduction'>;
 
-function writeVersion(writer: JuteWriter, version: AnnouncedVersion): void {
-  if (version !== undefined) writer.writeRaw(Buffer.from(`curator-ts/${version}`));
+function readAnnouncement(reader: JuteReader): Announcement {
+  const text = Buffer.from(reader.readRemaining()).toString('latin1');
+  const version = /^curator-ts\/([\w.+-]{1,64})/.exec(text)?.[1];
+  return { version, introduction: version === undefined ? undefined : parseIntroduction(text) };
 }
+
+function writeAnnouncement(writer: JuteWriter, { version, introduction }: Announcement): void {
+  if (version === undefined) return;
+  writer.writeRaw(Buffer.from(`curator-ts/${version}`));
+  if (introduction !== undefined) writer.writeRaw(Buffer.from(` ${formatIntroduction(introduction)}`));
+}
+
+const writeCheck = ({ digest, ensemble }: CheckMessage): Uint8Array =>
+  written((writer) => {
+    writer.writeLong(BigInt.asIntN(64, digest));
+    writer.writeString(formatId(ensemble));
+  });
 
 const writeActivation = (designated: ServerId, txn: Uint8Array): Uint8Array =>
   written((writer) => {

@@ -4,34 +4,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parseZooCfg } from 'zookeeper-server-ts';
-import { main } from '../../../server/src/node/zkserver/main.ts';
 import { snapshotsIn } from '../../../server/src/storage/snapshot-format.ts';
 import { MemoryMachine } from '../../support/server/memory-machine.ts';
 import { ConfiguredServer } from '../server/configured-servers.fixture.ts';
+import { loseData, zkserver } from './folder-tools.fixture.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
-/** @returns the exit code, and then the output */
-async function zkserver(...words: string[]): Promise<string> {
-  const lines: string[] = [];
-  const spies = [
-    ...(['log', 'error'] as const).map((name) =>
-      vi.spyOn(console, name).mockImplementation((line) => void lines.push(line)),
-    ),
-    ...[process.stdout, process.stderr].map((stream) => vi.spyOn(stream, 'on').mockReturnThis()),
-  ];
-  const code = await main(words);
-  for (const spy of spies) spy.mockRestore();
-  return `${code} ${lines.join('\n')}`;
-}
-
 const initialize = ({ zooCfg }: ConfiguredServer, ...words: string[]) =>
   zkserver('initialize', `--configfile=${zooCfg}`, ...words);
-
-function loseData({ dataDir, dataLogDir }: ConfiguredServer): void {
-  for (const path of [join(dataDir, 'version-2'), join(dataDir, 'txnlog-location'), dataLogDir])
-    rmSync(path, { recursive: true, force: true });
-}
 
 describe('with db.autocreate=false', () => {
   it('a standalone server starts without data once, after initialize', async () => {

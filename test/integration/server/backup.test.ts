@@ -134,6 +134,9 @@ describe('a standalone server', () => {
     const server = await start(...UNLIMITED);
     const backup = await backUp(server);
     await (await server.connect()).create('/a');
+    // The file's name comes from the clock, unless that is behind.
+    const clock = vi.spyOn(SystemClock.prototype, 'wallTime').mockReturnValue(0);
+    onTestFinished(() => clock.mockRestore());
     mkdirSync(join(server.dataDir, 'version-2', 'unfinished-snapshot.100000001'));
     expect(await restore(server, backup)).toMatch(/^500 .*unfinished-snapshot/);
     expect(await server.names()).toEqual(['a']);
@@ -292,7 +295,7 @@ describe('an ensemble', () => {
     expect(await others[1].names()).toEqual(['kept', 'new']);
   });
 
-  it('keeps its data if it had an election without the restored member', async () => {
+  it('takes the backup also if it had an election without the restored member', async () => {
     const [first, second, third] = await ConfiguredServer.three(...UNLIMITED);
     for (const member of [first, second]) await member.start();
     await (await first.connect()).create('/a');
@@ -303,7 +306,7 @@ describe('an ensemble', () => {
     await Promise.all([second.stop(), third.stop()]);
     expect(await restore(await first.start(), backup)).toBe('200 null');
     await second.start();
-    expect(await first.names()).toEqual(['a', 'b']);
+    expect([await first.names(), await second.names()]).toEqual([['a'], ['a']]);
   });
 
   it('keeps the members that it has got since the backup, and can change them again', async () => {

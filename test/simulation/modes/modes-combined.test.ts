@@ -1,6 +1,7 @@
 /** Read-only mode, local sessions, observer masters, reconfiguration and restore in one ensemble. */
 import { describe, expect, it, vi } from 'vitest';
 import { CreateMode, CuratorFramework, type ReconfigOptions, RetryNTimes } from 'zookeeper-client-ts';
+import { toEpoch } from 'zookeeper-protocol-ts';
 import { installBackup, requireRestorable } from '../../../server/src/admin/restore.ts';
 import { LOCAL, SESSION_MS, Stage, UPGRADING, WITH_READ_ONLY } from './modes.fixture.ts';
 
@@ -103,7 +104,8 @@ describe('a restore', () => {
     const [disk, done] = [process.disk('version-2'), vi.fn()];
     const ports = { logDisk: disk, snapshotDisk: disk, random: process.random, runLog: process.runLog };
 
-    installBackup(other.view('s1').database, { ...ports, config: former.config, former }, done);
+    const restoring = { epoch: toEpoch(9), members: former.ensemble?.ensemble, former: 'replace' as const };
+    installBackup(other.view('s1').database, { ...ports, ...restoring, config: former.config }, done);
 
     await stage.until(() => done.mock.calls.length > 0);
     stage.restart('s1');

@@ -95,6 +95,8 @@ export function messageText(message: QuorumMessage): string {
       return `${message.kind.toUpperCase()} ${zxidText(message.zxid)}`;
     case 'relay':
       return 'RELAY';
+    case 'check':
+      return 'CHECK';
     case 'handOver':
       return `HANDOVER to ${message.successor}`;
     case 'secret':

@@ -135,7 +135,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   server: [
     'byte-range ensemble fifo invariant ports',
-    'membership present-time',
+    'identity membership present-time',
     'election session tree zab',
     'txn-record',
     'apply-report',
@@ -175,6 +175,7 @@ const pure = {
     'observer',
     'quorum-peer',
     'ensemble',
+    'identity',
     'membership',
     'byte-range',
     'fifo',

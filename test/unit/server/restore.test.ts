@@ -1,6 +1,6 @@
 /** A restore on simulated disks, with a power loss after each of its steps. */
 import { expect, it, vi } from 'vitest';
-import { toServerId, toZxid } from 'zookeeper-protocol-ts';
+import { toEpoch, toServerId, toZxid } from 'zookeeper-protocol-ts';
 import { ServerMetrics } from '../../../server/src/admin/metrics.ts';
 import { installBackup, readBackup, requireRestorable } from '../../../server/src/admin/restore.ts';
 import { viewWith } from '../../../server/src/admin/server-view.fixture.ts';
@@ -38,7 +38,8 @@ async function recover(world: World, lines: string) {
   history.open(opened);
   await world.runUntil(() => opened.mock.calls.length > 0);
   expect(opened.mock.calls[0][0].error).toBeUndefined();
-  return { process, history, options };
+  const restoring = { epoch: toEpoch(6), members: options.config.ensemble, former: 'replace' as const };
+  return { process, history, options: { ...options, ...restoring } };
 }
 
 it.each(['', MEMBERS])(
@@ -52,14 +53,10 @@ it.each(['', MEMBERS])(
       let stepsLeft = Number.POSITIVE_INFINITY;
       history.close(() => {
         stepsLeft = Math.floor(seed / 3);
-        installBackup(
-          backupAfter(5n << 32n),
-          { ...options, former: viewWith({ database: history.database }) },
-          (error) => {
-            expect(error).toBeNull();
-            isDone = true;
-          },
-        );
+        installBackup(backupAfter(5n << 32n), options, (error) => {
+          expect(error).toBeNull();
+          isDone = true;
+        });
       });
       await world.runUntil(() => isDone || stepsLeft-- <= 0);
       world.powerLoss(process);
@@ -81,7 +78,7 @@ it('a restore deletes the old snapshots', async () => {
   const { options } = await recover(world, '');
   for (const epoch of [5n, 7n]) {
     const done = vi.fn();
-    installBackup(backupAfter(epoch << 32n), { ...options, former: viewWith({}) }, done);
+    installBackup(backupAfter(epoch << 32n), { ...options, epoch: toEpoch(Number(epoch) + 1) }, done);
     await world.runUntil(() => done.mock.calls.length > 0);
     expect(snapshotsIn(options.snapshotDisk.list()).map(({ zxid }) => zxid >> 32n)).toEqual([epoch + 1n]);
   }
@@ -102,15 +99,9 @@ it('an observer can not restore, and the only voter can while it leads', () => {
 it('a list of members that was only in the log survives', async () => {
   const world = new World({ seed: 1 });
   const { process, options } = await recover(world, MEMBERS);
-  const ensemble = options.config.ensemble ?? expect.unreachable();
   const proposed = configOf(`${MEMBERS}\nserver.3=c:1:2`).ensemble?.withVersion(0x1_0000_0002n);
-  const state = { self: toServerId(1), leader: undefined, zabState: 'election', reign: undefined };
   const done = vi.fn();
-  installBackup(
-    backupAfter(5n << 32n),
-    { ...options, former: viewWith({ ensemble: { ...state, ensemble, proposed } }) },
-    done,
-  );
+  installBackup(backupAfter(5n << 32n), { ...options, members: proposed }, done);
   await world.runUntil(() => done.mock.calls.length > 0);
   world.powerLoss(process);
   expect(listsIn((await recover(world, MEMBERS)).history.database).map(({ text }) => text)).toEqual([proposed?.text]);

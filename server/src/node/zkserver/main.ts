@@ -10,6 +10,7 @@ import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
+import { recover } from './recover.ts';
 import { status } from './status.ts';
 import { type ConfigSource, ENVIRONMENT, readConfig } from './zoo-cfg-file.ts';
 
@@ -21,6 +22,7 @@ import { type ConfigSource, ENVIRONMENT, readConfig } from './zoo-cfg-file.ts';
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
        zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
        zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
+       zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
   start-foreground  serves until it is interrupted
   start             the same in the background: run log in zookeeper.out, pid file in the data folder
   stop, restart     ask the server to end, and wait for it
@@ -28,6 +30,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   print-cmd         prints what start runs
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
+  recover           makes a new ensemble of a stopped server's data, or of a backup
   --config FOLDER   before the command: the folder of zoo.cfg
   Without a file name: zoo.cfg in ZOOCFGDIR or ZOO_CONF_DIR, or else in the working folder or its conf.
   Without a zoo.cfg: the official image's variables (ZOO_MY_ID, ZOO_SERVERS, ZOO_CFG_EXTRA, ...), and these flags:
@@ -100,8 +103,8 @@ async function restart(source: ConfigSource): Promise<number> {
   return stopped === ExitCode.OK ? start(source) : stopped;
 }
 
-/** These replace scripts of their own, which exit with 1 on any failure. */
-const FOLDER_TOOLS = new Map(Object.entries({ initialize, cleanup }));
+/** Like Apache ZooKeeper's scripts for the folders, these exit with 1 on any failure. */
+const FOLDER_TOOLS = new Map(Object.entries({ initialize, cleanup, recover }));
 
 /** Commands about a server in another process. */
 const ON_A_SERVER: ReadonlyMap<string, (source: ConfigSource) => Promise<number>> = new Map([

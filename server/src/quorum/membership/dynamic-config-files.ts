@@ -77,7 +77,7 @@ export class DynamicConfigFiles {
   }
 
   /** Durably removes the committed lists with a higher version. */
-  removeAfter({ version }: Ensemble, done: Done): void {
+  removeAfter({ version }: Pick<Ensemble, 'version'>, done: Done): void {
     planned(() => {
       const steps = this.#removing((name) => committedLists(this.#stem, [name]).some((list) => list.version > version));
       return steps.length === 0 ? [] : [...steps, (next) => this.#disk.syncDirectory(next)];

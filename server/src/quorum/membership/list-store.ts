@@ -41,7 +41,10 @@ export class ListStore {
       const why = `its version ${own} is newer than that of the configured list, ${other}`;
       const { runLog } = this.#options;
       if (hasSameLines(newest, configured)) runLog.info(`${what}: ${why}`);
-      else runLog.warn(`${what}: ${why}. The configured list differs, and has no effect: use reconfig for changes`);
+      else
+        runLog.warn(
+          `${what}: ${why}. The configured list differs, and has no effect: use reconfig for changes, or "zkserver recover" for a copied folder`,
+        );
     }
     return [...named, ...stored];
   }
@@ -67,6 +70,14 @@ export class ListStore {
         // A leader may give the static list a lower first version than an earlier leader did.
         (next) => this.#inData.removeAfter(list, next),
       ],
+      done,
+    );
+  }
+
+  /** Removes the lists in the data folder, which may come from other machines, and a proposed list. */
+  forget(done: Done): void {
+    inOrder(
+      [(next) => this.#inData.removeAfter({ version: 0n }, next), (next) => this.saveProposed(undefined, next)],
       done,
     );
   }

@@ -20,9 +20,30 @@ export interface StoredMembershipOptions {
   readonly runLog: RunLog;
 }
 
+type StoreOptions = Omit<StoredMembershipOptions, 'database'>;
+
+function listStoreOf({ config, configDisk, snapshotDisk, runLog }: StoreOptions): ListStore {
+  const name = config.configFile?.split(/[\\/]/).at(-1);
+  const zooCfg = configDisk === undefined || name === undefined ? undefined : { disk: configDisk, name };
+  return new ListStore({ zooCfg, dataDisk: snapshotDisk, runLog });
+}
+
+/** For a server that is stopped: `list` takes the place of all stored lists. Without one, the settings count again. */
+export function replaceLists(list: Ensemble | undefined, options: StoreOptions, done: Done): void {
+  const files = listStoreOf(options);
+  const steps: Step[] = [(next) => files.forget(next)];
+  if (list !== undefined) {
+    const { settings } = ListedPorts.after(options.config, [list], undefined);
+    steps.push((next) => files.saveCommitted(list, settings, next));
+  }
+  inOrder(steps, done);
+}
+
 /** Recovers a server's {@link Membership}, stores its changes one after the other, and logs them. */
 export class StoredMembership {
   readonly membership: Membership;
+  /** The lists that the start found after the configured one. */
+  readonly later: readonly Ensemble[];
   readonly #self: ServerId;
   readonly #runLog: RunLog;
   readonly #files: ListStore;
@@ -36,15 +57,14 @@ export class StoredMembership {
     const self = toServerId(config.serverId);
     const configured = config.ensemble ?? Ensemble.of(self);
     const reader = config.reconfigEnabled && !configured.isAlone ? ENSEMBLE_READER : undefined;
-    const name = config.configFile?.split(/[\\/]/).at(-1);
-    const zooCfg = configDisk === undefined || name === undefined ? undefined : { disk: configDisk, name };
     this.#self = self;
     this.#runLog = runLog;
-    this.#files = new ListStore({ zooCfg, dataDisk: snapshotDisk, runLog });
+    this.#files = listStoreOf({ config, configDisk, snapshotDisk, runLog });
     if (reader === undefined) this.#files.warnIfIgnored(configured);
     const later = reader === undefined ? [] : this.#files.after(configured);
     const ensemble = later.at(-1) ?? configured;
     const formerSelf = ensemble.member(self) ?? this.#files.lastLineOf(self) ?? configured.member(self);
+    this.later = later;
     this.#committed = ensemble;
     this.#ports = ListedPorts.after(config, later, formerSelf);
     this.#warnIfNoTlsPort(ensemble);

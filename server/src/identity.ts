@@ -1,0 +1,93 @@
+import { type Epoch, type ServerId, toEpoch, toServerId } from 'zookeeper-protocol-ts';
+import type { Random } from './ports.ts';
+
+/**
+ * What tells one ensemble from another that uses the same addresses.
+ *
+ * - `proposed`: a leader has chosen it, and the next one may choose another. It keeps nobody out.
+ * - `recovered`: a recovery has made it, on one member whose data is the whole history.
+ * - `confirmed`: a quorum has stored it.
+ */
+export interface EnsembleId {
+  readonly value: string;
+  readonly state: (typeof STATES)[number];
+  /** When it was chosen. */
+  readonly epoch: Epoch;
+  /** The ids of the histories that a restore has replaced with this one. Their members may join. */
+  readonly replaces: readonly string[];
+}
+
+const STATES = ['proposed', 'recovered', 'confirmed'] as const;
+
+/** `served`: it has had a leader since its start. `serving`: it has one, or needs no other member to be one. */
+export type Standing = (typeof STANDINGS)[number];
+const STANDINGS = ['new', 'served', 'serving'] as const;
+
+/** What a member says about itself in its votes, and in its first packet to a leader or learner. */
+export interface Introduction {
+  readonly server: ServerId;
+  /** Random for each start. It tells two servers of one number apart. */
+  readonly run: string;
+  readonly standing: Standing;
+  readonly ensemble: EnsembleId | undefined;
+  /** Its tree differs from that of its last leader. */
+  readonly needsSnapshot: boolean;
+}
+
+/** A random name for an ensemble or a run. */
+export const newName = (random: Pick<Random, 'bytes'>): string => Buffer.from(random.bytes(8)).toString('hex');
+
+export const isFirm = (id: EnsembleId | undefined): boolean => id !== undefined && id.state !== 'proposed';
+
+export const replaces = (later: EnsembleId | undefined, former: EnsembleId | undefined): boolean =>
+  former !== undefined && later?.replaces.includes(former.value) === true;
+
+/** Members that were each recovered by themselves are no strangers: the latest recovery wins their election. */
+export function areStrangers(one: EnsembleId | undefined, other: EnsembleId | undefined): boolean {
+  if (!isFirm(one) || !isFirm(other) || one?.value === other?.value) return false;
+  return !replaces(one, other) && !replaces(other, one) && [one, other].some((id) => id?.state === 'confirmed');
+}
+
+/** Whether a member that has `own` takes `other` from a member with the same history. */
+export function outranks(other: EnsembleId | undefined, own: EnsembleId | undefined): boolean {
+  if (other === undefined || own === undefined) return other !== undefined;
+  if (isFirm(other) !== isFirm(own)) return isFirm(other);
+  if (other.epoch !== own.epoch) return other.epoch > own.epoch;
+  return other.state === 'confirmed' && own.state !== 'confirmed';
+}
+
+/** Reads words of the form `key=value`. Readers skip the keys that they don't know. */
+export const fieldsIn = (text: string): ReadonlyMap<string, string> =>
+  new Map([...text.matchAll(/(\w+)=(\S*)/g)].map(([, key = '', value = '']) => [key, value]));
+
+export const formatId = (id: EnsembleId | undefined): string =>
+  id === undefined ? '' : [id.value, id.state, id.epoch, ...id.replaces].join(',');
+
+/** @returns undefined for a text that is no id */
+export function parseId(text = ''): EnsembleId | undefined {
+  const [value = '', name, epoch = '', ...replaced] = text.split(',');
+  const state = STATES.find((each) => each === name);
+  if (state === undefined || !/^\d{1,10}$/.test(epoch) || ![value, ...replaced].every(isName)) return undefined;
+  return { value, state, epoch: toEpoch(Number(epoch)), replaces: replaced };
+}
+
+export const formatIntroduction = ({ server, run, standing, ensemble, needsSnapshot }: Introduction): string =>
+  `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} needsSnapshot=${needsSnapshot}`;
+
+/** @returns undefined for the texts of Apache ZooKeeper and of our older servers */
+export function parseIntroduction(text: string): Introduction | undefined {
+  const fields = fieldsIn(text);
+  const [server = '', run = ''] = [fields.get('server'), fields.get('run')];
+  const standing = STANDINGS.find((each) => each === fields.get('standing'));
+  if (standing === undefined || !/^-?\d{1,16}$/.test(server) || !isName(run)) return undefined;
+  const needsSnapshot = fields.get('needsSnapshot') === 'true';
+  return {
+    server: toServerId(Number(server)),
+    run,
+    standing,
+    ensemble: parseId(fields.get('ensemble')),
+    needsSnapshot,
+  };
+}
+
+const isName = (text: string): boolean => /^[0-9a-f]{16}$/.test(text);

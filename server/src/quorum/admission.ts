@@ -1,0 +1,258 @@
+import type { ServerId } from 'zookeeper-protocol-ts';
+import type { Notification } from '../election/notification.ts';
+import { addressesOf, type Ensemble, type Member } from '../ensemble.ts';
+import { areStrangers, type Introduction, isFirm, replaces } from '../identity.ts';
+import type { Address, Millis, RunLog } from '../ports.ts';
+import type { Input, QuorumPeer } from '../quorum-peer.ts';
+import type { Identity } from '../storage/identity/identity-file.ts';
+import type { ZabTiming } from '../zab/leader.ts';
+import { parseEnsemble } from './membership/ensemble-text.ts';
+import { textOf } from './reachability.ts';
+import { RollCall, type RollCallOptions } from './roll-call.ts';
+
+export interface AdmissionOptions extends RollCallOptions {
+  readonly self: ServerId;
+  readonly peer: Pick<QuorumPeer, 'membership' | 'epochs'>;
+  /** The list in the settings. A stored one may have replaced it. */
+  readonly configured: Ensemble;
+  /** The stored lists that came after it. */
+  readonly stored: readonly Ensemble[];
+  /** A server that binds its listed address knows that the address is its own. */
+  readonly listensOnAllAddresses: boolean;
+  readonly timing: ZabTiming;
+  readonly identity: () => Identity;
+  readonly save: (changes: Partial<Identity>) => void;
+  readonly runLog: RunLog;
+  readonly now: () => Millis;
+  readonly step: (input: Input) => void;
+  /** The server must stop. */
+  readonly onFailure: (error: Error) => void;
+}
+
+/** How long the first roll call waits for answers, and how often it is repeated. */
+const ROLL_CALL_MS = 1000;
+
+const IF_COPY = 'If its folder is a copy, make a new ensemble of it with "zkserver recover"';
+
+interface Target {
+  readonly server: ServerId;
+  readonly addresses: readonly Address[];
+}
+
+/**
+ * Decides whether a server that starts may take part in elections. Until it serves for the first time, it asks the
+ * listed addresses who is there. It stays out if another ensemble runs at one of them, or if its own address leads to
+ * another server.
+ *
+ * Invariants: a server that has served gives way only to the owner of its address, and it vouches for those of its ensemble that start. So a
+ * stranger stops no ensemble that serves. A rival counts until its address answers otherwise, also across restarts: a
+ * restart of the rival must not let two ensembles serve.
+ */
+export class Admission {
+  readonly #options: AdmissionOptions;
+  readonly #rollCall: RollCall;
+  /** The addresses whose first answer is still worth the wait. */
+  #awaited = new Set<string>();
+  /** The addresses that need not be asked again: no other history is there. */
+  readonly #settled = new Set<string>();
+  /** Since when each address has served in an epoch that this server has left behind. */
+  readonly #behindSince = new Map<string, Millis>();
+  #ownAddress: 'unknown' | 'own' | 'taken' = 'unknown';
+  #isVouchedFor = false;
+  #isAdmitted = false;
+  #hasServed = false;
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+  #logged: string | undefined;
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
+    this.#rollCall = new RollCall(options);
+  }
+
+  /** Why this server stays out, with the remedy. */
+  get whyOut(): string | undefined {
+    if (this.#hasServed) return undefined;
+    const { identity } = this.#options;
+    if (this.#ownAddress === 'taken') return this.#whyTaken;
+    if (this.#isElsewhere)
+      return `the stored list has none of the configured members, and puts this server elsewhere. ${IF_COPY}`;
+    const rival = [...this.#targets].find(([address]) => identity().rivals.has(address));
+    if (rival === undefined || this.#isVouchedFor) return undefined;
+    return (
+      `another ensemble runs at ${rival[0]}, the address of server ${rival[1].server}. ` +
+      "To join it, stop this server and empty its data folders. To keep this server's data, do that to the other ensemble's members"
+    );
+  }
+
+  get #whyTaken(): string {
+    return `another server answers at ${[...this.#ownTarget.keys()]}, the address of server ${this.#options.self}. ${IF_COPY}`;
+  }
+
+  /** Whether the server has had a leader since its start. */
+  get hasServed(): boolean {
+    return this.#hasServed;
+  }
+
+  /** Holds the server back, and asks everybody. */
+  begin(): void {
+    if (this.#hasServed) return;
+    this.#settled.clear();
+    this.#awaited = new Set([...this.#targets.keys(), ...this.#ownTarget.keys()]);
+    this.#call();
+  }
+
+  nextDeadline(): Millis {
+    return this.#dueAt;
+  }
+
+  wake(now: Millis): void {
+    if (now < this.#dueAt) return;
+    this.#awaited.clear();
+    if (this.#hasServed) this.#lookForOriginal();
+    else this.#call();
+  }
+
+  /** The server has a leader, so all that it has met are no rivals of its ensemble. */
+  onServing(): void {
+    if (this.#hasServed) return;
+    this.#hasServed = true;
+    this.#options.save({ rivals: new Map() });
+    this.#lookForOriginal();
+  }
+
+  close(): void {
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    this.#rollCall.close();
+  }
+
+  /** A copy that has started while its original was down must give way to it. */
+  #lookForOriginal(): void {
+    const { self, introduce, timing, now, onFailure } = this.#options;
+    const [own] = this.#ownTarget.values();
+    if (own === undefined || this.#ownAddress === 'own') return this.close();
+    this.#rollCall.hangUp();
+    this.#dueAt = now() + timing.syncLimit * timing.tickTimeMs;
+    this.#rollCall.ask(own.addresses, (answer) => {
+      const other = answer?.introduction;
+      const { run, ensemble } = introduce();
+      if (other?.run === run) this.#ownAddress = 'own';
+      else if (other?.server === self && other.ensemble?.value === ensemble?.value)
+        onFailure(new Error(this.#whyTaken));
+    });
+  }
+
+  #call(): void {
+    this.#rollCall.hangUp();
+    this.#dueAt = this.#options.now() + ROLL_CALL_MS;
+    for (const [address, target] of [...this.#targets, ...this.#ownTarget]) {
+      if (!this.#settled.has(address))
+        this.#rollCall.ask(target.addresses, (answer) => this.#onAnswer(address, target, answer));
+    }
+    this.#decide();
+  }
+
+  #onAnswer(address: string, { server }: Target, answer: Notification | undefined): void {
+    if (this.#hasServed) return;
+    const { self, introduce } = this.#options;
+    this.#awaited.delete(address);
+    const isSelf = answer?.introduction?.run === introduce().run;
+    if (isSelf) this.#settled.add(address);
+    if (answer !== undefined && server === self) this.#ownAddress = isSelf ? 'own' : 'taken';
+    else if (answer !== undefined && !isSelf) this.#judge(address, answer);
+    this.#decide();
+  }
+
+  #judge(address: string, answer: Notification): void {
+    const { identity, save, step } = this.#options;
+    const { introduction: other, configuration } = answer;
+    const { id, rivals } = identity();
+    const verdict = other === undefined ? 'harmless' : this.#verdictOn(address, other, answer);
+    if (verdict === 'rival') save({ rivals: new Map([...rivals, [address, other?.ensemble?.value ?? '']]) });
+    if (verdict !== 'harmless') return;
+    save({ rivals: new Map([...rivals].filter(([each]) => each !== address)) });
+    this.#settled.add(address);
+    const isKin = other?.ensemble?.value === id?.value;
+    if (other === undefined || (isKin && other.standing !== 'new')) this.#isVouchedFor = true;
+    // A volume that was rolled back may have a list in which this server needs nobody.
+    if (other !== undefined && isKin && isFirm(id)) step({ kind: 'listSeen', from: other.server, configuration });
+  }
+
+  /** A `suspect` has another history, or may have, and is no rival yet. One that was a rival stays one. */
+  #verdictOn(address: string, other: Introduction, answer: Notification): 'rival' | 'suspect' | 'harmless' {
+    const { identity, peer, timing, now } = this.#options;
+    const { id, rivals } = identity();
+    const isServing = other.standing === 'serving';
+    const since = this.#behindSince.get(address) ?? now();
+    this.#behindSince.delete(address);
+    // A stranger that has served is never put out, so it may serve again at any time.
+    if (areStrangers(id, other.ensemble)) return other.standing === 'new' ? 'suspect' : 'rival';
+    // If the history that a restore has replaced goes on serving, it has writes that the restore must not discard.
+    if (replaces(id, other.ensemble) || this.#isMissingIn(answer.configuration)) return isServing ? 'rival' : 'suspect';
+    if (answer.peerEpoch === 0 || answer.peerEpoch >= peer.epochs.current) return 'harmless';
+    // Most likely a member that lags. But if it goes on serving in its older epoch, it has a leader of its own.
+    if (!isServing) return rivals.get(address) === (other.ensemble?.value ?? '') ? 'suspect' : 'harmless';
+    this.#behindSince.set(address, since);
+    return now() - since > timing.syncLimit * timing.tickTimeMs ? 'rival' : 'suspect';
+  }
+
+  /**
+   * Whether a list lacks this voter, although only a newer list can have dropped it. That tells ensembles apart if a folder
+   * has no id, or comes from before a reconfiguration.
+   */
+  #isMissingIn(configuration: string): boolean {
+    const { self, peer } = this.#options;
+    const { committed } = peer.membership;
+    const list = parseEnsemble(configuration);
+    const isStored = committed.isVoter(self) && peer.epochs.current > 0 && committed.version > 0n;
+    return isStored && list !== undefined && list.version <= committed.version && list.member(self) === undefined;
+  }
+
+  #decide(): void {
+    const { runLog, step } = this.#options;
+    const { whyOut } = this;
+    if (whyOut !== undefined && whyOut !== this.#logged) runLog.error(`this server stays out: ${whyOut}`);
+    this.#logged = whyOut;
+    const awaitsOwn = [...this.#ownTarget.keys()].some((address) => this.#awaited.has(address));
+    const awaitsOthers = this.#awaited.size > 0 && (!this.#isVouchedFor || this.#hasMoved);
+    const isAdmitted = whyOut === undefined && !awaitsOwn && !awaitsOthers;
+    if (isAdmitted === this.#isAdmitted) return;
+    this.#isAdmitted = isAdmitted;
+    step({ kind: 'admission', isAdmitted });
+  }
+
+  /** The other members in the settings and in the stored list, by their first election address. */
+  get #targets(): ReadonlyMap<string, Target> {
+    const { self, peer, configured } = this.#options;
+    const members = [...configured.members, ...peer.membership.committed.members];
+    return new Map(members.filter(({ id }) => id !== self).map(toTarget));
+  }
+
+  get #ownTarget(): ReadonlyMap<string, Target> {
+    const { self, peer, listensOnAllAddresses } = this.#options;
+    const members = [...peer.membership.committed.members];
+    return new Map(members.filter(({ id }) => listensOnAllAddresses && id === self).map(toTarget));
+  }
+
+  /** Whether the folder seems to come from other machines, whose members this server would join. */
+  get #hasMoved(): boolean {
+    const { peer, configured, stored } = this.#options;
+    const { committed, proposed = committed } = peer.membership;
+    const known = new Map([...stored, proposed].flatMap(({ members }) => [...members].map(toTarget)));
+    return (
+      [...proposed.members].length > 1 && ![...configured.members].some((member) => known.has(toTarget(member)[0]))
+    );
+  }
+
+  /** The settings may also spell all hosts in a new way. This server then has its port, and its stored name leads to it. */
+  get #isElsewhere(): boolean {
+    const { self, peer, configured, listensOnAllAddresses } = this.#options;
+    if (!this.#hasMoved || configured.member(self) === undefined) return false;
+    if (configured.member(self)?.electionAddress.port !== peer.membership.own?.electionAddress.port) return true;
+    return listensOnAllAddresses && this.#ownAddress !== 'own' && this.#awaited.size === 0;
+  }
+}
+
+const toTarget = (member: Member): [string, Target] => [
+  textOf(member.electionAddress),
+  { server: member.id, addresses: addressesOf(member).map(({ electionAddress }) => electionAddress) },
+];
