@@ -141,7 +141,7 @@ const throughput: Group = (table, rounds) =>
   });
 
 const threeServers: Group = (table, rounds) =>
-  withAll(MAKES, MeasuredEnsemble.start, async (ensembles) => {
+  withAll(WITH_BASELINE, MeasuredEnsemble.start, async (ensembles) => {
     for (const ensemble of ensembles) {
       await prepare((await ensemble.leader()).clientPort);
       for (const shape of [MANY, SINGLE]) await load(await ensemble.target(), 'set', shape, WARM_UP_SECONDS / 2);

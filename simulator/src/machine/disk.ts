@@ -207,6 +207,18 @@ export class SimulatedDisk {
     this.#durableEntries.set(name, inode);
   }
 
+  /** What a snapshot of the volume holds: the files that survive a power loss. */
+  image(): Map<string, Uint8Array> {
+    return new Map([...this.#durableEntries].map(([name, { durable }]) => [name, durable.read(0, durable.size)]));
+  }
+
+  /** Mounts another volume in this one's place. Its machine must have lost power. */
+  replaceWith(image: ReadonlyMap<string, Uint8Array>): void {
+    this.#entries.clear();
+    this.#durableEntries.clear();
+    for (const [name, bytes] of image) this.place(name, bytes);
+  }
+
   /** Runs a checker's read with all injected faults suspended. */
   withoutFaults<T>(read: () => T): T {
     const faults = this.#faults.splice(0);

@@ -1,18 +1,10 @@
 /** An ensemble with a released server among today's, and clients with the policy `lease`. */
-import { join } from 'node:path';
 import { expect, inject, it, onTestFinished } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
-import {
-  EnsembleOfProcesses,
-  ours,
-  type Runner,
-  settingsWith,
-} from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { startRelayedEnsemble } from '../../support/ensemble/relayed-ensemble.fixture.ts';
 import { contest, LeaseHolder, SILENT_LOGGER } from '../../support/recipes/lease-holder.fixture.ts';
-
-const command = join(inject('project'), 'released/node_modules/zookeeper-server-ts/bin/zkserver.js');
-const released: Runner = (zooCfg) => [process.execPath, command, 'start-foreground', zooCfg];
+import { released } from './released-server.ts';
 
 const keepsLeases = inject('commit') !== '0102efa';
 /** These don't answer the client's question, so their own clients get no promise. */

@@ -133,6 +133,8 @@ export class EnsembleMarks {
   }
 
   #onLog(server: string, line: string): void {
+    // These members have one history. A member that mends its tree would hide the fault that broke it.
+    if (/has another history|stays out|is ignored, because/.test(line)) throw new Error(`${server}: ${line}`);
     for (const [mark, pattern] of LOGGED) if (pattern.test(line)) this.mark(mark);
     if (!/the leader sends a snapshot/.test(line)) return;
     if (this.#receiving.has(server)) this.mark('sync: SNAP is not finished');

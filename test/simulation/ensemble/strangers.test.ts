@@ -1,0 +1,261 @@
+/** The stories of `volumes.test.ts`, one at a time: who stays out, who goes on, and what nobody loses. */
+import { describe, expect, it, vi } from 'vitest';
+import { toEpoch } from 'zookeeper-protocol-ts';
+import { monitorValues } from '../../../server/src/admin/monitor.ts';
+import { whyNotReady } from '../../../server/src/admin/readiness.ts';
+import { installBackup, type RestoreOptions } from '../../../server/src/admin/restore.ts';
+import { likeApache } from './versions.fixture.ts';
+import { AS_IN_THE_CHART, EMPTY, INITIALIZED, Installation, treeOf, withoutId } from './volumes.fixture.ts';
+
+const ALL = ['s1', 's2', 's3'];
+const idOf = (site: Installation, name: string) =>
+  /^id=(.*)/.exec(Buffer.from(site.volume(name).get('ensemble-id') ?? []).toString())?.[1];
+const pathsOf = (site: Installation, name: string) => treeOf(site.server(name)).match(/^\/\d\S*/gm) ?? [];
+
+/** @returns the volumes of an ensemble that has run on the same hosts */
+async function formerVolumes(site: Installation) {
+  await (await site.install()).write('s1', 3);
+  const volumes = ALL.map((name) => site.volume(name));
+  for (const name of ALL) site.stop(name);
+  site.written.length = 0;
+  return volumes;
+}
+
+/** Runs `mistake`, and expects that the named members have not lost their leader for it. */
+async function undisturbed(site: Installation, names: readonly string[], mistake: () => void) {
+  site.log.length = 0;
+  mistake();
+  await site.ticks(20);
+  const isOfThem = (line: string) => names.some((name) => line.startsWith(`${name}: `));
+  expect(site.log.filter((line) => isOfThem(line) && line.includes('has no leader'))).toEqual([]);
+  expect(site.serving).toEqual(expect.arrayContaining([...names]));
+}
+
+const followerOf = (site: Installation) => ALL.find((name) => !site.leaders.includes(name)) ?? expect.unreachable();
+const without = (name: string) => ALL.filter((each) => each !== name);
+
+describe('an ensemble', () => {
+  it('confirms one id, wherever its first leader loses power', async () => {
+    for (let seed = 1; seed <= 12; seed++) {
+      const site = new Installation({ seed });
+      for (const name of ['s1', 's2']) site.start(name);
+      await site.world.runUntil(() => site.leaders.length > 0);
+      await site.world.runFor(seed * 2);
+      site.world.powerLoss(site.world.running('s2') ?? expect.unreachable());
+      site.stop('s2');
+      site.start('s3');
+      await site.ticks(12);
+      site.start('s2');
+      await site.untilServing(ALL);
+      await site.ticks(2);
+      expect([...new Set(ALL.map((name) => idOf(site, name)))]).toEqual([expect.stringContaining(',confirmed,')]);
+    }
+  });
+
+  it('gets no id while a quorum of its members knows none', async () => {
+    const site = new Installation();
+    for (const name of ['s1', 's3', 's2']) site.start(name, EMPTY, name === 's3' ? {} : { program: likeApache });
+    await site.untilServing(ALL);
+    await site.ticks(4);
+    expect([site.leaders, idOf(site, 's3')]).toEqual([['s3'], undefined]);
+  });
+});
+
+describe('the volumes of a former installation', () => {
+  it.each([
+    ['with their id', (volume) => volume],
+    ['without an id', withoutId],
+  ])('stay out beside a new server, also while that is down: %s', async (_, prepare) => {
+    const site = new Installation({ settings: AS_IN_THE_CHART });
+    const old = (await formerVolumes(site)).map(prepare);
+    site.listed = ['s1'];
+    await site.install();
+    site.listed = ALL;
+    await undisturbed(site, ['s1'], () => ['s2', 's3'].map((name, index) => site.start(name, old[index + 1])));
+    expect(whyNotReady(site.server('s2').view())).toMatch(/another ensemble runs at s1:3888.*empty its data folders/);
+
+    site.stop('s1');
+    for (const name of ['s2', 's3']) site.start(name);
+    await site.ticks(20);
+    expect(site.serving).toEqual([]);
+
+    site.start('s1', EMPTY);
+    await site.untilServing(ALL);
+    expect(pathsOf(site, 's1')).toHaveLength(3);
+  });
+
+  it('keep a new server out if they serve first, and go on through their own rolling restart', async () => {
+    const site = new Installation({ settings: AS_IN_THE_CHART });
+    site.listed = ['s1'];
+    const single = (await site.install()).volume('s1');
+    site.listed = ALL;
+    await site.install();
+    site.stop('s1');
+    await site.untilServing(['s2', 's3']);
+    await undisturbed(site, ['s2', 's3'], () => site.start('s1', single));
+    for (const name of ['s2', 's3']) {
+      site.start(name);
+      await site.untilServing(['s2', 's3']);
+    }
+    expect(site.whyOut('s1')).toContain('another ensemble');
+  });
+
+  it('win no later election with their higher epoch, also without an id', async () => {
+    const site = new Installation();
+    await site.install();
+    for (let round = 0; round < 4; round++) {
+      site.start(site.leaders[0]);
+      await site.ticks(4);
+    }
+    const old = withoutId(site.volume('s3'));
+    for (const name of ALL) site.stop(name);
+    for (const name of ['s1', 's2']) site.start(name, INITIALIZED);
+    await site.untilServing(['s1', 's2']);
+    await site.write('s1');
+    await undisturbed(site, ['s1', 's2'], () => site.start('s3', old));
+    site.start(site.leaders[0]);
+    await site.ticks(10);
+    expect([site.serving.toSorted(), pathsOf(site, 's1')]).toEqual([['s1', 's2'], site.written]);
+  });
+});
+
+describe('a member with another tree', () => {
+  async function withOtherTree(settings: readonly string[] = []) {
+    const site = new Installation({ settings });
+    const [, , old] = await formerVolumes(site);
+    for (const name of ['s1', 's2']) site.start(name, INITIALIZED);
+    await site.untilServing(['s1', 's2']);
+    await site.write('s1', 8);
+    return { site, old: withoutId(old) };
+  }
+  const mismatchesOf = (site: Installation, name: string) =>
+    new Map(monitorValues(site.server(name).view())).get('digest_mismatches_count');
+
+  it("counts that, keeps its files aside, and takes the leader's tree before it serves", async () => {
+    const { site, old } = await withOtherTree();
+    await undisturbed(site, ['s1', 's2'], () => site.start('s3', old));
+    site.requireOneTree();
+    expect([site.serving.length, mismatchesOf(site, 's3')]).toEqual([3, 1]);
+    const aside = [...site.volume('s3')].find(([name]) => /^aside-\w+-log\.100000001$/.test(name));
+    expect(aside?.[1]).toEqual(old.get('log.100000001'));
+  });
+
+  it('never leads, also after a restart, and still helps to elect a leader', async () => {
+    const { site, old } = await withOtherTree();
+    const [leader] = site.leaders;
+    site.start('s3', old);
+    await site.world.runUntil(() => site.log.some((line) => line.includes('has another history')));
+    site.world.network.partition(['s3'], ['s1', 's2']);
+    await site.ticks(1);
+    site.stop(leader);
+    site.start('s3');
+    site.world.network.heal();
+    await site.untilServing(without(leader));
+    expect([site.leaders.includes('s3'), pathsOf(site, 's3')]).toEqual([false, site.written]);
+  });
+
+  it.each([[[]], [['observerMasterPort=2191']]])('is found while it serves: %j', async (settings) => {
+    const site = new Installation({ voters: 4, settings: [...AS_IN_THE_CHART, ...settings] });
+    await site.install();
+    const name = followerOf(site);
+    await site.use(name, (client) =>
+      client.reconfig({ joining: [`server.${name[1]}=${name}:2888:3888:observer;2181`] }),
+    );
+    await site.untilServing(site.listed);
+    await site.write(name);
+    const { tree } = site.server(name).database;
+    tree.setData(tree.find(site.written[0]), Buffer.from('flipped'), 0, 0n, 0);
+    await site.write('s4');
+    await site.ticks(10);
+    site.requireOneTree();
+    expect([site.serving.length, mismatchesOf(site, name)]).toEqual([4, 1]);
+  });
+});
+
+describe('a second server with the number of a member', () => {
+  it('stays out if its volume is a copy, also while the original is down', async () => {
+    const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
+    const name = followerOf(site);
+    const options = { myid: Number(name[1]), listed: ['x1', 'x2', 'x3'] };
+    await undisturbed(site, ALL, () => site.start('copy', site.volume(name), options));
+    expect(site.whyOut('copy')).toMatch(/another server answers at .*zkserver recover/);
+    site.stop(name);
+    await undisturbed(site, without(name), () => site.start('copy', undefined, options));
+    expect(site.whyOut('copy')).toMatch(/none of the configured members.*zkserver recover/);
+  });
+
+  it('gives way to the original, if it has started with the same settings while that was down', async () => {
+    const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
+    site.stop('s3');
+    site.start('copy', site.volume('s3'), { myid: 3 });
+    await site.untilServing(['copy']);
+    site.start('s3');
+    await site.ticks(12);
+    expect(site.serving.toSorted()).toEqual(ALL);
+    expect(site.log).toContainEqual(expect.stringMatching(/^copy: this server stops: another server answers/));
+  });
+
+  it('does not displace the one that follows', async () => {
+    const site = await new Installation().install();
+    const name = followerOf(site);
+    const listed = ALL.map((each) => (each === name ? 'twin' : each));
+    await undisturbed(site, ALL, () => site.start('twin', EMPTY, { myid: Number(name[1]), listed }));
+    expect(site.serving).not.toContain('twin');
+  });
+});
+
+describe('a recovered member', () => {
+  async function recover(
+    site: Installation,
+    name: string,
+    { former, epoch }: Pick<RestoreOptions, 'former'> & { epoch: number },
+  ) {
+    const { database, config, ensemble } = site.server(name).view();
+    site.stop(name);
+    const process = site.world.spawn(name);
+    const { random, runLog } = process;
+    const [folder, done] = [process.disk('version-2'), vi.fn()];
+    const options = { logDisk: folder, snapshotDisk: folder, config, random, runLog, former };
+    installBackup(database, { ...options, epoch: toEpoch(epoch), members: ensemble?.ensemble }, done);
+    await site.world.runUntil(() => done.mock.calls.length > 0);
+    site.stop(name);
+  }
+
+  it.each([3, 5])('is elected by %i members that are empty, and that elect nobody else', async (voters) => {
+    const site = await new Installation({ voters, settings: AS_IN_THE_CHART }).install();
+    await site.write('s1');
+    const others = site.listed.slice(1);
+    for (const name of others) site.start(name, EMPTY);
+    await site.ticks(20);
+    expect(site.serving).toEqual([]);
+    await recover(site, 's1', { former: 'setAside', epoch: 100 });
+    site.start('s1');
+    await site.untilServing(site.listed);
+    expect(pathsOf(site, 's2')).toEqual(site.written);
+  });
+
+  it('forms an ensemble with another that was recovered too', async () => {
+    const site = await new Installation().install();
+    site.stop('s3');
+    for (const [index, name] of ['s1', 's2'].entries())
+      await recover(site, name, { former: 'setAside', epoch: 100 - index });
+    for (const name of ['s1', 's2']) site.start(name);
+    await site.untilServing(['s1', 's2']);
+    await undisturbed(site, ['s1', 's2'], () => site.start('s3'));
+    expect([idOf(site, 's2'), site.whyOut('s3')]).toEqual([
+      idOf(site, 's1'),
+      expect.stringContaining('another ensemble'),
+    ]);
+  });
+
+  it('does not replace a history that has gone on without it', async () => {
+    const site = await new Installation().install();
+    await recover(site, 's1', { former: 'replace', epoch: 100 });
+    await site.untilServing(['s2', 's3']);
+    await site.write('s2');
+    await undisturbed(site, ['s2', 's3'], () => site.start('s1'));
+    site.start(site.leaders[0]);
+    await site.ticks(10);
+    expect([site.serving.toSorted(), pathsOf(site, 's2')]).toEqual([['s2', 's3'], site.written]);
+  });
+});

@@ -1,0 +1,92 @@
+/** Volumes that are old, rolled back, copied, or another ensemble's. */
+import { expect, it } from 'vitest';
+import { SeededRandom } from '../../../simulator/src/machine/random.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { AS_IN_THE_CHART, EMPTY, Installation, type Volume, withoutId } from './volumes.fixture.ts';
+
+const SEEDS = 60;
+const MARKS = {
+  'a member stays out': /stays out: another ensemble/,
+  'a stranger is ignored': /is ignored, because this is ensemble/,
+  'a tree differs': /has another history than its leader/,
+  'files are kept aside': /are kept as/,
+  'a copy stays out': /stays out: another server answers/,
+};
+/** Long enough for elections, snapshots and the expiry of all sessions. */
+const QUIET_TICKS = 30;
+
+async function live(seed: number) {
+  const random = new SeededRandom(seed, 'volumes');
+  const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)];
+  const isChart = random.next() < 0.6;
+  const site = new Installation({ seed, voters: pick([3, 3, 5]), settings: isChart ? AS_IN_THE_CHART : [] });
+  const names = site.listed;
+  /** Snapshots of volumes, from all times and of both installations. */
+  const shelf: { name: string; volume: Volume }[] = [];
+  const work = async () => {
+    for (let round = pick([1, 2, 3]); round > 0 && site.serving.length > 0; round--) {
+      await site.write(pick(site.serving), pick([1, 2, 8]));
+      for (const name of site.serving) if (random.next() < 0.5) shelf.push({ name, volume: site.volume(name) });
+      if (random.next() < 0.3 && site.leaders.length > 0) site.start(site.leaders[0]);
+      await site.ticks(4);
+    }
+  };
+
+  await site.install();
+  await work();
+  const old = names.map((name) => (seed % 4 === 0 ? withoutId(site.volume(name)) : site.volume(name)));
+  shelf.push(...names.map((name, index) => ({ name, volume: old[index] })));
+  for (const name of names) site.stop(name);
+  if (isChart && random.next() < 0.5) {
+    site.listed = ['s1'];
+    await site.install();
+    await work();
+    site.listed = names;
+    const keepsOld = random.next() < 0.5;
+    for (const [index, name] of names.entries()) if (index > 0) site.start(name, keepsOld ? old[index] : EMPTY);
+    await site.ticks(QUIET_TICKS);
+    site.requireOneTree();
+    const joining = names.map((name, index) => `server.${index + 1}=${name}:2888:3888;2181`).slice(1);
+    if (!keepsOld) await site.use('s1', (client) => client.reconfig({ joining }));
+  } else await site.install();
+
+  for (let mistakes = 0; mistakes < 4; mistakes++) {
+    await work();
+    for (const name of names.filter(() => random.next() < 0.4)) {
+      const own = shelf.filter((each) => each.name === name);
+      const kind = random.next();
+      site.start(
+        name,
+        kind < 0.5 ? pick(own).volume : kind < 0.7 ? pick(shelf).volume : kind < 0.8 ? EMPTY : undefined,
+      );
+      await site.ticks(pick([0, 0, 0.1, 4]));
+    }
+    if (isChart && random.next() < 0.3) {
+      const original = pick(names);
+      site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
+    }
+    await site.ticks(QUIET_TICKS);
+    site.requireOneTree();
+    site.stop('copy');
+  }
+
+  // The remedy that the members name brings all of them back.
+  if (site.serving.length > 0) {
+    for (const name of names) if (!site.serving.includes(name)) site.start(name, EMPTY);
+    await site.ticks(QUIET_TICKS);
+    expect(site.serving.toSorted()).toEqual(names);
+    site.requireOneTree();
+  }
+  const met = Object.entries(MARKS).filter(([, line]) => site.log.some((each) => line.test(each)));
+  return new Map(met.map(([mark]) => [mark, 1]));
+}
+
+it('members that serve have one tree, whichever volumes they get', seeded(SEEDS), async () => {
+  await runSeeds({
+    name: 'members that serve have one tree',
+    file: 'test/simulation/ensemble/volumes.test.ts',
+    seeds: SEEDS,
+    covers: Object.keys(MARKS),
+    run: live,
+  });
+});
