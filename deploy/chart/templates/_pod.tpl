@@ -33,6 +33,8 @@ priorityClassName: {{ quote . }}
 
 {{/* The volumes beside `data`. */}}
 {{- define "zk.volumes" -}}
+# A server whose volume is full puts a snapshot here, until it has removed the logs.
+- { name: spare, emptyDir: {} }
 {{- with .Values.tls.secret }}
 - name: tls
   # 288 is the mode 0440.
@@ -88,6 +90,7 @@ env:
   {{- end }}
 volumeMounts:
   - { name: data, mountPath: /data }
+  - { name: spare, mountPath: /var/tmp }
   {{- if .Values.tls.secret }}
   - { name: tls, mountPath: /tls, readOnly: true }
   {{- end }}

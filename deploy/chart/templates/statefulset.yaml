@@ -89,9 +89,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-      {{- with include "zk.volumes" . }}
-      volumes: {{- . | trim | nindent 8 }}
-      {{- end }}
+      volumes: {{- include "zk.volumes" . | trim | nindent 8 }}
   # Kubernetes refuses to change these too, so they get no labels or annotations from the values.
   volumeClaimTemplates:
     - apiVersion: v1

@@ -104,16 +104,16 @@ describe.skipIf(isSkipped('the chart in a cluster', ['helm', ...CLUSTER_PROGRAMS
   describe.each(EARLIER_CHARTS)('an upgrade from %s', (file) => {
     const image = { tag: 'same' };
 
-    it('keeps the objects, the volumes and the rule for nodes, and restarts no pod for the same image', async () => {
+    it('keeps the objects, the volumes and the rule for nodes, and changes the pods only by a spare folder', async () => {
       await upgrade(earlier(file), { image });
       await untilRolledOut();
-      const before = { kept: await identities(), pods: await identities(['pods']), template: await podTemplate() };
+      const before = { kept: await identities(), template: await podTemplate() };
+      before.template.spec.volumes = [{ name: 'spare', emptyDir: {} }];
+      before.template.spec.containers[0].volumeMounts.push({ name: 'spare', mountPath: '/var/tmp' });
       for (const flags of [['--reuse-values'], []]) {
         await upgrade(CHART, { image }, flags);
         await untilRolledOut();
-        expect({ kept: await identities(), pods: await identities(['pods']), template: await podTemplate() }).toEqual(
-          before,
-        );
+        expect({ kept: await identities(), template: await podTemplate() }).toEqual(before);
       }
 
       const { commonLabels, commonAnnotations, podLabels, serviceAccount, extraVolumes } = EVERYTHING;
@@ -231,7 +231,12 @@ function upgrade(chart: string, values: object = {}, flags: readonly string[] = 
 
 async function kubectl(words: string, scope = `-n ${namespace} `): Promise<void> {
   const env = { PATH: process.env.PATH, HOME: dirname(cluster.kubeconfig), KUBECONFIG: cluster.kubeconfig };
-  await run('kubectl', `${scope}${words}`.split(' '), { env });
+  // kubectl can wait for ever if a pod is gone, and back under its name, just before the watch begins. Here that takes milliseconds.
+  const names = /delete pod (.*)/.exec(words)?.[1].split(' ') ?? [];
+  const pods = names.length === 0 ? [] : await identities(['pods']);
+  await run('kubectl', `${scope}${words}${names.length === 0 ? '' : ' --wait=false'}`.split(' '), { env });
+  for (const pod of pods.filter((each) => names.includes(each.split(' ')[0])))
+    await expect.poll(() => identities(['pods'])).not.toContain(pod);
 }
 
 /** Runs a command of the notes, as it stands there. */

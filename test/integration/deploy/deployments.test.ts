@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
+import { Database } from '../../../server/src/database.ts';
+import { apply, createTxn, snapshotOf } from '../../../server/src/storage/snapshot.fixture.ts';
 import { whyNoNamespaces } from '../ensemble/network-namespaces.fixture.ts';
 import { ChartDeployment } from './chart.fixture.ts';
 import { ComposeDeployment } from './compose.fixture.ts';
@@ -153,30 +155,22 @@ describe.skipIf(isSkipped('deployments', ['helm', 'docker-compose', 'setpriv'], 
       for (const index of THREE) await deployment.untilReady(index);
       for (const index of THREE) await members.expectWrites(index, ['acknowledged']);
 
-      // After the loss of a majority, the operator lets one empty member vote.
-      for (const index of [1, 2]) await crash(deployment, index);
-      for (const index of [1, 2]) deployment.deleteVolume(index);
-      await Promise.all([1, 2].map((index) => deployment.create(index)));
-      const chosen = deployment.member(2);
-      await chosen.until('warned', () => chosen.log.includes('does not vote'));
-      expect(await chosen.exec(['touch', '/data/initialize'])).toMatchObject({ isOk: true });
-      await chosen.stop();
-      await deployment.remove(2);
-      await deployment.create(2);
+      // After the loss of a majority, the operator goes on with the survivor.
+      expect(await deployment.recover(0, ['zkserver', 'recover'])).toContain('new fencing tokens are above');
       for (const index of THREE) await deployment.untilReady(index);
       for (const index of THREE) await members.expectWrites(index, ['acknowledged']);
     });
 
-    it("runs a command on a stopped member's volume, and starts no new ensemble on the emptied ones", async () => {
-      const deployment: Deployment = ended(new Kind(await newSite()));
+    it('restores a backup into a new installation', async () => {
+      const site = await newSite();
+      const deployment: Deployment = ended(new Kind(site));
       await deployment.install();
-      const script = 'cat; hostname; echo $ZOO_SERVERS; ls /data/version-2; touch /data/version-2/currentEpoch';
-      const output = await deployment.recover(1, ['sh', '-ec', script], Buffer.from('input\n'));
-      expect(output).toMatch(/^input\n(zk-1|zk2)\nserver\.1=.*\nacceptedEpoch\n/);
-      for (const emptied of [deployment.member(0), deployment.member(2)]) {
-        await emptied.until('warned', () => emptied.log.includes('does not vote'));
-        expect(await emptied.exec(['test', '!', '-e', '/data/initialize'])).toMatchObject({ isOk: true });
-      }
+      const database = new Database();
+      for (const path of ['/writes', '/writes/restored']) apply(database, createTxn(path));
+      const [, backup] = snapshotOf(database);
+      await deployment.recover(1, ['zkserver', 'recover', '--from', '-'], backup);
+      for (const index of THREE) await deployment.untilReady(index);
+      for (const index of THREE) await new Members(site, deployment).expectWrites(index, ['restored']);
     });
   });
 });
