@@ -52,6 +52,17 @@ tests:
               summary: The server took part in an election.
   - interval: 1m
     input_series:
+      - { series: 'digest_mismatches_count{job="zookeeper"}', values: 0x9 1x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperTreeDiffered, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperTreeDiffered
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: Since its start, the server has had another tree than its leader.
+  - interval: 1m
+    input_series:
       - { series: 'znode_count{job="zookeeper"}', values: 1000000x9 1000001x9 }
     alert_rule_test:
       - { alertname: ZooKeeperTooManyZnodes, eval_time: 9m, exp_alerts: [] }

@@ -28,6 +28,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The server took part in an election.
+      - alert: ZooKeeperTreeDiffered
+        # A member finds that before it serves, so its first sample may already count it.
+        expr: digest_mismatches_count > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Since its start, the server has had another tree than its leader.
       - alert: ZooKeeperTooManyZnodes
         expr: znode_count > 1000000
         for: 1m

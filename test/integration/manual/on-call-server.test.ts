@@ -79,7 +79,8 @@ const metric = async (server: ZooKeeperServer, name: string): Promise<number> =>
 async function startEnsemble() {
   const ports = await freePorts(6);
   const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:${ports[id - 1]}:${ports[id + 2]}`);
-  const all = await Promise.all([1, 2, 3].map((id) => start([...members, 'tickTime=500'], id)));
+  const settings = [...members, 'tickTime=500'];
+  const all = await Promise.all([1, 2, 3].map((id) => start(settings, id)));
   const states = () => Promise.all(all.map(ready));
   await expect
     .poll(async () => (await states()).sort())
@@ -87,7 +88,7 @@ async function startEnsemble() {
   const at = (await states()).indexOf('200 ready: leader');
   const [leader, follower, other] = [...all, ...all].slice(at) as [ZooKeeperServer, ZooKeeperServer, ZooKeeperServer];
   entries.length = 0;
-  return { leader, follower, other, idOf: (server: ZooKeeperServer) => all.indexOf(server) + 1 };
+  return { leader, follower, other, settings, idOf: (server: ZooKeeperServer) => all.indexOf(server) + 1 };
 }
 
 const untilLogged = (fields: object) => expect.poll(() => entries).toContainEqual(expect.objectContaining(fields));
@@ -122,6 +123,27 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     expect(await get(follower.prometheusAddress, '/ready')).toMatch(/^503 /);
     expect(await get(follower.adminAddress, '/commands/ruok')).toMatch(/^200 /);
     expect([await metric(follower, 'quorum_size'), await metric(follower, 'leader_uptime')]).toEqual([3, Number.NaN]);
+  },
+  'A member stays out, or had another tree': async () => {
+    const [old, next] = [await startEnsemble(), [] as ZooKeeperServer[]];
+    const write = async (server: ZooKeeperServer, path: string) => {
+      await using client = await connect(server.connectString);
+      for (let count = path.length; count > 0; count--) await client.create(`${path}${count}`);
+    };
+    await write(old.leader, '/old');
+    const idFile = join(folder, '3/version-2/ensemble-id');
+    await expect.poll(() => existsSync(idFile) && readFileSync(idFile, 'utf8')).toContain('confirmed');
+    await Promise.all(servers.map((server) => server.close()));
+    for (const id of [1, 2]) rmSync(join(folder, `${id}`), { recursive: true });
+    for (const id of [1, 2]) next.push(await start(old.settings, id));
+    await write(next[0], '/much-newer');
+    const stranger = await start(old.settings, 3);
+    await expect.poll(() => ready(stranger)).toContain('another ensemble runs at');
+    await stranger.close();
+    rmSync(idFile);
+    const returned = await start(old.settings, 3);
+    await expect.poll(() => ready(returned)).toBe('200 ready: follower');
+    expect(await metric(returned, 'digest_mismatches_count')).toBe(1);
   },
   'The disk is full': async ({ skip }) => {
     skip(!existsSync('/dev/full'), 'this system has no /dev/full');
