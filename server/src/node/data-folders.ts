@@ -125,7 +125,7 @@ function configDiskOf(config: DataFolderConfig, runLog: RunLog): FileDisk | unde
 }
 
 /** Opens `dataDir` itself, or returns undefined if it isn't writable. Only `version-2` has to be. */
-export function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
+function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
   try {
     return new FileDisk(dataDir);
   } catch {

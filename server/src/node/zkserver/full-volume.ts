@@ -12,8 +12,9 @@ import { toError } from 'zookeeper-protocol-ts';
 import { ServerMetrics } from '../../admin/metrics.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { Database } from '../../database.ts';
-import type { RunLog } from '../../ports.ts';
+import type { Disk, RunLog } from '../../ports.ts';
 import { StoredHistory } from '../../quorum/stored-history.ts';
+import type { Folders } from '../../storage/history-change.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
 import { compressorOf } from '../../storage/opening.ts';
 import { type SnapshotName, snapshotsIn, unfinishedSnapshotName } from '../../storage/snapshot-format.ts';
@@ -21,10 +22,9 @@ import { SnapshotWriter } from '../../storage/snapshot-writer.ts';
 import { isFull } from '../../storage/space/budget.ts';
 import { onFile } from '../../storage/steps.ts';
 import { StorageError } from '../../storage/storage-error.ts';
-import { noteDiskOf, versionFolder } from '../data-folders.ts';
+import { DataFolders, versionFolder } from '../data-folders.ts';
 import { FileDisk } from '../file-disk.ts';
 import { nodeGzip } from '../gzip.ts';
-import { type FolderLock, lockFolder } from '../lock/folder-lock.ts';
 import { SystemMachine } from '../system-machine.ts';
 import { SystemClock } from '../time/system-clock.ts';
 
@@ -76,34 +76,30 @@ export function snapshotAway({ dataDir }: FolderNames): (SnapshotName & { readon
 export async function freeVolume(config: ServerConfig, runLog: RunLog): Promise<void> {
   const names = [config.dataLogDir, config.dataDir].map(versionFolder);
   if (!names.every((name) => fs.existsSync(name))) return;
-  const folders = [...new Set(names.map((name) => fs.realpathSync(name)))].sort();
-  const locks: FolderLock[] = [];
+  const folders = await DataFolders.open({ ...config, reconfigEnabled: false }, runLog, { startsServer: false });
   try {
-    for (const folder of folders) locks.push(await lockFolder(folder, { runLog }));
-    const logDisk = new FileDisk(versionFolder(config.dataLogDir));
-    const snapshotDisk = folders.length === 1 ? logDisk : new FileDisk(versionFolder(config.dataDir));
-    const volume = { config, runLog, logDisk, snapshotDisk };
+    const { logDisk, snapshotDisk = logDisk, noteDisk } = folders.disks;
+    const volume = { config, runLog, logDisk, snapshotDisk, noteDisk };
     if (snapshotAway(config) === undefined) await sendAway(volume);
     await bringBack(volume);
   } finally {
-    for (const lock of locks) await lock.release();
+    await folders.close();
   }
 }
 
-interface Volume {
+interface Volume extends Folders {
   readonly config: ServerConfig;
   readonly runLog: RunLog;
-  readonly logDisk: FileDisk;
-  readonly snapshotDisk: FileDisk;
+  readonly noteDisk: Disk | undefined;
 }
 
 /** Opens and closes the folders as a server that purges does. */
-async function reclaim({ config, runLog, logDisk, snapshotDisk }: Volume): Promise<Database> {
+async function reclaim({ config, runLog, logDisk, snapshotDisk, noteDisk }: Volume): Promise<Database> {
   const unused = (): void => undefined;
   const history = new StoredHistory({
     ...{ runLog, logDisk, snapshotDisk, gzip: nodeGzip, clock: new SystemClock(), metrics: new ServerMetrics() },
     config: { ...config, purgeIntervalMs: 1 },
-    noteDisk: noteDiskOf(config),
+    noteDisk,
     // No log is written.
     ...{ onSynced: unused, onSlowSync: unused, onFailure: unused },
   });
@@ -152,7 +148,7 @@ function bytesAfterRemoval({ logDisk, snapshotDisk }: Volume): number {
     ...logsInOrder(logDisk.list()).map((name) => join(logDisk.name, name)),
   ].map((path) => fs.lstatSync(path));
   const freed = files.filter((file) => file.dev === dev && file.nlink === 1);
-  return freed.reduce((sum, { blocks }) => sum + blocks * 512, snapshotDisk.space()?.freeBytes ?? 0);
+  return freed.reduce((sum, { blocks }) => sum + blocks * 512, snapshotDisk.space?.()?.freeBytes ?? 0);
 }
 
 async function bringBack(volume: Volume): Promise<void> {
@@ -183,4 +179,4 @@ async function bringBack(volume: Volume): Promise<void> {
   fs.rmdirSync(dirname(away.path));
 }
 
-const syncFolder = (disk: FileDisk): Promise<void> => promisify(disk.syncDirectory).call(disk);
+const syncFolder = (disk: Disk): Promise<void> => promisify(disk.syncDirectory).call(disk);
