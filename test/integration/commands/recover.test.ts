@@ -241,6 +241,16 @@ describe('zkserver recover', () => {
     expect(await (await fetch(`${adminUrl}/ready`)).text()).toMatch(/stays out: the stored list.*zkserver recover/);
   });
 
+  it('leaves out no log that lies beside the data folder', async () => {
+    const { first } = await history('a single server');
+    writeFileSync(first.zooCfg, readFileSync(first.zooCfg, 'utf8').replace(/^dataLogDir=.*/m, ''));
+    const before = filesOf(first.dataDir);
+    expect(await zkserver('recover', '--accept-loss', first.zooCfg)).toMatch(
+      /^1 .*holds a transaction log.*dataLogDir=/,
+    );
+    expect(filesOf(first.dataDir)).toEqual(before);
+  });
+
   it('reads a backup from the standard input, and goes above a floor that is ahead of the clock', async () => {
     const { first, backup } = await history('a single server');
     const floor = 0x6fff_ffff_0000_0005n;

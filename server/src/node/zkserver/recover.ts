@@ -25,6 +25,7 @@ import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { SystemRandom } from '../system-random.ts';
 import { CONFIG_FLAGS, findConfig, lackOf } from './config-source.ts';
+import { answerSigns } from './signs.ts';
 import { readConfig } from './zoo-cfg-file.ts';
 
 const USAGE = `usage: zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
@@ -64,6 +65,8 @@ export async function recover(words: readonly string[]): Promise<void> {
   const lack = lackOf(source);
   if (lack !== undefined) throw new ToolError(lack);
   const { config } = await readConfig(source, { skipsSasl: true });
+  // Without the log in another image's folder, the new history would lack its writes for good.
+  for (const warning of answerSigns(config)) runLog.warn(warning);
   const members = membersOf(flags.members, config);
   if (flags.from === undefined && floor === undefined && !existsSync(versionFolder(config.dataDir)))
     throw noData(config);
