@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { ticksOf } from '../work/ticks.ts';
 import { nextStep } from './next-step.ts';
 import type { CatchUp, ScheduleState } from './schedule-znodes.ts';
-import { ticksOf } from './ticks.ts';
 
 const MINUTE_MS = 60_000;
 

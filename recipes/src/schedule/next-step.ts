@@ -1,6 +1,7 @@
 /** Decides from the stored schedule and the servers' time which tick is due. */
+
+import { latestTick, type TickAfter, type Timing, ticksOf } from '../work/ticks.ts';
 import type { CatchUp, ScheduleState, StoredSchedule } from './schedule-znodes.ts';
-import { latestTick, type TickAfter, type Timing, ticksOf } from './ticks.ts';
 
 /** A schedule as this instance was told it. */
 export interface Plan {

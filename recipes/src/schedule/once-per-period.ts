@@ -4,11 +4,11 @@ import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { POLICY_OPTIONS } from '../work/failure-policy.ts';
+import { ticksOf } from '../work/ticks.ts';
 import { toTickPolicy } from './run-end.ts';
 import type { ScheduleOptions } from './schedule.ts';
 import { type ScheduleHandle, toHandle } from './schedule-handle.ts';
 import { Scheduler } from './scheduler.ts';
-import { ticksOf } from './ticks.ts';
 
 const OPTIONS = optionNames<'id' | keyof typeof POLICY_OPTIONS>({ id: true, ...POLICY_OPTIONS });
 

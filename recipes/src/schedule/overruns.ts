@@ -1,5 +1,5 @@
 /** Decides when a run that holds up later ticks is reported. A schedule whose runs are all slow must not flood the log. */
-import type { TickAfter } from './ticks.ts';
+import type { TickAfter } from '../work/ticks.ts';
 
 /** A run is late when it holds up so many ticks, or one for so long. */
 const HELD_UP = { ticks: 3, ms: 60_000 };

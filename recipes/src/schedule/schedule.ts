@@ -4,12 +4,12 @@ import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { POLICY_OPTIONS } from '../work/failure-policy.ts';
+import { ticksOf } from '../work/ticks.ts';
 import { toTickPolicy } from './run-end.ts';
 import { type ScheduleHandle, toHandle } from './schedule-handle.ts';
 import { CATCH_UPS } from './schedule-znodes.ts';
 import { type ScheduledJob, toTask } from './scheduled-job.ts';
 import { Scheduler } from './scheduler.ts';
-import { ticksOf } from './ticks.ts';
 
 /** Either `cron` or `everyMs` is needed. */
 export interface ScheduleOptions {

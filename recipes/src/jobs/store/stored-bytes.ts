@@ -25,6 +25,12 @@ export async function recordBytes(client: CuratorFramework, path: string): Promi
   }
 }
 
+/** An amount of unfinished jobs, and the bytes of their records. */
+export interface Backlog {
+  readonly jobs: number;
+  readonly bytes: number;
+}
+
 /** Some jobs of a queue. */
 export interface Stock {
   readonly client: CuratorFramework;

@@ -3,18 +3,20 @@
  * room that it saw last.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { CHANGES_MAX } from './commits.ts';
-import { JobQueueFullError } from './errors.ts';
-import type { JobLayout } from './layout.ts';
-import { countJobs, filledFolders, NAMES_PER_MS } from './listing.ts';
-import type { Reader } from './reader.ts';
-import { BytesWarning, MUCH_BYTES, measureBytes, RECORD_BYTES_MAX, type Stock, ZNODES_BYTES } from './stored-bytes.ts';
-
-/** An amount of unfinished jobs, and the bytes of their records. */
-export interface Backlog {
-  readonly jobs: number;
-  readonly bytes: number;
-}
+import { CHANGES_MAX } from '../store/commits.ts';
+import { JobQueueFullError } from '../store/errors.ts';
+import type { JobLayout } from '../store/layout.ts';
+import { countJobs, filledFolders, NAMES_PER_MS } from '../store/listing.ts';
+import type { Reader } from '../store/reader.ts';
+import {
+  type Backlog,
+  BytesWarning,
+  MUCH_BYTES,
+  measureBytes,
+  RECORD_BYTES_MAX,
+  type Stock,
+  ZNODES_BYTES,
+} from '../store/stored-bytes.ts';
 
 /** A reading is trusted until other producers could have filled the queue at these rates. */
 const OTHERS_PER_MS: Backlog = { jobs: 20, bytes: 50_000 };

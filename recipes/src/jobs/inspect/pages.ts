@@ -5,8 +5,8 @@
  * What must always hold: the order depends only on the folders, and not on the page. So pages of a quiet queue neither
  * repeat nor skip a ticket.
  */
-import { type Folder, firstToList, listAll, sizeOf, versionOf } from './listing.ts';
-import type { Reader } from './reader.ts';
+import { type Folder, firstToList, listAll, sizeOf, versionOf } from '../store/listing.ts';
+import type { Reader } from '../store/reader.ts';
 
 export interface Page {
   readonly offset: number;

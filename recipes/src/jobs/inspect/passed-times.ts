@@ -8,9 +8,9 @@
 
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { getOrCreate, stepsBetween } from 'zookeeper-client-ts/internal';
-import { type Folder, firstToList, listFolder, sum } from './listing.ts';
+import { type Folder, firstToList, listFolder, sum } from '../store/listing.ts';
+import { timeOf } from '../store/ticket.ts';
 import type { Survey } from './survey.ts';
-import { timeOf } from './ticket.ts';
 
 export interface Passed {
   readonly count: number;

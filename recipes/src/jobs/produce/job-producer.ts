@@ -3,20 +3,21 @@
  * in the order of their calls.
  */
 import { onAbort } from 'zookeeper-client-ts/internal';
-import { takeTurn } from '../waiting/take-turn.ts';
-import { ExactlyOnce } from '../work/exactly-once.ts';
-import type { ServerTime } from '../work/server-time.ts';
-import { setFlag } from '../znode/flag-znode.ts';
-import type { AwaitedJob } from './job-result.ts';
+import { takeTurn } from '../../waiting/take-turn.ts';
+import { ExactlyOnce } from '../../work/exactly-once.ts';
+import type { ServerTime } from '../../work/server-time.ts';
+import { setFlag } from '../../znode/flag-znode.ts';
+import type { AwaitedJob } from '../inspect/job-result.ts';
+import { CHANGES_MAX, Commits } from '../store/commits.ts';
+import { destroyQueue } from '../store/destroy.ts';
+import type { Draft, DraftJob } from '../store/draft.ts';
+import type { JobStore } from '../store/job-store.ts';
+import type { JobLayout } from '../store/layout.ts';
+import { type AddOutcome, loadWithExpiry, type NewJob } from '../store/new-job.ts';
+import type { Backlog } from '../store/stored-bytes.ts';
+import { toTicket } from '../store/ticket.ts';
+import { BacklogRoom } from './backlog-room.ts';
 import { QuotaGuard } from './quota-guard.ts';
-import { type Backlog, BacklogRoom } from './store/backlog-room.ts';
-import { CHANGES_MAX, Commits } from './store/commits.ts';
-import { destroyQueue } from './store/destroy.ts';
-import type { Draft, DraftJob } from './store/draft.ts';
-import type { JobStore } from './store/job-store.ts';
-import type { JobLayout } from './store/layout.ts';
-import { type AddOutcome, loadWithExpiry, type NewJob } from './store/new-job.ts';
-import { toTicket } from './store/ticket.ts';
 
 /** What an add has done, and which job its caller may wait for. */
 export interface Added extends AwaitedJob {

@@ -1,10 +1,10 @@
 /** What a producer does about a hard quota, whose size it does not know. `store/room.ts` has the workers' side. */
 import { QuotaExceededError } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
-import type { ServerTime } from '../work/server-time.ts';
-import type { JobStore } from './store/job-store.ts';
-import type { JobLayout } from './store/layout.ts';
-import { SHUT_MS } from './store/room.ts';
+import type { ServerTime } from '../../work/server-time.ts';
+import type { JobStore } from '../store/job-store.ts';
+import type { JobLayout } from '../store/layout.ts';
+import { SHUT_MS } from '../store/room.ts';
 
 type Store = Pick<JobStore<unknown>, 'path' | 'layout' | 'find' | 'room' | 'lacksRoom'>;
 

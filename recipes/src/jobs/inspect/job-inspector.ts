@@ -1,21 +1,21 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 import { hasCode } from 'zookeeper-client-ts';
-import { deserialize } from '../serializer/serializer.ts';
-import type { QueueBacklog } from '../work/backlog.ts';
-import type { JobFailure } from '../work/stored-failure.ts';
+import { deserialize } from '../../serializer/serializer.ts';
+import type { QueueBacklog } from '../../work/backlog.ts';
+import type { JobFailure } from '../../work/stored-failure.ts';
+import type { JobStore } from '../store/job-store.ts';
+import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
+import type { JobLayout, Shelf } from '../store/layout.ts';
+import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from '../store/listing.ts';
+import { type Claim, Locator } from '../store/locate.ts';
+import { Reader } from '../store/reader.ts';
+import { decodeRecord, type JobRecord } from '../store/record.ts';
+import { RECORD_BYTES_MAX } from '../store/stored-bytes.ts';
+import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
 import { toResult } from './job-result.ts';
-import type { JobStore } from './store/job-store.ts';
-import { type Ended, Expiry, LINGER_MS } from './store/keep.ts';
-import type { JobLayout, Shelf } from './store/layout.ts';
-import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from './store/listing.ts';
-import { type Claim, Locator } from './store/locate.ts';
-import { isSortable, type Page, Pages, type Section } from './store/pages.ts';
-import { passedIn } from './store/passed-times.ts';
-import { Reader } from './store/reader.ts';
-import { decodeRecord, type JobRecord } from './store/record.ts';
-import { RECORD_BYTES_MAX } from './store/stored-bytes.ts';
-import { type OwnView, readSynced, type Survey, Surveyor } from './store/survey.ts';
-import { readPrefixed, readTicket, type Ticket, timeOf } from './store/ticket.ts';
+import { isSortable, type Page, Pages, type Section } from './pages.ts';
+import { passedIn } from './passed-times.ts';
+import { type OwnView, readSynced, type Survey, Surveyor } from './survey.ts';
 
 export type JobState = keyof JobCounts;
 
