@@ -14,7 +14,7 @@ export interface ScheduledJob<T> extends Omit<JobOptions, 'id'> {
   readonly data: T | ((tick: Date) => T | Promise<T>);
   /**
    * The job's id, or a function that gives each tick its own, and the same in every instance. Default:
-   * `<path>@<tick in ISO 8601>`. One id for all ticks needs `ifKnown: 'replace'`.
+   * `<path>@<tick in ISO 8601>`. One id for all ticks needs `ifKnown: 'replace'` or `'join'`.
    */
   readonly id?: string | ((tick: Date) => string) | undefined;
   /** Limits the call of `add`, and not the job. */
@@ -40,12 +40,11 @@ export function toTask<T>(path: string, job: ScheduledJob<T>): Task {
     throw new InvalidArgumentError('work', `a function or { queue, data } is needed, not ${nameOfKind(job)}`);
   }
   checkOptions('the job of a schedule', job, OPTIONS);
-  const { queue, data, ifKnown, delayMs, priority, key, timeoutMs } = job;
-  checkJobOptions({ ifKnown, delayMs, priority, key });
+  const { queue, data, ifKnown, delayMs, priority, key, attempts, retryPauseMs, jitter, timeLimitMs, timeoutMs } = job;
+  const options = { ifKnown, delayMs, priority, key, attempts, retryPauseMs, jitter, timeLimitMs };
+  checkJobOptions(options);
   checkTimeout(timeoutMs);
-  const given = Object.entries({ ifKnown, delayMs, priority, key, timeoutMs }).filter(
-    ([, value]) => value !== undefined,
-  );
+  const given = Object.entries({ ...options, timeoutMs }).filter(([, value]) => value !== undefined);
   const idAt = toIdAt(path, job);
   // A queue can't store a function, so `T` is none.
   const dataAt = typeof data === 'function' ? (data as (tick: Date) => T | Promise<T>) : () => data;
@@ -62,7 +61,7 @@ function toIdAt(path: string, { id, ifKnown }: Pick<ScheduledJob<unknown>, 'id' 
   if (typeof id === 'function') return id;
   if (id !== undefined) {
     checkJobOptions({ id });
-    if (ifKnown !== 'replace') {
+    if (ifKnown !== 'replace' && ifKnown !== 'join') {
       warnOfMistake(
         `the schedule at ${path} gives all its jobs one id, so a tick adds nothing while the queue keeps the last job: ` +
           "pass ifKnown: 'replace', or leave out id",

@@ -25,6 +25,7 @@ export interface FailurePolicy {
 
 export const POLICY_OPTIONS = { attempts: true, retryPauseMs: true, timeoutMs: true, maxCrashes: true } as const;
 export const DEFAULT_MAX_CRASHES = 3;
+export const DEFAULT_RETRY_MS = 1_000;
 /** The longest pause, in ms. */
 export const RETRY_PAUSE_MS_MAX = 3_600_000;
 
@@ -33,7 +34,7 @@ export function toFailurePolicy(
   options: { readonly [Name in keyof FailurePolicy]?: number | undefined },
   defaults: Pick<FailurePolicy, 'attempts' | 'maxCrashes'>,
 ): FailurePolicy {
-  const { attempts = defaults.attempts, retryPauseMs = 1_000, maxCrashes = defaults.maxCrashes } = options;
+  const { attempts = defaults.attempts, retryPauseMs = DEFAULT_RETRY_MS, maxCrashes = defaults.maxCrashes } = options;
   checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
   checkCount('attempts', attempts, 1);
   checkCount('maxCrashes', maxCrashes, 1);
@@ -48,10 +49,14 @@ export function checkCount(argument: string, value: number, min: number): number
 
 /** The pause in ms after an attempt has failed, or undefined if it was the last. Attempts count from 1. */
 export function pauseAfterFailure(policy: FailurePolicy, attempt: number, thrown: unknown): number | undefined {
-  return attempt >= policy.attempts || isUnrecoverable(thrown)
-    ? undefined
-    : retryPauseAfter(attempt, policy.retryPauseMs);
+  return isLastAttempt(policy, attempt, thrown) ? undefined : retryPauseAfter(attempt, policy.retryPauseMs);
 }
+
+export const isLastAttempt = (
+  { attempts }: Pick<FailurePolicy, 'attempts'>,
+  attempt: number,
+  thrown: unknown,
+): boolean => attempt >= attempts || isUnrecoverable(thrown);
 
 /** The pause after so many failures, in ms. It doubles each time; 2^22 ms are more than an hour. */
 export const retryPauseAfter = (failed: number, firstPauseMs: number): number =>

@@ -29,7 +29,12 @@ export class ServerTime {
   }
 
   get isFresh(): boolean {
-    return this.#clock.now() - this.#sentAt < READING_AGE_MS_MAX;
+    return this.ageMs < READING_AGE_MS_MAX;
+  }
+
+  /** How long ago the last reading was taken. */
+  get ageMs(): number {
+    return this.#clock.now() - this.#sentAt;
   }
 
   /** How long the last write took. */

@@ -237,10 +237,10 @@ describe('add', () => {
   it('refuses a path that holds another queue, or a later layout', async () => {
     const { run } = await withJobs();
     await run.perform(() => new DistributedQueue(run.client, '/old', { serializer: string }).put('item'));
-    await run.perform(() => run.client.create('/later', { data: '{"jobQueue":2}' }));
+    await run.perform(() => run.client.create('/later', { data: '{"jobQueue":3}' }));
     const add = (path: string) => run.perform(() => newJobs(run.client, {}, path).jobs.add('job'));
     await expect(add('/old')).rejects.toThrow('/old holds something that is no JobQueue');
-    await expect(add('/later')).rejects.toThrow(/has layout 2.*upgrade/);
+    await expect(add('/later')).rejects.toThrow(/has layout 3.*upgrade/);
   });
 
   it('reads one by one where the server refuses multiRead', async () => {

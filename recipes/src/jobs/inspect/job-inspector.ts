@@ -1,50 +1,25 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 import { hasCode } from 'zookeeper-client-ts';
-import { deserialize } from '../../serializer/serializer.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
-import type { JobFailure } from '../../work/stored-failure.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
-import type { JobLayout, Shelf } from '../store/layout.ts';
+import type { Shelf } from '../store/layout.ts';
 import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from '../store/listing.ts';
 import { type Claim, Locator } from '../store/locate.ts';
 import { Reader } from '../store/reader.ts';
-import { decodeRecord, type JobRecord } from '../store/record.ts';
+import { decodeNote, decodeRecord, type JobRecord } from '../store/record.ts';
+import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../store/settings.ts';
 import { RECORD_BYTES_MAX } from '../store/stored-bytes.ts';
 import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
-import { toResult } from './job-result.ts';
+import { type JobInfo, type JobState, toInfo } from './job-info.ts';
 import { isSortable, type Page, Pages, type Section } from './pages.ts';
 import { passedIn } from './passed-times.ts';
 import { type OwnView, readSynced, type Survey, Surveyor } from './survey.ts';
 
-export type JobState = keyof JobCounts;
-
-export const JOB_STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
-
-/** A job as the queue has stored it. All times are by the servers' clock. */
-export interface JobInfo<T, Result = unknown> {
-  readonly id: string;
-  readonly state: JobState;
-  /**
-   * Undefined if the serializer can't read it, or if the job is done and had more than 16 KiB. A list also shows jobs
-   * that this client may not read: they have no data, result or error, and `addedAt` is their `dueAt`.
-   */
-  readonly data: T | undefined;
-  readonly priority: number;
-  readonly key: string | undefined;
-  readonly addedAt: Date;
-  /** When the job was or is first allowed to run, or to run again after a failed attempt. */
-  readonly dueAt: Date;
-  readonly finishedAt: Date | undefined;
-  /** The attempts that have ended. A running job is in the one after these. */
-  readonly attempts: number;
-  /** How often a worker has died, or lost its session, while it ran the job. */
-  readonly crashes: number;
-  /** The `host:pid` of the process that runs the job, or made its last attempt. */
-  readonly worker: string | undefined;
-  /** Why the last attempt failed. For a job that is done: why its result could not be stored. */
-  readonly error: JobFailure | undefined;
-  readonly result: Result | undefined;
+export interface Located<T, Result> {
+  readonly info: JobInfo<T, Result>;
+  /** That of its claim or ticket. */
+  readonly path: string | undefined;
 }
 
 /** A job as a list shows it. */
@@ -90,8 +65,13 @@ export class JobInspector<T, Result> {
     const { active, jobs } = this.#surveyor.layout;
     const read = () => Promise.all([reader.has(active), reader.data(jobs)]);
     const [layout, [isActive, records]] = await readSynced({ client, path, reader, signal }, read);
+    if (layout?.version === 2) return (await this.#settings(signal))?.isPaused ?? false;
     // A queue that is being deleted has neither.
     return layout !== undefined && !isActive && records !== undefined;
+  }
+
+  async limits(signal: AbortSignal): Promise<JobLimits> {
+    return { ...(await this.#settings(signal))?.limits };
   }
 
   /** For the metrics. In a long queue the oldest job is that of the first partitions, which are as old as the others. */
@@ -108,14 +88,20 @@ export class JobInspector<T, Result> {
   }
 
   async job(id: string, signal: AbortSignal): Promise<JobInfo<T, Result> | undefined> {
+    return (await this.find(id, signal))?.info;
+  }
+
+  /** @param seesLingering whether it also finds a job that is past what the queue keeps */
+  async find(id: string, signal: AbortSignal, seesLingering = false): Promise<Located<T, Result> | undefined> {
     const survey = await this.#surveyor.read([], signal);
     if (survey === undefined) return undefined;
     const { reader, layout, keep, now, hasWorkers } = survey;
     const { record, place, claim } = await new Locator(reader, layout).find(id);
-    if (record === undefined || (await new Expiry(reader, layout, keep).of(record)) <= now) return undefined;
+    if (record === undefined) return undefined;
+    if (!seesLingering && (await new Expiry(reader, layout, keep).of(record)) <= now) return undefined;
     const isDelayed = place?.shelf === 'delayed' && (hasWorkers || record.ticket.dueAt > now);
     const state = claim ? 'running' : (record.end?.state ?? (isDelayed ? 'delayed' : 'waiting'));
-    return await this.#toInfo(survey, record, state, claim);
+    return { info: await this.#toInfo(survey, record, state, claim), path: (claim ?? place)?.path };
   }
 
   /** Jobs that change while they are read are left out. */
@@ -159,32 +145,28 @@ export class JobInspector<T, Result> {
     state: JobState,
     claim?: Claim,
   ): Promise<JobInfo<T, Result>> {
-    const { id, priority, key, dueAt, attempts, crashes } = record.ticket;
-    const holder = claim && (await reader.data(`${layout.workers}/${claim.worker}`));
-    return {
-      id,
-      state,
-      data: this.#dataOf(layout, record),
-      priority,
-      key,
-      addedAt: new Date(record.addedAt),
-      dueAt: new Date(dueAt),
-      finishedAt: record.end && new Date(record.end.at),
-      attempts,
-      crashes,
-      worker: claim ? holder?.data.toString() : record.worker,
-      error: record.error,
-      result: toResult<Result>(record),
-    };
+    const { serializer } = this.#store;
+    if (claim === undefined) return toInfo(serializer, record, state);
+    const [holder, znode] = await Promise.all([
+      reader.data(`${layout.workers}/${claim.worker}`),
+      reader.data(claim.path),
+    ]);
+    const progress = znode && decodeNote(znode).progress;
+    return toInfo(serializer, record, state, {
+      worker: holder?.data.toString(),
+      startedAt: znode?.stat.ctime,
+      progress,
+    });
   }
 
-  #dataOf(layout: JobLayout, { ticket, data }: JobRecord): T | undefined {
-    try {
-      return data && deserialize(this.#store.serializer, layout.recordOf(ticket.id), data);
-    } catch {
-      // A list must show such a job too, so that it can be removed. A worker that takes it stores the reason.
-      return undefined;
-    }
+  /** Undefined if there is no queue, or if it has layout 1. */
+  async #settings(signal: AbortSignal): Promise<Settings | undefined> {
+    const { client, path } = this.#store;
+    const reader = new Reader(client, signal);
+    const read = () => reader.data(this.#surveyor.layout.settings);
+    const [layout, znode] = await readSynced({ client, path, reader, signal }, read);
+    // No job starts under settings that can't be read.
+    return layout && znode && (decodeSettings(znode.data.toString()) ?? { isPaused: true, limits: NO_LIMITS });
   }
 }
 

@@ -2,11 +2,9 @@
  * The writes of a program to a job queue. Each is applied exactly once, also after a lost reply, and they are applied
  * in the order of their calls.
  */
-import { onAbort } from 'zookeeper-client-ts/internal';
-import { takeTurn } from '../../waiting/take-turn.ts';
+import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
 import { ExactlyOnce } from '../../work/exactly-once.ts';
 import type { ServerTime } from '../../work/server-time.ts';
-import { setFlag } from '../../znode/flag-znode.ts';
 import type { AwaitedJob } from '../inspect/job-result.ts';
 import { CHANGES_MAX, Commits } from '../store/commits.ts';
 import { destroyQueue } from '../store/destroy.ts';
@@ -15,9 +13,13 @@ import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { type AddOutcome, loadWithExpiry, type NewJob } from '../store/new-job.ts';
 import type { Backlog } from '../store/stored-bytes.ts';
-import { toTicket } from '../store/ticket.ts';
+import type { Plan } from '../store/stored-schedule.ts';
+import type { Ticket } from '../store/ticket.ts';
 import { BacklogRoom } from './backlog-room.ts';
+import type { BulkScope } from './bulk.ts';
+import { cancel, type Edit, type EditScope } from './edits.ts';
 import { QuotaGuard } from './quota-guard.ts';
+import { ScheduleChange } from './schedules.ts';
 
 /** What an add has done, and which job its caller may wait for. */
 export interface Added extends AwaitedJob {
@@ -30,6 +32,7 @@ export class JobProducer<T> {
   readonly #once: ExactlyOnce;
   readonly #commits: Commits;
   readonly #quota: QuotaGuard;
+  readonly #layouts = new WeakMap<Draft, Promise<JobLayout>>();
   /** An add assumes that its id is new. After one that was not, so many adds read theirs first. */
   #waryAdds = 0;
 
@@ -93,41 +96,51 @@ export class JobProducer<T> {
     }
   }
 
-  remove(id: string, signal: AbortSignal): Promise<boolean> {
-    return this.#edit(id, signal, (draft, job, isExpired) => {
-      if (job.version === undefined || job.claim !== undefined) return false;
-      draft.remove(job);
-      return !isExpired;
+  edit(id: string, edit: Edit, signal: AbortSignal): Promise<boolean> {
+    return this.#edit({ id, kib: 0 }, edit, signal);
+  }
+
+  async cancel(id: string, signal: AbortSignal): Promise<boolean> {
+    const checkOpen = this.#untilClosed();
+    const gone = new Set<string>();
+    for (;;) {
+      const edit = (job: DraftJob, scope: EditScope) => ({ outcome: cancel(job, scope, gone), record: job.record });
+      const { outcome, record } = await this.#edit({ id, kib: 0 }, edit, signal);
+      if (outcome === 'ended' && record !== undefined) this.#store.onOutcome(record, undefined);
+      if (typeof outcome !== 'function') return outcome !== false;
+      await outcome();
+      checkOpen();
+    }
+  }
+
+  /** Resolves to the number of jobs. */
+  async editAll(editAll: (scope: BulkScope) => Promise<number>, signal: AbortSignal): Promise<number> {
+    const store = this.#store;
+    const checkOpen = this.#untilClosed();
+    // This also waits for the calls that were made before.
+    const now = await this.#commits.commit({ needsTime: true, signal, apply: ({ time }) => time.latest });
+    await store.client.sync(store.path, { signal });
+    const layout = await store.find();
+    if (layout === undefined) return 0;
+    return await editAll({
+      store,
+      layout,
+      now,
+      signal,
+      edit: async (job, edit, series) => {
+        checkOpen();
+        return await this.#edit(job, edit, signal, series);
+      },
     });
   }
 
-  retry(id: string, signal: AbortSignal): Promise<boolean> {
-    return this.#edit(id, signal, (draft, job, isExpired) => {
-      const { record } = job;
-      if (record?.end?.state !== 'failed' || isExpired) return false;
-      this.#quota.checkTickets(job.layout);
-      const anew = { serial: this.#store.serials.next(), attempts: 0, crashes: 0 };
-      const ticket = toTicket({ ...record.ticket, ...anew, dueAt: draft.time.steady, isDelayed: false });
-      draft.enqueue(job, { ticket, addedAt: record.addedAt, data: record.data });
-      return true;
-    });
-  }
-
-  promote(id: string, signal: AbortSignal): Promise<boolean> {
-    return this.#edit(id, signal, (draft, job) => {
-      const { record, place } = job;
-      if (record === undefined || typeof place !== 'object' || place.shelf !== 'delayed') return false;
-      const ticket = toTicket({ ...record.ticket, dueAt: draft.time.steady, isDelayed: false });
-      draft.requeue(job, { ...record, ticket });
-      return true;
-    });
-  }
-
-  /** Of two calls, the later one wins. */
-  setPaused(isPaused: boolean, signal: AbortSignal): Promise<void> {
-    const { client, path } = this.#store;
-    const write = async () => setFlag(client, (await this.#store.open()).active, !isPaused, signal);
-    return takeTurn(client, path, write, signal);
+  /** Resolves to whether the schedule has changed. @param plan undefined removes it */
+  setSchedule(name: string, plan: Plan | undefined, signal: AbortSignal): Promise<boolean> {
+    const open = async (draft: Draft) => {
+      const layout = await this.#openFor(draft);
+      return layout.version > 1 || plan === undefined ? layout : await this.#store.openExtended('stored schedules');
+    };
+    return this.#commits.commit(new ScheduleChange(name, plan, open, signal));
   }
 
   /** The calls that were made before go first. */
@@ -142,28 +155,43 @@ export class JobProducer<T> {
     await this.#once.close();
   }
 
-  #edit(
-    id: string,
+  /** For a call of several transactions. A transaction after {@link close} would make the mark again, and leave it. */
+  #untilClosed(): () => void {
+    const { closed } = this.#store;
+    // While the client drains, a closed queue still takes calls.
+    return closed.aborted ? () => undefined : () => closed.throwIfAborted();
+  }
+
+  #edit<Result>(
+    { id, kib }: Pick<Ticket, 'id' | 'kib'>,
+    edit: Edit<Result>,
     signal: AbortSignal,
-    change: (draft: Draft, job: DraftJob, isExpired: boolean) => boolean,
-  ): Promise<boolean> {
-    const store = this.#store;
+    series?: object,
+  ): Promise<Result> {
     let layout: JobLayout;
     let absentAt: number;
     return this.#commits.commit({
+      bytes: kib * 1024,
+      addsNoJob: true,
       needsTime: true,
       signal,
+      series,
       load: async (draft) => {
-        // A change that does nothing is not checked by the server, so its reads must be current.
-        await store.client.sync(store.path);
-        layout = await store.open();
+        layout = await this.#openFor(draft);
         absentAt = await loadWithExpiry(draft, layout, id);
       },
       apply: (draft) => {
         const job = draft.job(layout, id);
         // An earlier change of this transaction may have added the id again.
-        return change(draft, job, job.record?.end !== undefined && absentAt <= draft.time.earliest);
+        const isExpired = job.record?.end !== undefined && absentAt <= draft.time.earliest;
+        return edit(job, { store: this.#store, quota: this.#quota, draft, isExpired });
       },
     });
+  }
+
+  /** A change that does nothing is not checked by the server, so its reads must be current. */
+  #openFor(draft: Draft): Promise<JobLayout> {
+    const store = this.#store;
+    return getOrCreate(this.#layouts, draft, () => store.client.sync(store.path).then(() => store.open()));
   }
 }

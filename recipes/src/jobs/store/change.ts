@@ -15,6 +15,8 @@ export interface Change<Result> {
   readonly series?: object | undefined;
   /** Changes of other jobs may pass it from its first conflict on, and not only from its second. */
   readonly mayBePassed?: boolean;
+  /** It adds no job, so it does not count against the `changesMax` of its client. */
+  readonly addsNoJob?: boolean;
   /** Reads what `apply` needs. After a conflict it must assume nothing. */
   load?(draft: Draft, hadConflict: boolean): Promise<unknown> | undefined;
   /** Adds its operations. It may be called again for a new draft. If it throws, it must have added none. */
@@ -86,14 +88,18 @@ export class ChangeLine {
     this.#members.push(member);
   }
 
-  /** The members of the next transaction. They stay first until {@link dropFrom}. */
-  nextBatch(changesMax: number): Member[] {
+  /**
+   * The members of the next transaction. They stay first until {@link dropFrom}.
+   * @param addingMax limits those that may add a job
+   */
+  nextBatch(changesMax: number, addingMax: number): Member[] {
     const members = this.#members;
     let end = this.#first;
-    for (let bytes = 0; end < members.length && end - this.#first < changesMax; end++) {
+    for (let [bytes, adding] = [0, 0]; end < members.length && end - this.#first < changesMax; end++) {
       const { change, isAlone } = members[end] as Member;
       bytes += change.bytes ?? 0;
-      if (end > this.#first && (bytes > DATA_BYTES_MAX || isAlone)) break;
+      if (!change.addsNoJob) adding++;
+      if (end > this.#first && (bytes > DATA_BYTES_MAX || adding > addingMax || isAlone)) break;
       if (isAlone) return members.slice(end, end + 1);
     }
     return members.slice(this.#first, end);

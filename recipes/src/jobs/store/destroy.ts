@@ -22,6 +22,7 @@ export async function destroyQueue(client: CuratorFramework, path: string): Prom
     const layout = JobLayout.of(path, root);
     if (root === undefined || layout === undefined) return await finishDestroying(client, new JobLayout(path, 1));
     const gates = children.map((name) => layout.pathOf(name)).filter((each) => layout.gates.includes(each));
+    if (layout.version > 1 && (await reader.has(layout.settings))) gates.push(layout.settings);
     const mark = writeOp(path, toDestroyedHead(root), root.stat.version);
     const outcome = await tryTransaction(client, [mark, ...gates.map(deleteOp)]);
     if (outcome.kind === 'applied') return await finishDestroying(client, layout);

@@ -17,6 +17,18 @@ export class JobFailedError extends ZooKeeperError {
   }
 }
 
+/** The reason of a cancelled job's signal. The job has failed, and its stored error has this name. */
+export class JobCancelledError extends ZooKeeperError {
+  override readonly name = 'JobCancelledError';
+  override readonly code = 'JOB_CANCELLED';
+  readonly id: string;
+
+  constructor(path: string, id: string) {
+    super(`the job ${id} of ${path} was cancelled`, { path });
+    this.id = id;
+  }
+}
+
 /** The queue has no job of this id. */
 export class JobNotFoundError extends ZooKeeperError {
   override readonly name = 'JobNotFoundError';
@@ -43,4 +55,4 @@ export class JobQueueFullError extends ZooKeeperError {
   }
 }
 
-shareClasses({ JobFailedError, JobNotFoundError, JobQueueFullError });
+shareClasses({ JobCancelledError, JobFailedError, JobNotFoundError, JobQueueFullError });

@@ -26,6 +26,8 @@ export interface LineScope {
   readonly ops: TransactionOp[];
   /** Creates the ticket of a job that holds its key, or has none. */
   place(layout: JobLayout, ticket: Ticket): unknown;
+  /** {@link place} for a job that was blocked. */
+  handOver(layout: JobLayout, ticket: Ticket): unknown;
   /** Runs a transaction of its own, which may be refused without harm. */
   tidy(ops: readonly TransactionOp[]): Promise<unknown>;
 }
@@ -56,7 +58,7 @@ export class KeyLine {
       if (holder === undefined) return;
       const link = await takeSuccessor(this.#layout, this.#path, holder);
       const ticket = link && readTicket(link.ticketName);
-      if (link !== undefined && ticket !== undefined) return this.#giveKey(scope, link, ticket);
+      if (link !== undefined && ticket !== undefined) return await this.#giveKey(scope, link, ticket);
     }
     const [key, hints] = await Promise.all([reader.data(this.#path), this.#readHints(reader)]);
     if (key === undefined) return this.#join(scope, undefined);
@@ -110,7 +112,7 @@ export class KeyLine {
       if (unlinked.has(link.path)) continue;
       hasSuccessor = ticket !== undefined && !this.leaving.has(ticket.name);
       if (ticket !== undefined && hasSuccessor) {
-        this.#giveKey(scope, link, ticket);
+        await this.#giveKey(scope, link, ticket);
         break;
       }
       // A ticket that this transaction deletes keeps its link if the transaction is refused.
@@ -121,11 +123,11 @@ export class KeyLine {
     return hasSuccessor;
   }
 
-  #giveKey(scope: LineScope, { path, number }: Link, ticket: Ticket): void {
+  async #giveKey(scope: LineScope, { path, number }: Link, ticket: Ticket): Promise<void> {
     const { ops } = scope;
     ops.push({ kind: 'delete', path }, writeOp(this.#path, String(counterAfter(number))));
     ops.push({ kind: 'delete', path: this.#layout.ticketOf('blocked', ticket) });
-    scope.place(this.#layout, ticket);
+    await scope.handOver(this.#layout, ticket);
   }
 
   /** Yields the links in order. A dead one has no ticket. */

@@ -93,23 +93,22 @@ export async function listAll(reader: Reader, folders: readonly Folder[]): Promi
   return (await Promise.all(folders.map((folder) => listFolder(reader, folder)))).flat();
 }
 
-/** The children of several folders whose names sort first, or last. It holds one list at a time beside them. */
+/** The children of several folders whose names sort first, behind `after`. It holds one list at a time beside them. */
 export async function listSorted(
   reader: Reader,
   folders: readonly string[],
-  { count, isReversed = false }: { readonly count: number; readonly isReversed?: boolean },
+  { count, after = '' }: { readonly count: number; readonly after?: string },
 ): Promise<Listed[]> {
-  const isBefore = (a: string, b: string) => (isReversed ? a > b : a < b);
   const filled = await filledFolders(reader, folders);
   let best: Listed[] = [];
   while (filled.length > 0) {
     const last = best[count - 1]?.name;
     const reading = filled.splice(0, firstToList(filled).length).map(async (each) => {
       for (const name of await listFolder(reader, each))
-        if (last === undefined || isBefore(name, last)) best.push({ folder: each.folder, name });
+        if (name > after && (last === undefined || name < last)) best.push({ folder: each.folder, name });
     });
     await Promise.all(reading);
-    best = best.sort((a, b) => (isBefore(a.name, b.name) ? -1 : 1)).slice(0, count);
+    best = best.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, count);
   }
   return best;
 }

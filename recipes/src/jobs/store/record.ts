@@ -2,11 +2,13 @@
  * The data of a job's znode.
  *
  *     record = header LF [ data ] [ result ]
- *     header = JSON: { ticket, addedAt, dataBytes?, worker?, error?, crashedInCompany?, end?: { state, at }, earlier? }
+ *     header = JSON: { ticket, addedAt, dataBytes? }, and the optional fields of `JobRecord` under their names
  *     result = JSON
  *
- * `data` is what the serializer wrote. It is absent if `dataBytes` is.
+ * `data` is what the serializer wrote. It is absent if `dataBytes` is. Fields of later versions are kept.
  */
+import type { ZnodeData } from 'zookeeper-client-ts';
+import type { OwnPolicy } from '../../work/job-policy.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
 import { readTicket, type Ticket } from './ticket.ts';
 
@@ -27,6 +29,21 @@ export interface JobRecord {
   readonly result?: string | undefined;
   /** How the jobs ended that had this znode before, oldest first. Earlier versions drop it when they write. */
   readonly earlier?: readonly EarlierEnd[] | undefined;
+  /** When the last attempt that has ended began. */
+  readonly startedAt?: number | undefined;
+  /** What that attempt has last reported. */
+  readonly progress?: unknown;
+  readonly options?: OwnPolicy | undefined;
+  /** For a job of a stored schedule. */
+  readonly schedule?: { readonly name: string; readonly tick: number } | undefined;
+  /** The job's key, while it has a seat there and its ticket has none: see `key-seats.ts`. */
+  readonly seat?: string | undefined;
+  /** It was cancelled while it ran. Whatever ends the run must end it as failed. */
+  readonly isCancelled?: true | undefined;
+  /** The serial of a job that was cancelled while it ran, and that this one has replaced. That run must store nothing. */
+  readonly cancelledRun?: string | undefined;
+  /** The header's other fields. */
+  readonly unknown?: object | undefined;
 }
 
 /** The end of a job whose id was used again, for the callers that still wait for its result. */
@@ -36,6 +53,11 @@ export interface EarlierEnd extends Pick<JobRecord, 'error' | 'result'> {
   /** When it ended. Undefined if its outcome is no longer stored, nor that of any job before it. */
   readonly at?: number | undefined;
 }
+
+export const keyOfRecord = ({ ticket, seat }: JobRecord): string | undefined => ticket.key ?? seat;
+
+export const toTick = ({ schedule }: JobRecord): { readonly name: string; readonly tick: Date } | undefined =>
+  schedule && { name: schedule.name, tick: new Date(schedule.tick) };
 
 /** Each write of the record repeats the earlier ends, so they are few, small and recent. */
 const EARLIER_MAX = { count: 16, bytes: 128 * 1024, ageMs: 60_000 };
@@ -58,17 +80,25 @@ export function toEarlier({ earlier = [], end, error, result }: JobRecord, versi
 export const JOB_BYTES_MAX = 1_000_000;
 
 export function encodeRecord(record: JobRecord): Uint8Array {
-  const { ticket, addedAt, data, worker, error, crashedInCompany, end, result = '' } = record;
+  const { ticket, data, result = '' } = record;
   const earlier = record.earlier && fitting(record.earlier, (data?.length ?? 0) + Buffer.byteLength(result));
   const header = JSON.stringify({
     ticket: ticket.name,
-    addedAt,
+    addedAt: record.addedAt,
     dataBytes: data?.length,
-    worker,
-    error,
-    crashedInCompany,
-    end,
+    worker: record.worker,
+    error: record.error,
+    crashedInCompany: record.crashedInCompany,
+    startedAt: record.startedAt,
+    end: record.end,
     earlier,
+    progress: record.progress,
+    options: record.options,
+    schedule: record.schedule,
+    seat: record.seat,
+    isCancelled: record.isCancelled,
+    cancelledRun: record.cancelledRun,
+    ...record.unknown,
   });
   const dataAt = Buffer.byteLength(header) + 1;
   const resultAt = dataAt + (data?.length ?? 0);
@@ -94,15 +124,62 @@ export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | unde
   const dataAt = bytes.indexOf(0x0a) + 1;
   try {
     const header = JSON.parse(bytes.toString('utf8', 0, dataAt));
-    const { ticket: name, addedAt, dataBytes, worker, error, crashedInCompany, end } = header;
+    const { ticket: name, addedAt, dataBytes, worker, error, crashedInCompany, end, startedAt, progress } = header;
     const ticket = name === expected?.name ? expected : readTicket(name);
     const resultAt = dataAt + (dataBytes ?? 0);
     if (ticket === undefined || typeof addedAt !== 'number' || !(resultAt <= bytes.length)) return undefined;
     const data = dataBytes === undefined ? undefined : bytes.subarray(dataAt, resultAt);
     const result = resultAt < bytes.length ? bytes.toString('utf8', resultAt) : undefined;
     const earlier = Array.isArray(header.earlier) ? header.earlier.filter(Boolean) : undefined;
-    return { ticket, addedAt, data, worker, error, crashedInCompany, end, result, earlier };
+    return {
+      ticket,
+      addedAt,
+      data,
+      worker,
+      error,
+      crashedInCompany,
+      end,
+      result,
+      earlier,
+      startedAt,
+      progress,
+      options: header.options ?? undefined,
+      schedule: typeof header.schedule?.name === 'string' ? header.schedule : undefined,
+      seat: typeof header.seat === 'string' ? header.seat : undefined,
+      isCancelled: header.isCancelled,
+      cancelledRun: header.cancelledRun,
+      unknown: unknownOf(header),
+    };
   } catch {
     return undefined;
+  }
+}
+
+const FIELDS: ReadonlySet<string> = new Set([
+  ...['ticket', 'addedAt', 'dataBytes', 'worker', 'error', 'crashedInCompany', 'end', 'earlier'],
+  ...['startedAt', 'progress', 'options', 'schedule', 'seat', 'isCancelled', 'cancelledRun'],
+]);
+
+function unknownOf(header: object): object | undefined {
+  for (const field in header)
+    if (!FIELDS.has(field)) return Object.fromEntries(Object.entries(header).filter(([name]) => !FIELDS.has(name)));
+  return undefined;
+}
+
+/** What a running job's worker has written to its claim. */
+export interface ClaimNote {
+  readonly progress?: unknown;
+  /** The job was to run alone in its process, and does not. */
+  readonly isShared?: true | undefined;
+}
+
+/** A claim that was written, and has no data, is shared. No quota refuses that write. */
+export function decodeNote({ data, stat }: ZnodeData): ClaimNote {
+  if (data.length === 0) return { isShared: stat.version > 0 || undefined };
+  try {
+    const { progress, isShared } = JSON.parse(data.toString());
+    return { progress, isShared: isShared === true || undefined };
+  } catch {
+    return {};
   }
 }

@@ -18,6 +18,8 @@ interface Look {
   readonly children: readonly string[];
   readonly shelves: readonly Seen[];
   readonly intake: Seen;
+  /** Read only for layout 2. */
+  readonly extension: Seen;
 }
 
 type Seen = ZnodeData | 'hidden' | undefined;
@@ -49,7 +51,7 @@ export class Shape {
         await this.#whileShrinking();
         await finishDestroying(this.#client, this.#guess);
       } else if (layout === undefined) return undefined;
-      else if (layout.partitions !== this.#guess.partitions) this.#guess = layout;
+      else if (!isSame(layout, this.#guess)) this.#guess = layout;
       else if (!isWhole(layout, look)) await this.#mend();
       else if (intake === undefined && !madeIntake) {
         // Earlier versions make none. A client that may not make it goes without.
@@ -57,7 +59,8 @@ export class Shape {
         madeIntake = true;
       } else {
         const blocked = statOf(look.shelves[SHELVES.indexOf('blocked')]);
-        return new JobLayout(this.#path, layout.partitions, { intake: statOf(intake), blocked });
+        const seen = { head: root?.stat, intake: statOf(intake), blocked };
+        return new JobLayout(this.#path, layout.partitions, layout.version, seen);
       }
     }
   }
@@ -75,7 +78,7 @@ export class Shape {
     // A `resume` that has met a deletion leaves its flag.
     const isResumed = children.some((name) => layout.pathOf(name) === layout.active);
     const paths = [...(isResumed ? [] : [layout.active]), layout.intakePath, ...layout.folders];
-    const head = writeOp(path, toHead(layout.partitions), root.stat.version);
+    const head = writeOp(path, toHead(layout.version, layout.partitions), root.stat.version);
     const outcome = await tryTransaction(client, [head, ...paths.map((each) => createOp(each))]);
     this.#guess = layout;
     if (outcome.kind === 'applied' || outcome.code === 'BAD_VERSION' || outcome.code === 'NO_NODE') return;
@@ -85,13 +88,14 @@ export class Shape {
   async #look(): Promise<Look> {
     const reader = this.#reader;
     const guess = this.#guess;
-    const [root, children, intake, ...shelves] = await Promise.all([
+    const [root, children, intake, extension, ...shelves] = await Promise.all([
       reader.data(this.#path),
       reader.children(this.#path),
       unlessHidden(reader.data(guess.intakePath)),
+      guess.version > 1 ? unlessHidden(reader.data(guess.extension)) : undefined,
       ...SHELVES.map((shelf) => unlessHidden(reader.data(guess.parentOf(shelf)))),
     ]);
-    return { root, children, intake, shelves };
+    return { root, children, intake, extension, shelves };
   }
 
   async #mend(): Promise<void> {
@@ -99,16 +103,16 @@ export class Shape {
     const reader = this.#reader;
     const layout = this.#guess;
     const { path } = layout;
-    const parents = [path, ...SHELVES.map((shelf) => layout.parentOf(shelf))];
+    const parents = [path, layout.extension, ...SHELVES.map((shelf) => layout.parentOf(shelf))];
     const list = async (parent: string) =>
       (await reader.children(parent)).map((name) => (parent === path ? layout.pathOf(name) : `${parent}/${name}`));
     const [root, ...lists] = await Promise.all([reader.data(path), ...parents.map(list)]);
     const present = new Set(lists.flat());
     const missing = layout.folders.filter((folder) => !present.has(folder));
-    if (missing.length === 0 || JobLayout.of(path, root)?.partitions !== layout.partitions) return;
+    if (missing.length === 0 || !isSame(JobLayout.of(path, root), layout)) return;
     // A deletion that has reached the top has probably taken the flag too. Otherwise the queue was paused.
-    if (!present.has(layout.active) && missing.some((folder) => layout.topFolders.includes(folder)))
-      missing.push(layout.active);
+    const lacksFlag = layout.version === 1 && !present.has(layout.active);
+    if (lacksFlag && missing.some((folder) => layout.topFolders.includes(folder))) missing.push(layout.active);
     const unchanged = { kind: 'check', path, version: root?.stat.version } as const;
     const outcome = await tryTransaction(this.#client, [unchanged, ...missing.map((folder) => createOp(folder))]);
     if (outcome.kind === 'refused') {
@@ -116,9 +120,10 @@ export class Shape {
       return;
     }
     const line = `the job queue ${path} had lost ${missing.length} of its folders, which were made again`;
-    const paused = present.has(layout.active) || missing.includes(layout.active) ? '' : ', and it is paused';
+    const paused = lacksFlag && !missing.includes(layout.active) ? ', and it is paused' : '';
+    const unlimited = missing.includes(layout.settings) ? ', and it has lost its limits' : '';
     this.#client.log('alert', () => ({
-      line: `${line}${paused}: to drop a queue, call destroy()`,
+      line: `${line}${paused}${unlimited}: to drop a queue, call destroy()`,
       recipe: 'JobQueue',
       path,
     }));
@@ -136,10 +141,14 @@ export class Shape {
   }
 }
 
-function isWhole(layout: JobLayout, { children, shelves }: Look): boolean {
+const isSame = (one: JobLayout | undefined, other: JobLayout): boolean =>
+  one?.partitions === other.partitions && one.version === other.version;
+
+function isWhole(layout: JobLayout, { children, shelves, extension }: Look): boolean {
   const present = new Set(children.map((name) => layout.pathOf(name)));
   return (
     layout.topFolders.every((folder) => present.has(folder)) &&
+    (layout.version === 1 || sizeOf(extension) >= layout.extras.length) &&
     SHELVES.every((shelf, index) => sizeOf(shelves[index]) >= layout.countOf(shelf))
   );
 }

@@ -1,6 +1,7 @@
 /** Stores how a worker's runs have ended, also in a queue that has filled its quota. */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
+import type { JobRecord } from '../store/record.ts';
 import { type Ending, type Kept, type Run, RunEnd } from './run-end.ts';
 
 /**
@@ -10,6 +11,7 @@ import { type Ending, type Kept, type Run, RunEnd } from './run-end.ts';
 const LESS_THAN: Partial<Record<Ending['kind'], Partial<Record<Kept, Kept>>>> = {
   done: { all: 'result', result: 'nothing' },
   retry: { all: 'data' },
+  snoozed: { all: 'data' },
 };
 const ROOM_WAIT_MS = 500;
 
@@ -24,8 +26,11 @@ export class Endings {
     this.#onRoom = onRoom;
   }
 
-  /** @param mayWait asked before each wait for room */
-  store(run: Run, ending: Ending, mayWait: () => boolean, kept: Kept = 'all'): Promise<void> {
+  /**
+   * Resolves to the result of `RunEnd`.
+   * @param mayWait asked before each wait for room
+   */
+  store(run: Run, ending: Ending, mayWait: () => boolean, kept: Kept = 'all'): Promise<JobRecord | undefined> {
     const change = new RunEnd(run, ending, kept);
     return run.commits.commit(change).catch(async (error: unknown) => {
       if (!change.lacksRoom || !hasCode(error, 'QUOTA_EXCEEDED')) throw error;

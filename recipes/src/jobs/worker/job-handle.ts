@@ -1,22 +1,24 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
 import type { CallLimit } from '../../call/limited-call.ts';
-import type { HeldJob, Job } from './job.ts';
+import type { ActiveJob, HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
-export interface Attempt<Result> extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write'> {
+export interface Attempt<Result>
+  extends Pick<ActiveJob<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
   complete(result: Result): Promise<void>;
   fail(error: unknown): Promise<void>;
   release(): Promise<void>;
   limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void>;
 }
 
-export class JobHandle<T, Result> implements HeldJob<T, Result> {
+export class JobHandle<T, Result> implements HeldJob<T, Result>, ActiveJob<T> {
   readonly id: string;
   readonly data: T;
   readonly key: string | undefined;
   readonly attempt: number;
   readonly token: bigint;
   readonly trace: Job<T>['trace'];
+  readonly schedule: ActiveJob<T>['schedule'];
   declare readonly signal: AbortSignal;
   readonly #of: Attempt<Result>;
 
@@ -28,7 +30,10 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
     },
   };
 
-  constructor(of: Attempt<Result>, fields: Pick<Job<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace'>) {
+  constructor(
+    of: Attempt<Result>,
+    fields: Pick<ActiveJob<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
+  ) {
     this.#of = of;
     this.id = fields.id;
     this.data = fields.data;
@@ -36,11 +41,14 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
     this.attempt = fields.attempt;
     this.token = fields.token;
     this.trace = fields.trace;
+    this.schedule = fields.schedule;
     Object.defineProperty(this, 'signal', JobHandle.#signalProperty);
   }
 
   readonly followUp: Job<T>['followUp'] = (queue, data, options) => this.#of.followUp(queue, data, options);
   readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
+  readonly progress: ActiveJob<T>['progress'] = (value) => this.#of.progress(value);
+  readonly snooze: ActiveJob<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
   readonly complete = (result: Result, options?: CallLimit) =>
     this.#of.limit('complete', options, this.#of.complete(result));
   readonly fail = (error: unknown, options?: CallLimit) => this.#of.limit('fail', options, this.#of.fail(error));

@@ -4,13 +4,13 @@
  *
  * What must always hold: a run stays in the lane of its take, so its changes keep their order.
  */
-import type { CuratorFramework, Zxid } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
 import { Commits, type CommitsOptions } from '../store/commits.ts';
 import type { Membership, Sender } from './membership.ts';
 
 export interface Lane {
   readonly commits: Commits;
-  readonly sender: { readonly zxid: Zxid };
+  readonly sender: Readonly<Omit<Sender, 'send'>>;
   /** The takes that it has not finished. */
   takes: number;
 }

@@ -2,13 +2,14 @@
  * Returns the jobs of workers whose session has ended. Each keeps its place and its key. It counts a crash, unless a
  * worker has been without servers since the job was taken. That worker writes to `running`, so that all know when.
  */
-import { hasCode, type Stat } from 'zookeeper-client-ts';
+import { hasCode, type ZnodeData } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import type { Draft } from '../store/draft.ts';
 import { writeOp } from '../store/layout.ts';
 import { type Claim, Locator } from '../store/locate.ts';
 import { Reader } from '../store/reader.ts';
+import { decodeNote, type JobRecord } from '../store/record.ts';
 import { toTicket } from '../store/ticket.ts';
 import { headStartMsOf, type KeeperScope } from './keeper.ts';
 import type { Outages } from './outages.ts';
@@ -16,6 +17,7 @@ import type { Outages } from './outages.ts';
 export class Recovery {
   readonly #scope: KeeperScope;
   readonly #outages: Outages;
+  readonly #onCancelled: (record: JobRecord) => void;
   /** The roster for which the claims were last checked. */
   #checked: readonly string[] | undefined;
   /** When our turn at a new roster comes, by the monotonic clock. */
@@ -23,7 +25,9 @@ export class Recovery {
   /** The end of the last outage that `running` shows, by the monotonic clock. */
   #toldOf = Number.NEGATIVE_INFINITY;
 
-  constructor(scope: KeeperScope, outages: Outages) {
+  /** @param onCancelled receives a job that has ended here, because it was cancelled while it ran */
+  constructor(scope: KeeperScope, outages: Outages, onCancelled: (record: JobRecord) => void) {
+    this.#onCancelled = onCancelled;
     this.#outages = outages;
     this.#scope = scope;
   }
@@ -62,11 +66,11 @@ export class Recovery {
     return commits.time.earliest - (client.clock.now() - this.#outages.endedAt);
   }
 
-  readonly #recover = (claim: Claim): Promise<void> => {
+  readonly #recover = async (claim: Claim): Promise<void> => {
     const { layout, commits, signal } = this.#scope;
     const { id, name, kib, crashes } = claim.ticket;
     /** The claim's. `hidden`: this client may not read the claim, or its job. */
-    let stat: Stat | 'hidden' | undefined;
+    let found: ZnodeData | 'hidden' | undefined;
     let toldAt = 0;
     const read = async (draft: Draft) => {
       try {
@@ -77,27 +81,28 @@ export class Recovery {
           draft.load(layout, id),
         ]);
         toldAt = folder?.stat.mtime ?? 0;
-        stat = znode?.stat;
+        found = znode;
       } catch (error) {
         if (!hasCode(error, 'NO_AUTH')) throw error;
-        stat = (await draft.reader.has(claim.path)) ? 'hidden' : undefined;
+        found = (await draft.reader.has(claim.path)) ? 'hidden' : undefined;
       }
     };
     let mayWrite = true;
-    return commits.commit({
+    const stored = await commits.commit({
       bytes: kib * 1024,
       needsTime: true,
       signal,
       load: read,
       apply: (draft) => {
-        if (stat === undefined) return;
-        if (stat === 'hidden' || !mayWrite) return draft.putBack(layout, claim);
+        if (found === undefined) return undefined;
+        if (found === 'hidden' || !mayWrite) return void draft.putBack(layout, claim);
         const job = draft.job(layout, id);
         const record = job.record?.ticket.name === name ? job.record : undefined;
-        if (stat.ctime < Math.max(this.#outageEndedAt, toldAt)) return draft.endRun(job, claim, record);
+        const isCrash = found.stat.ctime >= Math.max(this.#outageEndedAt, toldAt);
         const ticket = toTicket({ ...claim.ticket, crashes: crashes + 1, isDelayed: false });
-        const crashedInCompany = stat.version > 0 || undefined;
-        draft.endRun(job, claim, record && { ...record, ticket, crashedInCompany });
+        const crashedInCompany = decodeNote(found).isShared;
+        draft.endRun(job, claim, record && isCrash ? { ...record, ticket, crashedInCompany } : record);
+        return job.record;
       },
       // A job that runs again uncounted is better than one that stays claimed.
       onRefused({ op, code }) {
@@ -105,5 +110,6 @@ export class Recovery {
         return !mayWrite;
       },
     });
+    if (stored?.isCancelled) this.#onCancelled(stored);
   };
 }

@@ -1,13 +1,15 @@
 /** The operations that turn a waiting ticket into a claim, and the read of the job that follows them. */
-import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
+import { hasCode, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
 import type { Change } from '../store/change.ts';
 import type { Draft } from '../store/draft.ts';
-import { createOp, type JobLayout, writeOp } from '../store/layout.ts';
+import { type JobLayout, writeOp } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
 import type { Reader } from '../store/reader.ts';
 import { decodeRecord, type JobRecord } from '../store/record.ts';
 import { readSuccessor } from '../store/successors.ts';
+import { KeyTurn } from './limits/key-turn.ts';
+import type { SlotTry } from './limits/slots.ts';
 import type { Roster } from './share/roster.ts';
 import type { Picked } from './share/ticket-folder.ts';
 
@@ -18,53 +20,94 @@ export interface ReadJob {
   readonly isDamaged: boolean;
 }
 
-/** A claim with a version above 0 says that its job does not run alone. It has no data, so no quota refuses this. */
-export const shareOp = ({ path }: Claim): TransactionOp => writeOp(path);
-
 /** Its result says whether the claim was made. */
 export class Take implements Change<boolean> {
-  /** Whether the server has refused to delete the ticket for a reason that is the ticket's own. */
-  isStuck = false;
+  readonly bytes: number;
+  readonly needsTime: boolean;
+  /** Whether the job is to run alone in its process, and does not. Set it before the take is committed. */
+  isShared = false;
+  /** False if a quota has refused the take before. Set it likewise. */
+  hasRoom = true;
+  /** That of a job which takes a seat differs from the one that was planned. */
+  claim: Claim;
   readonly #layout: JobLayout;
   readonly #roster: Roster;
+  /** The settings that the take obeys. */
+  readonly #gate: TransactionOp;
   readonly #picked: Picked;
-  readonly #claim: Claim;
-  readonly #deleteTicket: TransactionOp;
-  readonly #isShared: boolean;
+  readonly #planned: Claim;
+  readonly #ticketPath: string;
+  readonly #slot: SlotTry | undefined;
+  readonly #turn: KeyTurn | undefined;
   #isInDraft = false;
+  #hasLostSlot = false;
+  /** The last refusal was about the ticket or the record, and no rival has caused it. */
+  #isRefused = false;
   #reading: Promise<ZnodeData | undefined> | undefined;
 
-  constructor(layout: JobLayout, roster: Roster, picked: Picked, claim: Claim, isShared: boolean) {
-    this.#isShared = isShared;
+  constructor(layout: JobLayout, roster: Roster, picked: Picked, claim: Claim, slot: SlotTry | undefined) {
     this.#layout = layout;
     this.#roster = roster;
+    this.#gate = roster.gate;
     this.#picked = picked;
-    this.#claim = claim;
-    this.#deleteTicket = { kind: 'delete', path: `${picked.folder.path}/${picked.name}` };
+    this.claim = claim;
+    this.#planned = claim;
+    this.#ticketPath = `${picked.folder.path}/${picked.name}`;
+    this.#slot = slot;
+    this.#turn = KeyTurn.of(layout, roster.limits.perKey, claim);
+    this.needsTime = this.#turn !== undefined;
+    this.bytes = this.#turn === undefined ? 0 : claim.ticket.kib * 1024;
+  }
+
+  /** That of the claim. */
+  get path(): string {
+    return this.claim.path;
+  }
+
+  load(draft: Draft): Promise<unknown> | undefined {
+    if ((this.#slot === undefined && this.#turn === undefined) || !this.#isWorthTrying) return undefined;
+    return Promise.all([this.#slot?.load(draft), this.#turn?.load(draft)]);
   }
 
   apply(draft: Draft): boolean {
-    this.#isInDraft = !this.#picked.isGone && !this.#roster.isPaused;
-    if (!this.#isInDraft) return false;
-    draft.relyOnActive(this.#layout);
-    draft.ops.push(this.#deleteTicket, createOp(this.#claim.path));
-    if (this.#isShared) draft.ops.push(shareOp(this.#claim));
+    this.#isInDraft = false;
+    if (!this.#isWorthTrying) return false;
+    if (this.#turn?.admit(draft) === false) {
+      // Nobody would bring back a job that was parked under former limits.
+      draft.once(this.#gate);
+      return false;
+    }
+    if (this.#slot?.admit(draft) === false) return false;
+    this.#isInDraft = true;
+    draft.once(this.#gate);
+    const seated = this.#turn?.start(draft, this.hasRoom);
+    this.claim = seated ?? this.#planned;
+    if (seated === undefined) draft.claim(this.#ticketPath, this.claim);
+    if (this.isShared) draft.ops.push(writeOp(this.claim.path));
     return true;
   }
 
   onSent(reader: Reader): void {
     // If it fails, `read` tries again.
     if (this.#isInDraft) this.#reading = this.#read(reader).catch(() => undefined);
-    if (this.#isInDraft) readSuccessor(reader, this.#layout, this.#claim);
+    if (this.#isInDraft) readSuccessor(reader, this.#layout, this.claim);
   }
 
   onRefused({ op, code, error }: RefusedTransaction): boolean {
-    this.isStuck = op === this.#deleteTicket && code === 'NOT_EMPTY';
-    if (this.isStuck) throw error;
-    if (op === this.#deleteTicket) return this.#picked.folder.onRefused(this.#picked, code);
-    if (op.kind !== 'check' || code !== 'NO_NODE') return false;
-    this.#roster.onPaused();
+    const isTicket = op.kind === 'delete' && op.path === this.#ticketPath;
+    const isRecord = op.path === this.#layout.recordOf(this.claim.ticket.id);
+    this.#isRefused = (isTicket && code === 'NOT_EMPTY') || (isRecord && code === 'NO_AUTH');
+    if (this.#isRefused) throw error;
+    if (isTicket) return this.#picked.folder.onRefused(this.#picked, code);
+    if (code === 'BAD_VERSION' && this.#slot?.onRefused(op)) this.#hasLostSlot = true;
+    else if (op === this.#gate && (code === 'NO_NODE' || code === 'BAD_VERSION')) this.#roster.onGateRefused();
+    else return false;
     return true;
+  }
+
+  /** Whether the take has failed for a reason that is the job's own. */
+  isStuck(error: unknown): boolean {
+    return this.#isRefused || (this.#turn?.isUnreadable === true && hasCode(error, 'NO_AUTH'));
   }
 
   /** For a claim that was made. */
@@ -74,14 +117,19 @@ export class Take implements Change<boolean> {
     return early.record === undefined ? this.#toJob(await this.#read(reader)) : early;
   }
 
+  get #isWorthTrying(): boolean {
+    const roster = this.#roster;
+    return !this.#picked.isGone && !roster.isPaused && roster.gate === this.#gate && !this.#hasLostSlot;
+  }
+
   #read(reader: Reader): Promise<ZnodeData | undefined> {
-    const { id, kib } = this.#claim.ticket;
+    const { id, kib } = this.claim.ticket;
     return reader.data(this.#layout.recordOf(id), (kib + 1) * 1024);
   }
 
   #toJob(znode: ZnodeData | undefined): ReadJob {
-    const record = znode && decodeRecord(znode.data, this.#claim.ticket);
-    const isOurs = record?.ticket.name === this.#claim.ticket.name;
+    const record = znode && decodeRecord(znode.data, this.claim.ticket);
+    const isOurs = record?.ticket.name === this.claim.ticket.name;
     return { znode, record: isOurs ? record : undefined, isDamaged: znode !== undefined && record === undefined };
   }
 }

@@ -13,39 +13,49 @@ import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { isOutage } from '../../waiting/outage.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { type Next, PAUSE, SLEEP } from '../../waiting/recipe-loop.ts';
-import { type FailurePolicy, TooManyCrashesError } from '../../work/failure-policy.ts';
+import { TooManyCrashesError } from '../../work/failure-policy.ts';
+import { type JobPolicy, policyOf } from '../../work/job-policy.ts';
 import { toFailure } from '../../work/stored-failure.ts';
 import type { NotTaken, Place, Take as TakeResult } from '../../work/supply.ts';
-import type { Commits } from '../store/commits.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
 import { Reader } from '../store/reader.ts';
+import type { JobRecord } from '../store/record.ts';
+import { scheduleOfTicket } from '../store/stored-schedule.ts';
 import { readTicket, type Ticket } from '../store/ticket.ts';
+import { ClaimWriter } from './claim-writer.ts';
 import { Company, patienceOf } from './company.ts';
+import { toDeadLetter } from './dead-letters.ts';
 import { Endings } from './endings.ts';
 import type { Lanes } from './lanes.ts';
+import type { Demand, Rate } from './limits/rate.ts';
+import type { Slots } from './limits/slots.ts';
 import type { Membership } from './membership.ts';
 import type { Ending, Run } from './run-end.ts';
-import { type AttemptScope, RunningJob } from './running-job.ts';
+import { type AttemptScope, type Content, RunningJob } from './running-job.ts';
 import type { SetAside } from './set-aside.ts';
 import type { Roster } from './share/roster.ts';
 import type { Share } from './share/share.ts';
 import type { Picked } from './share/ticket-folder.ts';
-import { type ReadJob, shareOp, Take } from './take.ts';
+import { type ReadJob, Take } from './take.ts';
 
 export interface TakerScope<T> {
   /** For bookkeeping, and bound to the worker's session. */
   readonly client: CuratorFramework;
   readonly sessionId: SessionId;
   readonly store: JobStore<T>;
-  readonly policy: FailurePolicy;
+  readonly policy: JobPolicy;
+  readonly concurrency: number;
+  readonly deadLetters: JobStore<never> | undefined;
   readonly layout: JobLayout;
   readonly membership: Membership;
   readonly lanes: Lanes;
   readonly roster: Roster;
   readonly share: Share;
   readonly aside: SetAside;
+  readonly rate: Rate;
+  readonly slots: Slots;
   /** Fires when the worker ends. */
   readonly signal: AbortSignal;
   /** {@link Taker.next} may have a job. */
@@ -68,7 +78,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
   readonly client: CuratorFramework;
   readonly sessionId: SessionId;
   readonly store: JobStore<T>;
-  readonly policy: FailurePolicy;
+  readonly policy: JobPolicy;
   readonly #scope: TakerScope<T>;
   readonly #reader: Reader;
   readonly #label: string;
@@ -78,7 +88,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
   readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
   /** The ticket for which the process is being cleared. */
   #suspect: Picked | undefined;
-  /** The tickets that have used up their crashes, but had the last one in company. */
+  /** The serials of the jobs that have used up their crashes, but had the last one in company. A key's rate renames tickets. */
   readonly #unproven = new Set<string>();
   /** By the job's id: the last ticket that was gone when we came for it. */
   readonly #missed = new Map<string, { readonly serial: string; readonly at: number }>();
@@ -100,12 +110,17 @@ export class Taker<T, Result> implements AttemptScope<T> {
   }
 
   next(place: Place): Promise<TakeResult<RunningJob<T, Result>>> | Next<never> {
-    const { roster, wake } = this.#scope;
+    const { roster, share, rate, slots, wake } = this.#scope;
     if (roster.isPaused || this.#suspect?.isGone) this.#dropSuspect();
     if (roster.isPaused || this.#endings.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
     if (this.#refusedAt !== undefined && this.client.clock.now() < this.#refusedAt + 1_000) return PAUSE;
     const picked = this.#suspect ?? this.#pick();
     if ('kind' in picked) return picked;
+    const held = slots.wait() ?? rate.wait(this.#demand);
+    if (held !== undefined) {
+      if (picked !== this.#suspect) share.holdBack(picked);
+      return held;
+    }
     // The index holds only tickets.
     const ticket = readTicket(picked.name) as Ticket;
     const patienceMs = this.#patienceFor(ticket);
@@ -116,10 +131,24 @@ export class Taker<T, Result> implements AttemptScope<T> {
     return wait;
   }
 
-  end(run: Run, ending: Ending, mayWait: () => boolean): Promise<void> {
-    const stored = this.#endings.store(run, ending, mayWait);
+  end(run: Run, ending: Ending, mayWait: () => boolean): Promise<JobRecord | undefined> {
+    run.writer.stop();
+    const stored = this.#store(run, ending, mayWait);
     run.leave(stored);
+    const tell = (record: JobRecord | undefined) => {
+      // A cancelled job that was replaced has no end.
+      if (record && (record.end || !record.isCancelled)) this.store.onOutcome(record, Object(ending).thrown);
+    };
+    // The caller receives the error.
+    this.#scope.slots.onEnding(stored.then(tell, () => undefined));
     return stored;
+  }
+
+  /** Fires the signal of the job that runs under this claim. False if there is none. */
+  cancel(claimPath: string): boolean {
+    const running = [...this.#running.keys()].find(({ held }) => held.path === claimPath);
+    running?.onCancelled();
+    return running !== undefined;
   }
 
   async setAside(run: Run, error: unknown): Promise<void> {
@@ -140,6 +169,26 @@ export class Taker<T, Result> implements AttemptScope<T> {
     if (this.store.client.lifecycle === 'STOPPED') for (const held of [...this.#running.values()]) void held.release();
   }
 
+  readonly #demand = (): Demand => {
+    const { share, concurrency, lanes } = this.#scope;
+    return { backlog: share.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
+  };
+
+  /** A dead letter that can't be added must not make its job run again. */
+  #store(run: Run, ending: Ending, mayWait: () => boolean): Promise<JobRecord | undefined> {
+    const { deadLetters } = this.#scope;
+    const { record } = run;
+    const store = (stored: Ending) => this.#endings.store(run, stored, mayWait);
+    if (ending.kind !== 'failed' || deadLetters === undefined || record === undefined) return store(ending);
+    const withLetter = async () =>
+      await store({ ...ending, followUps: [toDeadLetter(this.store, deadLetters, record, ending.error)] });
+    return withLetter().catch((error: unknown) => {
+      if (isOver(error)) throw error;
+      this.store.report(error, record.ticket.id);
+      return store(ending);
+    });
+  }
+
   #pick(): Picked | Next<never> {
     const { share, aside } = this.#scope;
     for (;;) {
@@ -149,18 +198,18 @@ export class Taker<T, Result> implements AttemptScope<T> {
   }
 
   /** Undefined unless one more crash would fail the job. */
-  #patienceFor({ name, crashes }: Ticket): number | undefined {
+  #patienceFor({ serial, crashes }: Ticket): number | undefined {
     const { maxCrashes } = this.policy;
     if (crashes < maxCrashes - 1) return undefined;
     // Only its record tells whether it runs again at all.
-    return crashes < maxCrashes || this.#unproven.has(name) ? patienceOf(crashes, maxCrashes) : 0;
+    return crashes < maxCrashes || this.#unproven.has(serial) ? patienceOf(crashes, maxCrashes) : 0;
   }
 
   #dropSuspect(): void {
     const suspect = this.#suspect;
     this.#suspect = undefined;
     suspect?.folder.putBack(suspect);
-    if (suspect?.isGone) this.#unproven.delete(suspect.name);
+    if (suspect?.isGone) this.#unproven.delete((readTicket(suspect.name) as Ticket).serial);
     this.#company.withdraw(this);
   }
 
@@ -170,13 +219,18 @@ export class Taker<T, Result> implements AttemptScope<T> {
     patienceMs: number | undefined,
     place: Place,
   ): Promise<TakeResult<RunningJob<T, Result>>> {
-    const { layout, membership, lanes, roster } = this.#scope;
-    const lane = lanes.choose();
+    const { layout, membership, lanes, roster, rate, slots } = this.#scope;
+    // A take must share the transaction of the ending whose slot it gets.
+    const lane = roster.limits.concurrency === undefined ? lanes.choose() : lanes.first;
     const { commits } = lane;
-    const claim: Claim = { path: layout.claimOf(membership.name, ticket), worker: membership.name, ticket };
+    const planned: Claim = { path: layout.claimOf(membership.name, ticket), worker: membership.name, ticket };
     const isTrial = patienceMs !== undefined;
-    const seat = this.#company.sit(isTrial ? { patienceMs, share: () => shareClaim(commits, claim) } : undefined);
-    const take = new Take(layout, roster, picked, claim, isTrial && !seat.isAlone);
+    const seat = this.#company.sit(isTrial ? { patienceMs, share: () => writer.share() } : undefined);
+    const take = new Take(layout, roster, picked, planned, slots.begin());
+    take.isShared = isTrial && !seat.isAlone;
+    take.hasRoom = this.#refusedAt === undefined;
+    const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, take, take.isShared);
+    const start = rate.use();
     let isClaimed = false;
     lane.takes++;
     try {
@@ -188,6 +242,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
       if (isClaimed) picked.folder.forget(picked);
       else picked.folder.putBack(picked);
       if (!isClaimed) seat.leave();
+      if (!isClaimed && start !== undefined) rate.giveBack(start);
       if (picked.folder.needsList) this.#scope.onStepDue();
     }
     if (!isClaimed) return picked.isGone ? await this.#onMissed(ticket) : NOT_TAKEN;
@@ -196,8 +251,10 @@ export class Taker<T, Result> implements AttemptScope<T> {
     const token = lane.sender.zxid;
     const unread = {
       layout,
-      claim,
+      claim: take.claim,
       commits,
+      writer,
+      startedAt: lane.sender.time,
       record: undefined,
       version: undefined,
       worker: this.#label,
@@ -230,7 +287,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
 
   /** @throws an error that every other take would meet too */
   #onTakeRefused(take: Take, ticket: Ticket, error: unknown): void {
-    if (take.isStuck) {
+    if (take.isStuck(error)) {
       this.store.report(error, ticket.id);
       this.#scope.aside.add(ticket);
     } else if (hasCode(error, 'QUOTA_EXCEEDED')) {
@@ -247,28 +304,30 @@ export class Taker<T, Result> implements AttemptScope<T> {
   ): TakeResult<RunningJob<T, Result>> {
     const { store, policy } = this;
     const { layout, claim, record } = run;
-    const { id, name, crashes } = claim.ticket;
+    const { id, serial, crashes } = claim.ticket;
     const path = layout.recordOf(id);
-    this.#unproven.delete(name);
+    this.#unproven.delete(serial);
     if (read.isDamaged) {
-      const damaged = { ticket: claim.ticket, addedAt: read.znode?.stat.ctime ?? 0, data: read.znode?.data };
+      const schedule = scheduleOfTicket(claim.ticket);
+      const damaged = { ticket: claim.ticket, addedAt: read.znode?.stat.ctime ?? 0, data: read.znode?.data, schedule };
       return this.#fail({ ...run, record: damaged }, new DeserializationError(`${path} is no job's record`, { path }));
     }
     if (read.znode === undefined) this.#scope.onDamage();
-    if (record?.data === undefined) return this.#endUnseen(run, { kind: 'released' });
+    if (record?.data === undefined || record.isCancelled) return this.#endUnseen(run, { kind: 'released' });
     if (crashes >= policy.maxCrashes && record.crashedInCompany !== true) {
       const problem = `its worker died or lost its session ${crashes} times (maxCrashes)`;
       return this.#fail(run, new TooManyCrashesError(problem));
     }
     if (crashes >= policy.maxCrashes && !patienceMs) {
-      this.#unproven.add(name);
+      this.#unproven.add(serial);
       return this.#endUnseen(run, { kind: 'released' });
     }
-    let content: Pick<RunningJob<T, Result>['job'], 'data' | 'trace'>;
+    let content: Omit<Content<T>, 'token'>;
     try {
       content = {
         data: deserialize(store.serializer, path, record.data),
         trace: store.serializer.traceOf?.(record.data),
+        policy: policyOf(policy, record.options),
       };
     } catch (error) {
       return this.#fail(run, error);
@@ -286,7 +345,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
   /** The job fails without an attempt. */
   #fail(run: Run, error: unknown): NotTaken {
     this.store.report(error, run.claim.ticket.id);
-    return this.#endUnseen(run, { kind: 'failed', error: toFailure(error), wasTried: false });
+    return this.#endUnseen(run, { kind: 'failed', thrown: error, error: toFailure(error), wasTried: false });
   }
 
   #endUnseen(run: Run, ending: Ending): NotTaken {
@@ -318,11 +377,3 @@ export class Taker<T, Result> implements AttemptScope<T> {
 /** The claim is no longer ours to end. The worker's calls outlast every outage that its session outlasts. */
 const isOver = (error: unknown): boolean =>
   isOutage(error) || hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED') || Object(error).code === 'OWNERSHIP_LOST';
-
-/** Never rejects: a claim that can't be marked is gone, or its session is. */
-function shareClaim(commits: Commits, claim: Claim): Promise<unknown> {
-  let isRefused = false;
-  return commits
-    .commit({ apply: ({ ops }) => isRefused || ops.push(shareOp(claim)), onRefused: () => (isRefused = true) })
-    .catch(() => undefined);
-}

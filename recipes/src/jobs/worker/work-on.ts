@@ -2,14 +2,14 @@
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isStoppedByDrain } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
-import type { Job } from './job.ts';
+import type { ActiveJob } from './job.ts';
 import type { RunningJob } from './running-job.ts';
 
 /**
  * Does a job. What it returns is the job's result. If it throws, the attempt has failed.
  * @inline
  */
-export type JobHandler<T, Result> = (job: Job<T>) => Result | PromiseLike<Result>;
+export type JobHandler<T, Result> = (job: ActiveJob<T>) => Result | PromiseLike<Result>;
 
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(
@@ -21,7 +21,7 @@ export function workOn<T, Result>(
   const reportOwn = (error: unknown) => report(error, job.id, job.attempt);
   const fail = (error: unknown): Promise<void> => {
     if (isStoppedByDrain(running.client, error)) return running.release();
-    if (held.isHeld() || !isInterruption(job.signal, error)) reportOwn(error);
+    if (!running.expects(error) && (held.isHeld() || !isInterruption(job.signal, error))) reportOwn(error);
     return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();
   };
   // A completion that the server refuses fails the attempt.

@@ -10,6 +10,7 @@ import type { ServerTime } from '../../../work/server-time.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import { NAME_BYTES } from '../../store/listing.ts';
 import { Reader } from '../../store/reader.ts';
+import { intervalMsOf } from '../../store/settings.ts';
 import { folderNumberOf, readPrefixed, readTicket } from '../../store/ticket.ts';
 import type { Roster } from './roster.ts';
 import type { TicketFolder } from './ticket-folder.ts';
@@ -34,6 +35,10 @@ const SOON_MS = 250;
 const NAMES_PER_JOB = 64;
 /** A long list of claims is read less often: after so long for each claim of another worker. */
 const MS_PER_CLAIM = 1;
+/** A worker that a limit holds back could not help anyway. Its next round comes after so many jobs, or so long. */
+const HELD_BACK = { picks: 8, ms: 10_000 };
+/** If its owner's turn comes more rarely, an urgent job can't wait for it. Every worker then follows all partitions. */
+const SLOW_CYCLE_MS = 5_000;
 
 export class Patrol {
   readonly #scope: PatrolScope;
@@ -48,6 +53,7 @@ export class Patrol {
   #claimsDueAt = Number.NEGATIVE_INFINITY;
   /** Since the last round. */
   #picks = 0;
+  #isHeldBack = false;
   #lastPriority = Number.POSITIVE_INFINITY;
 
   constructor(scope: PatrolScope, index: TicketIndex) {
@@ -59,11 +65,11 @@ export class Patrol {
 
   /** When the next round is due, by the monotonic clock. */
   get dueAt(): number {
-    return this.#roundAt + this.#pauseMs;
+    return this.#roundAt + (this.#isHeldBack ? HELD_BACK.ms : this.#pauseMs);
   }
 
   needsHelp(folder: TicketFolder): boolean {
-    return this.#urgent.has(folder) || this.#covered.has(this.#ownerOf(folder.number));
+    return this.#cycleMs > SLOW_CYCLE_MS || this.#urgent.has(folder) || this.#covered.has(this.#ownerOf(folder.number));
   }
 
   /** Returns whether that has moved the next round forward. When our urgent tickets end, others may still have some. */
@@ -72,8 +78,17 @@ export class Patrol {
     const isSooner = priority > this.#lastPriority && this.#pauseMs > SOON_MS;
     if (isSooner) this.#pauseMs = SOON_MS;
     this.#lastPriority = priority;
+    // This pick may still be held back, so it is the one before that counts.
+    const isFreed = this.#isHeldBack && this.#picks >= HELD_BACK.picks;
+    if (isFreed) this.#isHeldBack = false;
     this.#picks++;
-    return isSooner;
+    return isSooner || isFreed;
+  }
+
+  /** The last pick has gone back, because of a limit of the queue. */
+  noteHeldBack(): void {
+    this.#picks = Math.max(this.#picks - 1, 0);
+    this.#isHeldBack = this.#picks < HELD_BACK.picks;
   }
 
   async round(): Promise<void> {
@@ -83,8 +98,16 @@ export class Patrol {
     this.#roundAt = now;
     this.#pauseMs = STALLED_MS;
     this.#picks = 0;
+    this.#isHeldBack = false;
     for (const [worker, until] of this.#covered) if (until <= now) this.#covered.delete(worker);
-    if (!roster.isPaused) await Promise.all([this.#findStalled(now), this.#findUrgent(jobs)]);
+    if (roster.isPaused || this.#cycleMs > SLOW_CYCLE_MS) return;
+    await Promise.all([this.#findStalled(now), this.#findUrgent(jobs)]);
+  }
+
+  /** Under the queue's rate, each worker starts a job so rarely. */
+  get #cycleMs(): number {
+    const { workers, limits } = this.#scope.roster;
+    return workers.length * intervalMsOf(limits.rate);
   }
 
   /** Each transaction of a worker writes to its znode. */
@@ -96,7 +119,7 @@ export class Patrol {
     for (const group of [neighbours.slice(0, 1), neighbours.slice(1)]) {
       const znodes = await Promise.all(group.map((worker) => this.#reader.data(`${layout.workers}/${worker}`)));
       for (const [index, worker] of group.entries()) {
-        if ((znodes[index]?.stat.mtime ?? 0) > time.earliest - STALLED_MS) return;
+        if ((znodes[index]?.stat.mtime ?? 0) > time.earliest - STALLED_MS - 2 * this.#cycleMs) return;
         this.#covered.set(worker, now + COVERED_MS);
       }
     }

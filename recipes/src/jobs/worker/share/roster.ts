@@ -1,55 +1,97 @@
-/** The workers of a queue, and whether it is paused. It says who should do what, and is only a hint for that. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+/**
+ * The workers of a queue, and its settings. It says who should do what, and is only a hint for that: each take has the
+ * server check the {@link Roster.gate}.
+ */
+import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { ANY_LENGTH } from '../../../children/listing.ts';
+import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
-import type { JobLayout } from '../../store/layout.ts';
+import { type JobLayout, unchangedOp } from '../../store/layout.ts';
+import { decodeSettings, type JobLimits, NO_LIMITS } from '../../store/settings.ts';
 
 export class Roster {
+  /** Our own name. */
+  readonly worker: string;
   /** Sorted. Each read makes a new array. */
   workers: readonly string[] = [];
   /** Our place among them. -1 if our znode is gone, and before the first read. */
   rank = -1;
   isPaused = true;
+  /** Whether the queue has layout 2. */
+  isExtended: boolean;
+  limits: JobLimits = NO_LIMITS;
+  /** The server refuses it unless the pause and the limits are as we know them. Other settings have another object. */
+  gate: TransactionOp;
   readonly #client: CuratorFramework;
   readonly #layout: JobLayout;
-  readonly #worker: string;
   readonly #watches: OneShotWatches;
   readonly #onOutdated: () => void;
 
   constructor(client: CuratorFramework, layout: JobLayout, worker: string, onOutdated: () => void) {
     this.#client = client;
     this.#layout = layout;
-    this.#worker = worker;
+    this.worker = worker;
+    this.isExtended = layout.version > 1;
+    this.gate = { kind: 'check', path: layout.active };
     this.#onOutdated = onOutdated;
     this.#watches = new OneShotWatches(client, onOutdated);
   }
 
   get isOutdated(): boolean {
-    return !this.#watches.has(this.#layout.workers) || !this.#watches.has(this.#layout.active);
+    return !this.#watches.has(this.#layout.workers) || !this.#watches.has(this.#gatePath);
   }
 
-  /** Reads what has changed. */
-  async refresh(): Promise<void> {
-    const { workers, active } = this.#layout;
+  /** Reads what has changed. @param report receives the error if the settings are unreadable */
+  async refresh(report: (error: unknown) => void): Promise<void> {
+    const { workers, active, settings } = this.#layout;
     const client = this.#client;
     const watches = this.#watches;
     if (!watches.has(workers)) {
       const names = await watches.read(workers, (watcher) => client.getChildren(workers, { ...ANY_LENGTH, watcher }));
       this.workers = names.sort();
-      this.rank = names.indexOf(this.#worker);
+      this.rank = names.indexOf(this.worker);
     }
-    if (!watches.has(active))
-      this.isPaused = (await watches.read(active, (watcher) => client.checkExists(active, { watcher }))) === undefined;
+    if (!this.isExtended && !watches.has(active))
+      await watches.read(active, async (watcher) => {
+        this.isPaused = (await client.checkExists(active, { watcher })) === undefined;
+        this.isExtended = this.isPaused && (await client.checkExists(settings)) !== undefined;
+      });
+    if (this.isExtended && !watches.has(settings)) await this.#readSettings(report);
   }
 
   /** The server has refused to start a job. */
-  onPaused(): void {
+  onGateRefused(): void {
     this.isPaused = true;
-    this.#watches.doubt(this.#layout.active);
+    this.#watches.doubt(this.#gatePath);
     this.#onOutdated();
   }
 
   close(): void {
     this.#watches.removeAll();
+  }
+
+  get #gatePath(): string {
+    return this.isExtended ? this.#layout.settings : this.#layout.active;
+  }
+
+  async #readSettings(report: (error: unknown) => void): Promise<void> {
+    const layout = this.#layout;
+    const path = layout.settings;
+    const [{ data, stat }, seats] = await this.#watches.read(path, (watcher) =>
+      Promise.all([
+        this.#client.getData(path, { watcher, decompressed: false }),
+        this.#client.checkExists(layout.seats),
+      ]),
+    );
+    const text = data.toString();
+    const settings = decodeSettings(text);
+    this.isPaused = settings?.isPaused ?? true;
+    const limits = settings?.limits ?? NO_LIMITS;
+    // Jobs may still have the seats of a limit that was lifted. The holders of their keys must count them.
+    this.limits = seats?.numChildren ? { ...limits, perKey: { concurrency: 1, ...limits.perKey } } : limits;
+    this.gate = unchangedOp(path, stat.version, text);
+    layout.limits = this.limits;
+    const problem = `${path} holds no settings of a job queue, so no job starts`;
+    if (settings === undefined) report(new RecipeStateError(`${problem}: call configure() to set them anew`, { path }));
   }
 }

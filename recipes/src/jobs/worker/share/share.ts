@@ -74,6 +74,17 @@ export class Share {
     return this.#followsAll;
   }
 
+  /** About how many jobs wait in the whole queue, if one ticket is picked. */
+  get backlog(): number {
+    return (this.#known + 1) * (this.#followsAll ? 1 : this.#scope.roster.workers.length);
+  }
+
+  /** A limit of the queue does not let the ticket be tried now. */
+  holdBack(picked: Picked): void {
+    picked.folder.putBack(picked);
+    this.#patrol.noteHeldBack();
+  }
+
   /** The ticket to try, or how to wait for one. */
   next(): Picked | Next<never> {
     const { client, onStepDue } = this.#scope;

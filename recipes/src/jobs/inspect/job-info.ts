@@ -1,0 +1,85 @@
+/** A job as a program reads it. */
+import { deserialize, type Serializer } from '../../serializer/serializer.ts';
+import type { JobFailure } from '../../work/stored-failure.ts';
+import type { JobCounts } from '../store/listing.ts';
+import { type JobRecord, keyOfRecord, toTick } from '../store/record.ts';
+import { toResult } from './job-result.ts';
+
+export type JobState = keyof JobCounts;
+
+export const JOB_STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
+
+/** A job as the queue has stored it. All times are by the servers' clock. */
+export interface JobInfo<T, Result = unknown> {
+  readonly id: string;
+  readonly state: JobState;
+  /**
+   * Undefined if the serializer can't read it, or if the job is done and had more than 16 KiB. A list also shows jobs
+   * that this client may not read: they have no data, result or error, and `addedAt` is their `dueAt`.
+   */
+  readonly data: T | undefined;
+  readonly priority: number;
+  readonly key: string | undefined;
+  readonly addedAt: Date;
+  /** When the job was or is first allowed to run, or to run again after a failed attempt. */
+  readonly dueAt: Date;
+  /** When the running attempt began, or the last one that has ended. */
+  readonly startedAt?: Date | undefined;
+  readonly finishedAt: Date | undefined;
+  /** How long the last attempt of a finished job took. */
+  readonly durationMs?: number | undefined;
+  /** What that attempt has last passed to `job.progress`. */
+  readonly progress?: unknown;
+  /** For a job of a stored schedule. */
+  readonly schedule?: { readonly name: string; readonly tick: Date } | undefined;
+  /** The attempts that have ended. A running job is in the one after these. */
+  readonly attempts: number;
+  /** How often a worker has died, or lost its session, while it ran the job. */
+  readonly crashes: number;
+  /** The `host:pid` of the process that runs the job, or made its last attempt. */
+  readonly worker: string | undefined;
+  /** Why the last attempt failed. For a job that is done: why its result could not be stored. */
+  readonly error: JobFailure | undefined;
+  readonly result: Result | undefined;
+}
+
+/** What the znodes of a worker say about the attempt that it runs. */
+export type Attempt = Pick<JobRecord, 'worker' | 'startedAt' | 'progress'>;
+
+export function toInfo<T, Result>(
+  serializer: Serializer<T>,
+  record: JobRecord,
+  state: JobState,
+  { worker, startedAt, progress }: Attempt = record,
+): JobInfo<T, Result> {
+  const { id, priority, dueAt, attempts, crashes } = record.ticket;
+  const { end } = record;
+  return {
+    id,
+    state,
+    data: toData(serializer, record.data),
+    priority,
+    key: keyOfRecord(record),
+    addedAt: new Date(record.addedAt),
+    dueAt: new Date(dueAt),
+    startedAt: startedAt === undefined ? undefined : new Date(startedAt),
+    finishedAt: end && new Date(end.at),
+    durationMs: end && startedAt !== undefined ? Math.max(end.at - startedAt, 0) : undefined,
+    progress,
+    schedule: toTick(record),
+    attempts,
+    crashes,
+    worker,
+    error: record.error,
+    result: toResult<Result>(record),
+  };
+}
+
+export function toData<T>(serializer: Serializer<T>, data: Uint8Array | undefined): T | undefined {
+  try {
+    return data && deserialize(serializer, '', data);
+  } catch {
+    // A list must show such a job too, so that it can be removed. A worker that takes it stores the reason.
+    return undefined;
+  }
+}

@@ -1,0 +1,34 @@
+/** The events of a job queue, and the states of one job, as Observables. */
+import { catchError, EMPTY, Observable, throwError } from 'rxjs';
+import { hasCode } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
+import { toObservable } from '../call/to-observable.ts';
+import type { JobInfo } from './inspect/job-info.ts';
+import type { JobQueue } from './job-queue.ts';
+import { storesOfQueues } from './store/job-store.ts';
+
+export type JobEvent<T, Result = unknown> =
+  | { readonly type: 'done'; readonly job: JobInfo<T, Result>; readonly result: Result }
+  | { readonly type: 'retrying' | 'failed'; readonly job: JobInfo<T, Result>; readonly error: unknown };
+
+/** The events `done`, `retrying` and `failed` of this object, from the subscription on. Completes when it is closed. */
+export function jobEvents$<T, Result>(queue: JobQueue<T, Result>): Observable<JobEvent<T, Result>> {
+  return new Observable((subscriber) => {
+    subscriber.add(queue.on('done', (job, result) => subscriber.next({ type: 'done', job, result })));
+    subscriber.add(queue.on('retrying', (job, error) => subscriber.next({ type: 'retrying', job, error })));
+    subscriber.add(queue.on('failed', (job, error) => subscriber.next({ type: 'failed', job, error })));
+    const closed = storesOfQueues.get(queue)?.closed;
+    if (closed?.aborted) subscriber.complete();
+    else if (closed !== undefined) subscriber.add(onAbort(closed, () => subscriber.complete()));
+  });
+}
+
+/**
+ * What `watchJob` yields. Each subscription follows the job on its own, and unsubscribing ends that.
+ * Like the other watch streams, it completes when the client is closed.
+ */
+export function watchJob$<T, Result>(queue: JobQueue<T, Result>, id: string): Observable<JobInfo<T, Result>> {
+  return toObservable(() => queue.watchJob(id)).pipe(
+    catchError((error: unknown) => (hasCode(error, 'CLIENT_CLOSED') ? EMPTY : throwError(() => error))),
+  );
+}

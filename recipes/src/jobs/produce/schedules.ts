@@ -1,0 +1,128 @@
+/** Sets and removes stored schedules. `store/stored-schedule.ts` says how they go on. */
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkWhole } from '../../call/recipe-arguments.ts';
+import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
+import { OWN_POLICY_OPTIONS } from '../../work/job-policy.ts';
+import type { Change } from '../store/change.ts';
+import type { Draft, DraftJob } from '../store/draft.ts';
+import type { JobStore } from '../store/job-store.ts';
+import type { JobLayout } from '../store/layout.ts';
+import { checkJobOptions, checkName, DELAY_MS_MAX, type JobOptions, serialize } from '../store/new-job.ts';
+import { encodeSchedule, type Plan, type Stored, ticksOfStored, timingText } from '../store/stored-schedule.ts';
+
+/**
+ * When a stored schedule is due. Either `cron` or `everyMs` is needed, and they mean what they do for `schedule`.
+ * @inline
+ */
+export interface ScheduleTiming {
+  readonly cron?: string | undefined;
+  /** The IANA name of the time zone of `cron`. Default: `UTC`. */
+  readonly timeZone?: string | undefined;
+  /** The time between two ticks. They count from 1970-01-01T00:00Z. */
+  readonly everyMs?: number | undefined;
+}
+
+/**
+ * The options of a schedule's jobs. They have no key, because a job holds its key while it waits for its tick.
+ * @inline
+ */
+export interface TickOptions extends Pick<JobOptions, 'priority' | keyof typeof OWN_POLICY_OPTIONS> {}
+
+export const TICK_OPTIONS = { priority: true, ...OWN_POLICY_OPTIONS } as const;
+export const SCHEDULES_MAX = 100_000;
+const TIMING_OPTIONS = optionNames<keyof ScheduleTiming>({ cron: true, timeZone: true, everyMs: true });
+/** The name is part of each job's id. */
+const NAME_LENGTH_MAX = 200;
+/** Each ending writes the data again, for the schedule and for its next job. */
+const DATA_BYTES_MAX = 64 * 1024;
+
+/** @throws InvalidArgumentError */
+export const checkScheduleName = (name: string): void => checkName('name', name, NAME_LENGTH_MAX);
+
+/** @throws InvalidArgumentError, and the serializer's errors */
+export function toPlan<T>(store: JobStore<T>, timing: ScheduleTiming, value: T, options: TickOptions): Plan {
+  checkOptions('the timing of a schedule', timing, TIMING_OPTIONS);
+  const { cron, everyMs, timeZone = cron === undefined ? undefined : 'UTC' } = timing;
+  if (everyMs !== undefined) checkWhole('everyMs', everyMs, { min: 1, max: DELAY_MS_MAX });
+  if (typeof cron === 'string') checkName('cron', cron);
+  ticksOfStored({ cron, timeZone, everyMs });
+  const { priority, attempts, retryPauseMs, jitter, timeLimitMs } = options;
+  const own = checkJobOptions({ priority, attempts, retryPauseMs, jitter, timeLimitMs });
+  const data = serialize(store, value, 'a schedule', DATA_BYTES_MAX);
+  return { cron, timeZone, everyMs, priority: priority || undefined, options: own, data };
+}
+
+/** Its result says whether the schedule has changed. */
+export class ScheduleChange implements Change<boolean> {
+  readonly bytes: number;
+  readonly needsTime = true;
+  readonly signal: AbortSignal;
+  readonly #name: string;
+  readonly #plan: Plan | undefined;
+  readonly #open: (draft: Draft) => Promise<JobLayout>;
+  /** `load` comes first. */
+  #layout!: JobLayout;
+  #isFull = false;
+
+  /** @param plan undefined removes the schedule */
+  constructor(name: string, plan: Plan | undefined, open: (draft: Draft) => Promise<JobLayout>, signal: AbortSignal) {
+    this.#name = name;
+    this.#plan = plan;
+    this.#open = open;
+    this.signal = signal;
+    this.bytes = 2 * (plan?.data.length ?? 0);
+  }
+
+  async load(draft: Draft): Promise<void> {
+    const layout = await this.#open(draft);
+    this.#layout = layout;
+    const schedule = draft.scheduleOf(layout, this.#name);
+    const [[count = 0]] = await Promise.all([draft.reader.sizes([layout.schedules]), schedule.prepare(draft)]);
+    this.#isFull = count >= SCHEDULES_MAX;
+    if (schedule.stored?.job !== undefined) await draft.load(layout, schedule.stored.job);
+  }
+
+  apply(draft: Draft): boolean {
+    const layout = this.#layout;
+    const plan = this.#plan;
+    const schedule = draft.scheduleOf(layout, this.#name);
+    const { stored } = schedule;
+    // The jobs of an earlier timing may have run until now, so a reading that lags must not choose the first tick.
+    const now = draft.time.latest;
+    if (stored === undefined) {
+      if (plan !== undefined && this.#isFull) throw tooMany(layout.path);
+      schedule.stored = plan && { ...plan, job: undefined, tick: now };
+      return plan !== undefined;
+    }
+    const job = stored.job === undefined ? undefined : draft.job(layout, stored.job);
+    // Somebody may have deleted the job by hand.
+    const hasJob = job?.record?.schedule !== undefined && job.record.end === undefined;
+    const hasNewTiming = plan !== undefined && timingText(plan) !== timingText(stored);
+    // A job that was promoted runs ahead of its tick, and a new timing must not wait for that.
+    const tick = hasNewTiming ? Math.min(stored.tick, now) : stored.tick;
+    const next: Stored = { ...stored, ...plan, tick, isRemoved: plan === undefined || undefined };
+    const hasChanged = planText(next) !== planText(stored);
+    schedule.stored = hasJob ? next : { ...next, job: undefined };
+    if (job === undefined || (hasJob && !hasChanged)) return hasChanged;
+    const goes = hasJob && (plan === undefined ? job.claim === undefined : isBeforeItsTick(draft, job, stored));
+    if (goes) draft.remove(job);
+    else draft.relyOn(job);
+    // The tick is still owed, unless the timing is new.
+    if (goes && plan && !hasNewTiming) schedule.stored = { ...next, tick: tick - 1 };
+    return hasChanged;
+  }
+}
+
+function planText({ cron, timeZone, everyMs, priority, options, data, isRemoved }: Stored): string {
+  const plan = { cron, timeZone, everyMs, priority, options, data, isRemoved };
+  return encodeSchedule({ ...plan, job: undefined, tick: 0 }).toString('latin1');
+}
+
+/** A job that is due, or was promoted, runs as it was stored. */
+const isBeforeItsTick = ({ time }: Draft, { record, claim }: DraftJob, { tick }: Stored): boolean =>
+  claim === undefined && record?.ticket.dueAt === tick && tick > time.latest;
+
+function tooMany(path: string): RecipeStateError {
+  const remedy = 'remove some with removeSchedule, or spread them over several queues';
+  return new RecipeStateError(`${path} has ${SCHEDULES_MAX} stored schedules, and takes no more: ${remedy}`, { path });
+}

@@ -1,0 +1,60 @@
+/**
+ * Removes what the limits have counted for keys that are no longer used. A rate must remember a key's last start beyond its
+ * last job, and no job is left to delete that. The first worker does it. When the limits change, it also brings back the
+ * jobs that the former ones have parked.
+ */
+import { ANY_LENGTH } from '../../children/listing.ts';
+import { fromZnodeName } from '../../children/znode-names.ts';
+import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
+import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { CHANGES_MAX } from '../store/commits.ts';
+import type { Draft } from '../store/draft.ts';
+import type { KeeperScope } from './keeper.ts';
+
+const INTERVAL_MS = 30_000;
+/** Many keys are read less often. */
+const INTERVAL_MS_PER_KEY = 5;
+
+export class SeatsSweep {
+  readonly #scope: KeeperScope;
+  readonly #watches: OneShotWatches;
+  /** By the monotonic clock. */
+  #dueAt = Number.NEGATIVE_INFINITY;
+  /** The limits for a key at the last whole sweep, as JSON. */
+  #sweptUnder: string | undefined;
+
+  constructor(scope: KeeperScope, wake: () => void) {
+    this.#scope = scope;
+    this.#watches = new OneShotWatches(scope.client, wake);
+  }
+
+  async step(): Promise<Next<never>> {
+    const { client, layout, roster } = this.#scope;
+    if (roster.rank !== 0 || !roster.isExtended) return SLEEP;
+    const now = client.clock.now();
+    const limits = JSON.stringify(roster.limits.perKey ?? {});
+    const hasNewLimits = limits !== this.#sweptUnder;
+    if (now < this.#dueAt && !hasNewLimits) return sleepFor(Math.ceil(this.#dueAt - now));
+    const { seats } = layout;
+    const names = await this.#watches.read(seats, (watcher) => client.getChildren(seats, { ...ANY_LENGTH, watcher }));
+    const keys = names.flatMap((name) => fromZnodeName(name) ?? []);
+    for (let from = 0; from < keys.length; from += CHANGES_MAX)
+      await Promise.all(keys.slice(from, from + CHANGES_MAX).map((key) => this.#tidy(key, hasNewLimits)));
+    this.#sweptUnder = limits;
+    if (names.length === 0) return SLEEP;
+    const intervalMs = Math.max(INTERVAL_MS, names.length * INTERVAL_MS_PER_KEY);
+    this.#dueAt = now + intervalMs;
+    return sleepFor(intervalMs);
+  }
+
+  close(): void {
+    this.#watches.removeAll();
+  }
+
+  /** Seats that a transaction has touched are deleted if they count nothing any more. */
+  #tidy(key: string, hasNewLimits: boolean): Promise<unknown> {
+    const { layout, commits, signal } = this.#scope;
+    const apply = (draft: Draft) => draft.seatsOf(layout, key).sweep(hasNewLimits);
+    return commits.commit({ signal, needsTime: true, mayBePassed: true, apply });
+  }
+}
