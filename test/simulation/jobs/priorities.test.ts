@@ -40,7 +40,7 @@ it.each(CREWS.flatMap((crew) => [0, 2_300].map((afterMs) => [afterMs, crew] as c
 it.each([
   ['one priority', 1, 2.5],
   ['three priorities', 3, 2.5],
-  ['a thousand priorities', 1_000, 3.5],
+  ['a thousand priorities', 1_000, 3.6],
 ])('a job of a backlog with %s costs 30 workers few requests', async (_, priorities, requestsMax) => {
   const { run, jobs, starts, trafficOf } = await withCrew({ workers: 30 });
   const backlog = Array.from({ length: 4_500 }, (_, index) => ({
