@@ -258,6 +258,16 @@ export class RecipeWorld {
     return this.#server;
   }
 
+  /** What the server's wall clock shows. */
+  get serverTime(): number {
+    return this.#serverProcess.clock.wallTime();
+  }
+
+  /** The actor whose client has, or had, the session. */
+  ownerOf(sessionId: SessionId): Actor | undefined {
+    return this.#ownerOf.get(sessionId);
+  }
+
   get marks(): ReadonlyMap<string, number> {
     return this.#marks;
   }

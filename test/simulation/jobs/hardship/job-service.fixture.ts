@@ -1,8 +1,8 @@
 /** The producers and workers of one job queue in a {@link RecipeWorld}, with the checks that all hardships share. */
 import { hasCode, isRetryable } from 'zookeeper-client-ts';
 import {
+  type ActiveJob,
   type AddedJob,
-  type Job,
   type JobOptions,
   JobQueue,
   type JobQueueOptions,
@@ -24,13 +24,18 @@ export interface JobServiceOptions extends JobCheckerOptions {
   readonly expects?: (error: unknown, actor: Actor) => boolean;
   readonly hasFollowUp?: (value: string) => boolean;
   /** Two attempts with the same name are a repeat. Default: the job's value. */
-  readonly nameOf?: (actor: Actor, job: Job<Task>) => string;
+  readonly nameOf?: (actor: Actor, job: ActiveJob<Task>) => string;
   readonly onStart?: (attempt: Attempt) => void;
+  /** Whether the program has given the job's signal a reason to fire. */
+  readonly mayAbort?: (job: ActiveJob<Task>) => boolean;
+  /** Whether several jobs of one key may run at once. */
+  readonly sharesKeys?: boolean;
+  readonly isPaused?: () => boolean;
 }
 
 export interface Attempt {
   readonly actor: Actor;
-  readonly job: Job<Task>;
+  readonly job: ActiveJob<Task>;
   readonly activity: Activity;
   /** It may be aborted and repeated, also while it still runs. */
   isExcused: boolean;
@@ -40,6 +45,10 @@ export interface Attempt {
 export class Planned extends Error {
   override readonly stack = 'at a job\n'.repeat(40);
 }
+
+/** The jobs of a schedule share their data. */
+export const valueOfJob = ({ id, data, schedule }: ActiveJob<Task>): string =>
+  schedule === undefined ? data.value : id;
 
 export class JobService {
   readonly path: string;
@@ -62,7 +71,8 @@ export class JobService {
     this.path = options.queue ?? QUEUE;
     this.#log = options.log ?? LOG;
     this.checker = new JobChecker(run, options);
-    this.#wait = run.awaits(`the start of a job in ${this.path}`, () => !this.checker.isDrained, options.pauseMs);
+    const isDue = () => !this.checker.isDrained && !options.isPaused?.();
+    this.#wait = run.awaits(`the start of a job in ${this.path}`, isDue, options.pauseMs);
   }
 
   get isOver(): boolean {
@@ -115,8 +125,8 @@ export class JobService {
   async work(
     actor: Actor,
     queue: Queue,
-    options: WorkOptions,
-    body: (job: Job<Task>) => Promise<unknown>,
+    options: WorkOptions<number | number[]>,
+    body: (job: ActiveJob<Task>) => Promise<unknown>,
     isOver = () => this.isOver,
   ): Promise<void> {
     const stop = queue.work((job) => this.#perform(actor, queue, job, body), options);
@@ -161,11 +171,13 @@ export class JobService {
     }
   }
 
-  async #perform(actor: Actor, queue: Queue, job: Job<Task>, body: (job: Job<Task>) => Promise<unknown>) {
+  async #perform(actor: Actor, queue: Queue, job: ActiveJob<Task>, body: (job: ActiveJob<Task>) => Promise<unknown>) {
     const run = this.#run;
-    const { nameOf, hasFollowUp, onStart } = this.#options;
-    const { value, key } = job.data;
-    const activity = run.harm.attempts(actor.party, `the job ${nameOf?.(actor, job) ?? value}`, job.signal);
+    const { nameOf, hasFollowUp, onStart, mayAbort } = this.#options;
+    const { key } = job.data;
+    const value = valueOfJob(job);
+    const signal = mayAbort?.(job) ? undefined : job.signal;
+    const activity = run.harm.attempts(actor.party, `the job ${nameOf?.(actor, job) ?? value}`, signal);
     const attempt = { actor, job, activity, isExcused: false };
     onStart?.(attempt);
     this.#checkAlone(attempt);
@@ -191,7 +203,8 @@ export class JobService {
     const { job } = attempt;
     const counts = ({ actor, job, isExcused }: Attempt) => !isExcused && !isDead(actor) && !job.signal.aborted;
     for (const other of counts(attempt) ? this.attempts : []) {
-      const isRival = other.job.id === job.id || (job.key !== undefined && other.job.key === job.key);
+      const sharesKey = job.key !== undefined && other.job.key === job.key;
+      const isRival = other.job.id === job.id || (sharesKey && !this.#options.sharesKeys);
       if (isRival && counts(other)) this.#run.violation(`J-ALONE: ${job.id} runs beside ${other.job.id}`);
     }
   }
