@@ -11,26 +11,26 @@ function queueOf(client: CuratorFramework): JobQueue<string> {
   return queue;
 }
 
-const count = (state: string) => (stage: Stage) => stage.childrenAt(`${PATH}/${state}/0`).length;
+export const count = (state: string) => (stage: Stage) => stage.childrenAt(`${PATH}/${state}/0`).length;
 const isPaused = (stage: Stage) => !stage.has(`${PATH}/active`);
 
-async function byOther<T>({ other }: Stage, work: (queue: JobQueue<string>) => Promise<T>): Promise<T> {
+export async function byOther<T>({ other }: Stage, work: (queue: JobQueue<string>) => Promise<T>): Promise<T> {
   await using queue = queueOf(other);
   return await work(queue);
 }
 
-const addByOther = (stage: Stage, options: JobOptions = {}) =>
+export const addByOther = (stage: Stage, options: JobOptions = {}) =>
   byOther(stage, (queue) => queue.add('job', { id: 'id', ...options }));
-const settleByOther = (stage: Stage, settle: (job: HeldJob<string>) => Promise<void>) =>
+export const settleByOther = (stage: Stage, settle: (job: HeldJob<string>) => Promise<void>) =>
   byOther(stage, async (queue) => {
     for await (const job of queue.consume({ attempts: 1 })) return await settle(job);
   });
-const after = (prepare: (stage: Stage) => Promise<unknown>) =>
+export const after = (prepare: (stage: Stage) => Promise<unknown>) =>
   closable((stage) => prepare(stage).then(() => queueOf(stage.client)));
 
 /** `close` waits for the calls that were made before it. */
-const call = { ...recipeRequest, recipeClosed: ['result', 'RECIPE_STATE'] };
-const write = once(call);
+export const call = { ...recipeRequest, recipeClosed: ['result', 'RECIPE_STATE'] };
+export const write = once(call);
 const result = {
   kind: { ...upkeep, recipeClosed: call.recipeClosed },
   gives: 'sent',

@@ -1,5 +1,6 @@
 /** The table: every public async call of client and recipes. `completeness.test.ts` compares it with the published types. */
 import { CLIENT_ROWS } from './client-rows.fixture.ts';
+import { JOB_FEATURE_ROWS } from './job-feature-rows.fixture.ts';
 import { JOB_ROWS } from './job-rows.fixture.ts';
 import { LOCK_ROWS } from './lock-rows.fixture.ts';
 import { MODEL_ROWS } from './model-rows.fixture.ts';
@@ -12,6 +13,7 @@ export const ROWS: readonly Row[] = [
   ...LOCK_ROWS,
   ...QUEUE_ROWS,
   ...JOB_ROWS,
+  ...JOB_FEATURE_ROWS,
   ...STATE_ROWS,
   ...MODEL_ROWS,
 ];
@@ -30,5 +32,6 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'EventSource.emitAndWait': LOCAL,
   'GzipCompressionProvider.compress': LOCAL,
   'GzipCompressionProvider.decompress': LOCAL,
+  jobEvents$: LOCAL,
   ownedKeys$: LOCAL,
 };

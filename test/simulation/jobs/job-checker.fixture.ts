@@ -2,6 +2,7 @@
  * Checks the promises of a job queue in the server's tree, after each transaction. A job's value is unique, and each
  * completion appends `value token` to a log in its own transaction. So the log says what was completed, and in which order.
  */
+import { readTicket } from '../../../recipes/src/jobs/store/ticket.ts';
 import type { RecipeWorld } from '../recipe-faults/recipe-world.fixture.ts';
 
 export const QUEUE = '/jobs';
@@ -30,6 +31,8 @@ export interface JobCheckerOptions {
   readonly mayLackZnodes?: boolean;
   /** Whether a job may be completed before an earlier one of its key. */
   readonly mayPass?: (value: string, earlier: string) => boolean;
+  /** Whether the scenario adds done jobs again, with `retryAll`. */
+  readonly retriesDone?: boolean;
 }
 
 export class JobChecker {
@@ -119,7 +122,8 @@ export class JobChecker {
     const serial = ticket.split('-')[1] ?? '';
     const before = this.#serials.get(value);
     if (before !== serial) {
-      if (before !== undefined && this.fates.get(value) !== 'failed')
+      const fate = this.fates.get(value);
+      if (before !== undefined && fate !== 'failed' && !(fate === 'completed' && this.#options.retriesDone))
         this.#run.violation(`J-ONCE: ${value} is added again`);
       this.#serials.set(value, serial);
       this.#joinedAt.set(value, this.#zxid);
@@ -181,10 +185,12 @@ export class JobChecker {
     const last = this.#records.get(id);
     if (last?.mzxid === mzxid) return last.job;
     const [line = '', rest = ''] = this.#text(path).split('\n');
-    const { ticket, dataBytes, end } = JSON.parse(line);
+    const { ticket, dataBytes, end, schedule } = JSON.parse(line);
     // A done job may have given up its data.
     const task = dataBytes === undefined ? last?.job : JSON.parse(rest.slice(0, dataBytes));
-    const job = { ...task, id, ticket, hasEnded: end !== undefined };
+    // The jobs of a schedule share their data.
+    const value = schedule === undefined ? task?.value : readTicket(ticket)?.id;
+    const job = { ...task, value, id, ticket, hasEnded: end !== undefined };
     this.#records.set(id, { mzxid, job });
     return job;
   }

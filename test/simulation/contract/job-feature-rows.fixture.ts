@@ -1,0 +1,93 @@
+/** The rows of a job queue's limits, stored schedules, bulk calls and cancelling, and of following a job. */
+import { watchJob$ } from 'zookeeper-recipes-ts/rx';
+import { addByOther, after, byOther, call, count, settleByOther, write } from './job-rows.fixture.ts';
+import { loop, subscription } from './kinds.fixture.ts';
+import { firstFrom, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
+import type { Stage } from './stage.fixture.ts';
+
+const YEARLY = { cron: '@yearly' };
+const LIMITS = { concurrency: 2 };
+const schedules = (stage: Stage) => stage.childrenAt(`${PATH}/layout-2/schedules`).length;
+
+export const JOB_FEATURE_ROWS: readonly Row[] = [
+  ...rowsOf(
+    after((stage) => addByOther(stage)),
+    {
+      'JobQueue.cancel': {
+        kind: write,
+        call: (queue, options) => queue.cancel('id', options),
+        gives: true,
+        applied: count('failed'),
+        isThin: true,
+      },
+      'JobQueue.removeAll': {
+        kind: write,
+        call: (queue, options) => queue.removeAll('waiting', options),
+        gives: 1,
+        applied: (stage) => 1 - count('waiting')(stage),
+      },
+      'JobQueue.configure': {
+        kind: call,
+        call: (queue, options) => queue.configure(LIMITS, options),
+        applied: (stage) => stage.textAt(`${PATH}/layout-2/settings`)?.includes('concurrency') === true,
+        opposite: (queue) => queue.configure({}),
+      },
+      'JobQueue.setSchedule': {
+        kind: write,
+        call: (queue, options) => queue.setSchedule('name', YEARLY, 'job', options),
+        gives: true,
+        applied: count('delayed'),
+        opposite: (queue) => queue.removeSchedule('name'),
+      },
+      'JobQueue.watchJob': {
+        kind: loop,
+        call: (queue, options, stage) => firstOf(stage, queue.watchJob('id', options)),
+        gives: { state: 'waiting' },
+      },
+      watchJob$: {
+        kind: subscription,
+        call: (queue) => firstFrom(watchJob$(queue, 'id')),
+        gives: { state: 'waiting' },
+        isThin: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    after((stage) => addByOther(stage).then(() => settleByOther(stage, (job) => job.fail('planned')))),
+    {
+      'JobQueue.retryAll': {
+        kind: write,
+        call: (queue, options) => queue.retryAll('failed', options),
+        gives: 1,
+        applied: count('waiting'),
+        isThin: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    after((stage) =>
+      byOther(stage, (queue) => queue.configure(LIMITS).then(() => queue.setSchedule('name', YEARLY, 'job'))),
+    ),
+    {
+      'JobQueue.getLimits': {
+        kind: call,
+        call: (queue, options) => queue.getLimits(options),
+        gives: LIMITS,
+        isThin: true,
+      },
+      'JobQueue.getSchedules': {
+        kind: call,
+        call: (queue, options) => queue.getSchedules(options),
+        gives: [{ name: 'name' }],
+        isThin: true,
+      },
+      'JobQueue.removeSchedule': {
+        kind: write,
+        call: (queue, options) => queue.removeSchedule('name', options),
+        gives: true,
+        applied: (stage) => 1 - schedules(stage),
+        isThin: true,
+      },
+    },
+  ),
+];
