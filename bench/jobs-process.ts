@@ -5,7 +5,8 @@ import { type Closable, type JobData, SYSTEMS, type SystemName, sharedNow } from
 
 export type Order =
   /** The worker continues until `stop`. */
-  { readonly kind: 'work'; readonly name: string; readonly concurrency: number } | { readonly kind: 'report' | 'stop' };
+  | { readonly kind: 'work'; readonly name: string; readonly concurrency: number; readonly notesStarts: boolean }
+  | { readonly kind: 'report' | 'weigh' | 'stop' };
 
 /** Counts from the last `work`. */
 export interface Report {
@@ -14,9 +15,14 @@ export interface Report {
   readonly lastEndedAt: number;
   /** From `add` to the start, for the jobs that carry their time. */
   readonly waitsMs: readonly number[];
+  /** Empty unless the order has asked for them. */
+  readonly startTimes: readonly number[];
   readonly eventBytes: number;
   /** Over the life of the process. Only the answer to `stop` has it. */
   readonly peakMb: number;
+  /** After a garbage collection. The heap includes buffers. Only the answer to `weigh` has them. */
+  readonly heapMb: number;
+  readonly rssMb: number;
 }
 
 const [name, port, countsEvents] = process.argv.slice(2);
@@ -27,12 +33,15 @@ const newRound = () => ({
   firstEndedAt: 0,
   lastEndedAt: 0,
   waitsMs: [] as number[],
+  startTimes: [] as number[],
   eventBytes: system.eventBytes(),
 });
 let round = newRound();
 let worker: Closable | undefined;
+let notesStarts = false;
 
 async function work({ ms, addedAt }: JobData): Promise<string> {
+  if (notesStarts) round.startTimes.push(sharedNow());
   if (addedAt !== undefined) round.waitsMs.push(sharedNow() - addedAt);
   if (ms > 0) await sleep(ms);
   round.jobs++;
@@ -47,13 +56,22 @@ function peakMb(): number {
   return Number(/VmHWM:\s*(\d+)/.exec(status)?.[1] ?? process.resourceUsage().maxRSS) / 1024;
 }
 
+function weigh(): Pick<Report, 'heapMb' | 'rssMb'> {
+  if (globalThis.gc === undefined) throw new Error('start this process with --expose-gc');
+  globalThis.gc();
+  const { heapUsed, external, rss } = process.memoryUsage();
+  return { heapMb: (heapUsed + external) / 2 ** 20, rssMb: rss / 2 ** 20 };
+}
+
 process.on('message', async (order: Order) => {
   if (order.kind === 'work') {
     round = newRound();
+    notesStarts = order.notesStarts;
     worker = await system.worker(order.name, order.concurrency, work);
   } else if (order.kind === 'stop') await worker?.close();
   const eventBytes = system.eventBytes() - round.eventBytes;
-  process.send?.({ ...round, eventBytes, peakMb: order.kind === 'stop' ? peakMb() : 0 } satisfies Report);
+  const memory = order.kind === 'weigh' ? weigh() : { heapMb: 0, rssMb: 0 };
+  process.send?.({ ...round, ...memory, eventBytes, peakMb: order.kind === 'stop' ? peakMb() : 0 } satisfies Report);
 });
 process.on('disconnect', () => process.exit());
 process.send?.('connected');

@@ -14,6 +14,8 @@ export interface Load {
   readonly isTimed?: boolean;
   /** The key of all jobs. */
   readonly key?: string;
+  /** A limit for the starts of all workers together. */
+  readonly perSecond?: number;
   /** Ends the round early. */
   readonly limitMs?: number;
 }
@@ -23,15 +25,27 @@ export interface Drained {
   readonly rate: number;
   /** With one worker, the mean time from the end of a job to that of the next. */
   readonly gapMs: number;
+  /** The most starts in any second. 0 without a limit. */
+  readonly burst: number;
   /** Per job, from the start of the workers to their end. */
   readonly requests: number;
   readonly eventBytes: number;
   readonly peakMb: number;
 }
 
+/** What schedules cost while none is due. */
+export interface Quiet {
+  readonly writes: number;
+  readonly requests: number;
+  /** What the worker that has grown most has more than with an empty queue. */
+  readonly heapMb: number;
+  readonly rssMb: number;
+}
+
 export interface Server {
   readonly port: number;
   requestCount?(): Promise<number>;
+  writeCount?(): Promise<number>;
 }
 
 const BULK_JOBS = 1_000;
@@ -44,6 +58,8 @@ const ADD_INTERVAL_MS = 10;
 const LEADING_JOBS = 100;
 const STEADY_JOB_MS = 5;
 const TIMED_CALLS = 9;
+/** The writes with which workers join a queue are over after this time. */
+const JOIN_MS = 3_000;
 
 /** One system's server, with worker processes that live as long as it. */
 export class Contestant implements AsyncDisposable {
@@ -71,7 +87,8 @@ export class Contestant implements AsyncDisposable {
     const system = await SYSTEMS[name](server.port, false);
     const program = new URL('jobs-process.js', import.meta.url);
     // JSON would turn NaN into null.
-    const start = () => fork(program, [name, `${server.port}`, `${countsEvents}`], { serialization: 'advanced' });
+    const options = { serialization: 'advanced' as const, execArgv: [...process.execArgv, '--expose-gc'] };
+    const start = () => fork(program, [name, `${server.port}`, `${countsEvents}`], options);
     const contestant = new Contestant(name, server, system, Array.from({ length: workers }, start));
     await contestant.#answersOf(contestant.#children);
     return contestant;
@@ -91,6 +108,7 @@ export class Contestant implements AsyncDisposable {
           load.key,
         );
       }
+      if (load.perSecond !== undefined) await producer.limitRate(load.perSecond);
       await producer.pause();
       const requestsBefore = await this.#requestCount();
       await this.#startWorkers(load, name);
@@ -104,6 +122,7 @@ export class Contestant implements AsyncDisposable {
         jobs,
         rate: (1000 * sumOf(working, 'jobs')) / (maxOf(working, 'lastEndedAt') - startedAt),
         gapMs: (maxOf(working, 'lastEndedAt') - maxOf(working, 'firstEndedAt')) / (jobs - 1),
+        burst: mostInASecond(stopped.flatMap(({ startTimes }) => startTimes)),
         requests: ((await this.#requestCount()) - requestsBefore) / jobs,
         eventBytes: sumOf(stopped, 'eventBytes') / jobs,
         peakMb: maxOf(stopped, 'peakMb'),
@@ -143,6 +162,41 @@ export class Contestant implements AsyncDisposable {
     });
   }
 
+  /**
+   * Lets the workers idle on a queue without schedules, and then on one with so many. Each has a cron expression of its
+   * own, and is due in about half a year. Call it with new processes, because their memory counts.
+   */
+  async quiet(workers: number, schedules: number, windowMs: number): Promise<Quiet> {
+    const load = { workers, concurrency: 1, jobs: 1 };
+    const month = 1 + ((new Date().getUTCMonth() + 6) % 12);
+    const cronOf = (index: number) =>
+      `${index % 60} ${Math.floor(index / 60) % 24} ${1 + (Math.floor(index / 1440) % 28)} ${month} *`;
+    const idle = (count: number, idleMs: number) =>
+      this.#withQueue(async (producer, name) => {
+        for (let stored = 0; stored < count; stored += BULK_JOBS) {
+          const indexes = Array.from({ length: Math.min(BULK_JOBS, count - stored) }, (_, index) => stored + index);
+          await Promise.all(indexes.map((index) => producer.setSchedule(`user-${index}`, cronOf(index), { ms: 0 })));
+        }
+        // This job shows that the workers are at work.
+        await producer.add({ ms: 0 });
+        await this.#startWorkers(load, name);
+        await this.#untilDone(load);
+        await sleep(JOIN_MS);
+        const [writesBefore, requestsBefore] = [await this.#writeCount(), await this.#requestCount()];
+        await sleep(idleMs);
+        const requests = (await this.#requestCount()) - requestsBefore;
+        const writes = (await this.#writeCount()) - writesBefore;
+        const reports = await this.#send(workers, { kind: 'weigh' });
+        await this.#send(workers, { kind: 'stop' });
+        return { writes, requests, reports };
+      });
+    const without = await idle(0, 0);
+    const { reports, ...traffic } = await idle(schedules, windowMs);
+    const growthOf = (figure: Figure) =>
+      Math.max(...reports.map((report, index) => report[figure] - (without.reports[index]?.[figure] ?? Number.NaN)));
+    return { ...traffic, heapMb: growthOf('heapMb'), rssMb: growthOf('rssMb') };
+  }
+
   /** The median time of a producer's call, in ms, in a queue that exists and has no workers. */
   async time(call: (producer: Producer, number: number) => Promise<unknown>): Promise<number> {
     const producer = this.#system.producer(newName());
@@ -177,8 +231,8 @@ export class Contestant implements AsyncDisposable {
     }
   }
 
-  async #startWorkers({ workers, concurrency }: Load, name: string): Promise<void> {
-    await this.#send(workers, { kind: 'work', name, concurrency });
+  async #startWorkers({ workers, concurrency, perSecond }: Load, name: string): Promise<void> {
+    await this.#send(workers, { kind: 'work', name, concurrency, notesStarts: perSecond !== undefined });
     await sleep(SETTLE_MS);
   }
 
@@ -198,6 +252,10 @@ export class Contestant implements AsyncDisposable {
     return (await this.#server.requestCount?.()) ?? Number.NaN;
   }
 
+  async #writeCount(): Promise<number> {
+    return (await this.#server.writeCount?.()) ?? Number.NaN;
+  }
+
   #send(count: number, order: Order): Promise<Report[]> {
     const children = this.#children.slice(0, count);
     for (const child of children) child.send(order);
@@ -211,6 +269,16 @@ export class Contestant implements AsyncDisposable {
 
 const newName = (): string => crypto.randomUUID().slice(0, 8);
 
-type Figure = Exclude<keyof Report, 'waitsMs'>;
+function mostInASecond(times: readonly number[]): number {
+  const sorted = times.toSorted((a, b) => a - b);
+  let [first, most] = [0, 0];
+  for (const [last, time] of sorted.entries()) {
+    while (time - (sorted[first] ?? time) >= 1_000) first++;
+    most = Math.max(most, last - first + 1);
+  }
+  return most;
+}
+
+type Figure = Exclude<keyof Report, 'waitsMs' | 'startTimes'>;
 const sumOf = (reports: readonly Report[], figure: Figure) => reports.reduce((sum, report) => sum + report[figure], 0);
 const maxOf = (reports: readonly Report[], figure: Figure) => Math.max(...reports.map((report) => report[figure]));

@@ -24,6 +24,9 @@ export interface Producer extends Closable {
   add(data: JobData, id?: string): Promise<unknown>;
   /** BullMQ has no keys. */
   addBulk(data: readonly JobData[], key?: string): Promise<unknown>;
+  /** For all workers together. */
+  limitRate(perSecond: number): Promise<unknown>;
+  setSchedule(name: string, cron: string, data: JobData): Promise<unknown>;
   counts(): Promise<unknown>;
   pause(): Promise<unknown>;
   resume(): Promise<unknown>;
@@ -55,6 +58,8 @@ async function ours(port: number, countsEvents: boolean): Promise<System> {
       return {
         add: (data, id) => queue.add(data, { id }),
         addBulk: (all, key) => queue.addBulk(all.map((data) => ({ data, key }))),
+        limitRate: (max) => queue.configure({ rate: { max, perMs: 1_000 } }),
+        setSchedule: (schedule, cron, data) => queue.setSchedule(schedule, { cron }, data),
         counts: () => queue.counts(),
         pause: () => queue.pause(),
         resume: () => queue.resume(),
@@ -79,6 +84,8 @@ interface BullQueue extends Pick<Producer, 'pause' | 'resume' | 'close'> {
   getJobCounts(): Promise<unknown>;
   addBulk(jobs: unknown[]): Promise<unknown>;
   getCompletedCount(): Promise<number>;
+  setGlobalRateLimit(max: number, durationMs: number): Promise<unknown>;
+  upsertJobScheduler(name: string, repeat: { pattern: string; tz: string }, job: { data: JobData }): Promise<unknown>;
 }
 
 async function BullMQ(port: number): Promise<System> {
@@ -95,6 +102,8 @@ async function BullMQ(port: number): Promise<System> {
       const queue = new Queue(name, { connection });
       return {
         add: (data, jobId) => queue.add('job', data, { jobId }),
+        limitRate: (max) => queue.setGlobalRateLimit(max, 1_000),
+        setSchedule: (schedule, pattern, data) => queue.upsertJobScheduler(schedule, { pattern, tz: 'UTC' }, { data }),
         counts: () => queue.getJobCounts(),
         addBulk: (all) => queue.addBulk(all.map((data) => ({ name: 'job', data }))),
         pause: () => queue.pause(),

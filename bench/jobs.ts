@@ -2,14 +2,14 @@
  * `npm run bench -- jobs`: `JobQueue` beside BullMQ on a Redis that syncs every write, with the goal of each figure.
  * BullMQ needs `redis-server` on the PATH, and `bullmq` and `ioredis` in the folder PEERS.
  *
- * RECIPES selects the groups in {@link GROUPS} by a regular expression. TIME_SCALE multiplies the numbers of jobs.
- * DRAIN_SECONDS limits the time for which the million is drained.
+ * RECIPES selects the groups in {@link GROUPS} by a regular expression. TIME_SCALE multiplies the numbers of jobs and
+ * schedules, and the quiet time. DRAIN_SECONDS limits the time for which the million is drained.
  */
 import { execFile } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Contestant, type Drained, type Load, type Server } from './jobs-rounds.ts';
+import { Contestant, type Drained, type Load, type Quiet, type Server } from './jobs-rounds.ts';
 import type { SystemName } from './jobs-systems.ts';
 import { roundTripsOf, type Trips } from './jobs-trips.ts';
 import { TIME_SCALE, watchNoise } from './machine.ts';
@@ -18,6 +18,9 @@ import { ask, MeasuredServer } from './servers.ts';
 
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const DRAIN_MS = 1000 * Number(process.env.DRAIN_SECONDS ?? 15);
+/** A backlog under a rate limit lasts so long. */
+const LIMITED_SECONDS = 20;
+const QUIET_MS = 20_000;
 
 const scaled = (jobs: number): number => Math.max(2, Math.round(jobs * TIME_SCALE));
 const timedLoad = (workers: number): Load => ({ workers, concurrency: 1, jobs: workers * scaled(200), isTimed: true });
@@ -88,6 +91,40 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
     printRow('the same, p99', percentiles(results, 0.99), { ratioMax: 2 });
   },
 
+  /** Each limit has its own backlog, which is also drained without it. */
+  async rate(servers, rounds) {
+    for (const perSecond of [25, 200]) {
+      const load = { workers: 30, concurrency: 1, jobs: scaled(LIMITED_SECONDS * perSecond), isTimed: true };
+      const results = await alternate(servers, load, Math.min(rounds, 3), async (each) => {
+        const free = await each.drain(load);
+        const limited = await each.drain({ ...load, perSecond });
+        return { ...limited, percent: (100 * limited.rate) / perSecond, more: limited.requests - free.requests };
+      });
+      printRow(`share of a limit of ${perSecond} a second, 30 workers, %`, medians(results, 'percent'), { min: 95 });
+      const bursts = toPair((system) => Math.max(...(results.get(system)?.map(({ burst }) => burst) ?? [Number.NaN])));
+      printRow('the most starts in any second', bursts);
+      printRow('requests per job', medians(results, 'requests'));
+      printRow('requests per job more than without the limit', medians(results, 'more'), { max: 4 });
+    }
+  },
+
+  /** Three workers, because the first ones of a queue do more than the others. */
+  async schedules(servers) {
+    const [workers, schedules, windowMs] = [3, scaled(10_000), QUIET_MS * TIME_SCALE];
+    const results = new Map<SystemName, Quiet[]>();
+    // Every write of the server counts, and the shared one still removes the containers of earlier groups.
+    await using fresh = await MeasuredServer.start('ours');
+    for (const [system, server] of new Map(servers).set('ours', fresh)) {
+      await using contestant = await Contestant.start(system, server, { workers });
+      results.set(system, [await contestant.quiet(workers, schedules, windowMs)]);
+    }
+    const title = `writes in ${text(windowMs / 1000)} s, ${text(schedules)} schedules that are not due, ${workers} workers`;
+    printRow(title, medians(results, 'writes'), { max: 0 });
+    printRow('requests in that time', medians(results, 'requests'));
+    printRow("what they add to a worker's heap, MB", medians(results, 'heapMb'), { max: 30 });
+    printRow('the same, RSS', medians(results, 'rssMb'), { max: 30 });
+  },
+
   /** The large backlog gets a new worker process, which one small round warms up. */
   async million(servers, rounds) {
     const [smallLoad, largeLoad] = [instantLoad(1, 10_000), { ...instantLoad(1, 1_000_000), limitMs: DRAIN_MS }];
@@ -156,8 +193,10 @@ async function redisRequests(port: number): Promise<number> {
 
 const toPair = (of: (system: SystemName) => number): Pair => ({ ours: of('ours'), BullMQ: of('BullMQ') });
 
-const medians = (results: ReadonlyMap<SystemName, readonly Drained[]>, figure: keyof Drained): Pair =>
-  toPair((system) => median((results.get(system) ?? []).map((round) => round[figure])));
+const medians = <Figure extends string>(
+  results: ReadonlyMap<SystemName, readonly Record<NoInfer<Figure>, number>[]>,
+  figure: Figure,
+): Pair => toPair((system) => median((results.get(system) ?? []).map((round) => round[figure])));
 
 const percentiles = (results: ReadonlyMap<SystemName, readonly number[][]>, share: number): Pair =>
   toPair((system) => {

@@ -146,6 +146,11 @@ export class MeasuredServer implements AsyncDisposable {
     return Number(/Received: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
   }
 
+  /** Its latest zxid, which each write raises by one. */
+  async writeCount(): Promise<number> {
+    return Number(/Zxid: (0x[\da-f]+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
+  }
+
   get pid(): number {
     return this.#process.pid ?? 0;
   }
