@@ -17,7 +17,7 @@ const folder = inject('folder');
 const project = join(folder, 'guides');
 const installed = createRequire(join(folder, 'package.json'));
 const { connect }: typeof Client = installed('curator-ts');
-export const { InterProcessReadWriteLock }: typeof Recipes = installed('curator-ts');
+export const { InterProcessReadWriteLock, JobQueue }: typeof Recipes = installed('curator-ts');
 const { TestingServer }: typeof Testing = installed('curator-ts/testing');
 
 export interface GuideProgram {
@@ -41,6 +41,16 @@ const NOTE_PID = `
 if (require('node:worker_threads').isMainThread && process.argv[1]?.endsWith('.mts'))
   require('node:fs').writeFileSync(process.env.PID_FILE, String(process.pid));`;
 
+/** The JavaScript files that a program loads, by their names. */
+const modulesIn = (text: string): [string, string][] =>
+  blocksOf('js', text).flatMap(
+    (code) =>
+      /^\/\/ (\S+\.mjs)\n/
+        .exec(code)
+        ?.slice(1)
+        .map((file): [string, string] => [file, code]) ?? [],
+  );
+
 /** Writes the programs to a project that has the installed package, and checks their types. */
 export async function saveAndCheck(programs: readonly GuideProgram[]): Promise<void> {
   const compilerOptions = {
@@ -55,6 +65,7 @@ export async function saveAndCheck(programs: readonly GuideProgram[]): Promise<v
     'tsconfig.json': { compilerOptions, include: ['*.mts'] },
     'note-pid.cjs': NOTE_PID,
     ...Object.fromEntries(programs.map(({ name, code }) => [`${name}.mts`, code])),
+    ...Object.fromEntries(programs.flatMap(({ rest }) => modulesIn(rest))),
   });
   await run(process.execPath, [join(folder, 'node_modules/typescript7/bin/tsc')], { cwd: project });
 }

@@ -7,7 +7,14 @@ import { USER_PAGES } from '../support/manual/pages.fixture.ts';
 import { freePorts } from '../support/process/free-ports.fixture.ts';
 import { eventually, type Program } from '../support/process/program.fixture.ts';
 import { root } from '../support/process/user.fixture.ts';
-import { InterProcessReadWriteLock, play, programsOfGuide, type Reader, saveAndCheck } from './guides.fixture.ts';
+import {
+  InterProcessReadWriteLock,
+  JobQueue,
+  play,
+  programsOfGuide,
+  type Reader,
+  saveAndCheck,
+} from './guides.fixture.ts';
 
 interface Scenario {
   readonly shows: string;
@@ -20,7 +27,11 @@ const found = ({ stdout }: Program, pattern: RegExp): string[] =>
   [...stdout.matchAll(pattern)].map(([, text = '']) => text);
 const tokenOf = (program: Program): number => Number(found(program, /token (\d+)/g)[0]);
 
-/** The keys name the pages, and the program of each. */
+/** A program is on the page of its name, unless it is listed here. */
+const PAGES: Record<string, string> = { primes: 'jobs' };
+const pageOf = (program: string): string => PAGES[program] ?? program;
+
+/** By the names of the programs, in the order of their pages. */
 const SCENARIOS: Record<string, readonly Scenario[]> = {
   znodes: [
     {
@@ -158,6 +169,70 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
+  primes: [
+    {
+      shows: 'counts in a thread, and ends a cancelled job that would compute for hours',
+      async run({ start, client }) {
+        const worker = start();
+        await using primes = new JobQueue<number, number>(client, '/jobs/primes');
+        const endless = await primes.add(1e12);
+        await eventually(async () => expect((await primes.counts()).running).toBe(1));
+        expect(await primes.cancel(endless.id)).toBe(true);
+        await expect(endless.result()).rejects.toThrow('JobCancelledError');
+        expect(await (await primes.add(100)).result()).toBe(25);
+        await worker.terminate();
+      },
+    },
+  ],
+
+  'follow-jobs': [
+    {
+      shows: 'shows the progress of a job, which another process cancels, and then runs its id again',
+      async run({ start, finish, client }) {
+        const worker = start();
+        const watcher = start('render');
+        await watcher.program.prints(/running \d+/);
+        // A process takes longer to start than the job to run, if the machine is busy.
+        await using videos = new JobQueue(client, '/jobs/videos');
+        expect(await videos.cancel('intro')).toBe(true);
+        expect(await watcher.program.exited).toBe(0);
+        expect(watcher.program.stdout).toMatch(/\nfailed \d+\n$/);
+        await worker.program.prints('intro has failed: JobCancelledError');
+        expect(await finish('cancel')).toBe('false\n');
+        expect(await finish('render')).toMatch(/\ndone 90\n$/);
+        await worker.program.prints(/intro took \d{4,} ms/);
+        await worker.terminate();
+      },
+    },
+  ],
+
+  'job-limits': [
+    {
+      shows: "starts the small tenant's job second, and the large one's in their order",
+      async run({ finish }) {
+        const lines = (await finish()).trim().split('\n');
+        const large = Array.from({ length: 12 }, (_, page) => `large tenant, page ${page}`);
+        expect(lines).toEqual([large[0], 'small tenant, page 0', ...large.slice(1)]);
+      },
+    },
+  ],
+
+  'stored-schedules': [
+    {
+      shows: 'runs a schedule that another process has set, also after a crash, until it is removed',
+      async run({ start, finish }) {
+        expect(await finish('ann', '* * * * * *', 'Europe/Berlin')).toMatch(/^digest-ann is due at \S+\n$/);
+        const first = start();
+        await first.program.prints('digest for ann');
+        await first.crash();
+        const second = start();
+        await second.program.prints(/digest for ann.*digest for ann/s);
+        expect(await finish('ann')).toBe('');
+        await second.terminate();
+      },
+    },
+  ],
+
   queues: [
     {
       shows: 'delivers each item to one consumer',
@@ -266,7 +341,7 @@ const TESTED_ELSEWHERE = {
   testing: ['leader.test.mts'],
 };
 
-const programs = (await Promise.all(Object.keys(SCENARIOS).map(programsOfGuide))).flat();
+const programs = (await Promise.all([...new Set(Object.keys(SCENARIOS).map(pageOf))].map(programsOfGuide))).flat();
 
 beforeAll(() => saveAndCheck(programs));
 
@@ -280,7 +355,7 @@ it('no page has a program that no test runs', () => {
   );
   const tested = [
     'docs/start/tutorial.md: worker.mts',
-    ...programs.map(({ name }) => `docs/guides/${name}.md: ${name}.mts`),
+    ...programs.map(({ name }) => `docs/guides/${pageOf(name)}.md: ${name}.mts`),
     ...Object.entries(TESTED_ELSEWHERE).flatMap(([guide, files]) =>
       files.map((file) => `docs/guides/${guide}.md: ${file}`),
     ),

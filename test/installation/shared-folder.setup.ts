@@ -37,6 +37,7 @@ const TOOLS = {
   nanoid: '3',
   nodemon: '3',
   pino: '10',
+  piscina: '5',
   pm2: '7',
   tsx: '4',
   valibot: '1',
