@@ -206,6 +206,31 @@ describe('an action on jobs', () => {
     expect(await client.checkExists('/other')).toBeUndefined();
   });
 
+  it('is carried out on a queue with limits and a stored schedule, which keeps both', async () => {
+    const { client, url } = await startAll({ allowsWrites: true });
+    const queue = await fill(client);
+    const limits = { concurrency: 2, perKey: { concurrency: 2 } };
+    await queue.configure(limits);
+    await queue.setSchedule('digest', { everyMs: 1e13 }, { to: 'all' });
+    const [{ jobId }] = await queue.getSchedules();
+    const caller = await connected(url);
+    const shown = async () =>
+      (await caller.poll({ selected: PATH, contents: { state: 'delayed', id: '', from: 0 } }))?.selected;
+    await expect.poll(shown).toMatchObject({
+      recipe: { details: { isPaused: false, counts: { waiting: 30, delayed: 3, failed: 3 } } },
+      contents: { value: { jobs: [{}, { id: 'reminder-fay' }, { id: jobId }] } },
+    });
+
+    for (const body of [...ACTIONS.slice(0, -1), action('remove', jobId, 'delayed')]) await caller.call('write', body);
+    await expect.poll(shown).toMatchObject({
+      recipe: { details: { isPaused: true, counts: { waiting: 33, delayed: 2, failed: 0 } } },
+    });
+    await caller.call('write', action('resume'));
+    expect([await queue.isPaused(), await queue.getLimits()]).toEqual([false, limits]);
+    // Removing the job has skipped one tick.
+    expect(await queue.getSchedules()).toMatchObject([{ name: 'digest', tick: new Date(2e13) }]);
+  });
+
   it("gives new znodes the ACL of the queue, and needs the visitor's own permissions", async () => {
     const { server, url } = await startAll({ allowsWrites: true });
     const authorization = [{ scheme: 'digest', auth: 'ops:pw' }];

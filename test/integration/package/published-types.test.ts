@@ -11,7 +11,7 @@ const ENTRIES = Object.values(JSON.parse(readFileSync(`${dist}../package.json`, 
 );
 const MAIN = `${dist}main.ts`;
 const PROGRAM = `
-import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, LeaderLatch, NodeCache, onAbort } from './index.js';
+import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, JobQueue, LeaderLatch, NodeCache, onAbort } from './index.js';
 declare const client: CuratorFramework;
 const [latch, cache, queue] = [new LeaderLatch(client, '/a'), new NodeCache(client, '/b'), new DistributedQueue(client, '/c')];
 for (const recipe of [latch, cache]) recipe.on('error', (error) => error);
@@ -30,6 +30,18 @@ latch.on('notLeader', (held) => {
 (await new InterProcessMultiLock(client, ['/d']).acquire()).signal.reason.nothing;
 // @ts-expect-error
 await client.withSession(async ({ signal }) => signal.reason.nothing);
+const jobs = new JobQueue<string, number>(client, '/e');
+jobs.on('done', (job, result) => job.data?.length === result);
+// @ts-expect-error
+jobs.on('done', (_job, result: string) => result);
+// @ts-expect-error
+jobs.on('completed', () => {});
+// @ts-expect-error
+await jobs.add('', { retryPauseMs: () => 1 });
+// @ts-expect-error
+await jobs.setSchedule('name', { everyMs: 1 }, '', { key: 'key' });
+// @ts-expect-error
+await jobs.removeAll('running');
 `;
 
 const service = ts.createLanguageService({

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { checkFullQueue, FULL_QUEUES, setQuota } from '../../support/recipes/full-queue.fixture.ts';
 import { raceForNames } from '../../support/recipes/name-race.fixture.ts';
+import { IDS, jobsIn, leaveJobs, PATH } from './left-jobs.js';
 import { treesOf, versions } from './versions.ts';
 
 const HOUR_MS = 3_600_000;
@@ -43,61 +44,17 @@ const writesWhatItWrote = (use, mask = (line) => line, added = []) =>
   });
 
 describeRecipe('JobQueue', () => {
-  const PATH = '/r/jobs';
-  const LEFT = {
-    done: { state: 'done', result: { of: 'done' } },
-    failed: { state: 'failed', attempts: 1, error: { message: 'for good' } },
-    retried: { state: 'waiting', attempts: 0 },
-    pausing: { state: 'delayed', attempts: 1, error: { message: 'for now' } },
-    claimed: { state: 'running' },
-    delayed: { state: 'delayed', attempts: 0 },
-    late: { state: 'waiting', priority: 7 },
-    'ü/1': { state: 'waiting', key: 'a/b' },
-    'ü/2': { key: 'a/b' },
-    urgent: { state: 'waiting', priority: -7 },
-  };
-  const IDS = Object.keys(LEFT);
-  const jobsIn = async (queue) =>
-    Object.fromEntries(await Promise.all(IDS.map(async (id) => [id, await queue.getJob(id)])));
-
-  /** Leaves a paused queue with the jobs of `LEFT`. The data of each is its id. */
-  async function leaveJobs({ JobQueue, UnrecoverableError, connect, client }, server, partitions = 1) {
-    const queue = new JobQueue(client, PATH, { partitions });
-    const add = (id, options) => queue.add(id, { id, ...options });
-    for (const id of ['done', 'failed', 'retried', 'pausing']) await add(id);
-
-    const dying = await connect(server.connectString);
-    const worker = new JobQueue(dying, PATH);
-    // The failures are meant, and `LEFT` checks them.
-    worker.on('error', () => undefined);
-    const work = ({ id }) => {
-      if (id === 'done') return { of: id };
-      if (id === 'claimed') return forEver();
-      throw Object.assign(id === 'pausing' ? new Error('for now') : new UnrecoverableError('for good'), { stack: id });
-    };
-    worker.work(work, { retryPauseMs: HOUR_MS });
-    await expect.poll(() => queue.counts()).toMatchObject({ done: 1, failed: 2, delayed: 1, running: 0 });
-    await add('claimed');
-    await expect.poll(() => queue.counts()).toMatchObject({ running: 1 });
-    await dying.close();
-
-    await queue.retry('retried');
-    await add('delayed', { delayMs: HOUR_MS });
-    for (const id of ['late', 'ü/1', 'ü/2', 'urgent'])
-      await add(id, { priority: LEFT[id].priority, key: LEFT[id].key });
-    await queue.pause();
-    expect(await jobsIn(queue)).toMatchObject(LEFT);
-    return queue;
-  }
-
   writesWhatItWrote(
     leaveJobs,
     (line) =>
       line
         .replace(/\w{9}-\w{20}-/g, '<time>-<serial>-')
         .replace(/(?<=\/0\/)\w{9}-/, '<time>-')
-        .replace(/(?<=running\/)\w{12}-/, '<worker>-')
+        // A worker that knows layout 2 says so in its name.
+        .replace(/(?<=running\/)\w{12}(_2)?-/, '<worker>-')
         .replace(/\d{13}/g, '<time>')
+        // A release reads a record with this field, and drops it.
+        .replace(',"startedAt":<time>', '')
         // The number of its link, which no release reads.
         .replace(/(?<=blocked\/0\/.*: )0$/, ''),
     ['/r/jobs/intake-1: '],

@@ -112,6 +112,15 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
     'keeps the type of the serializer beside a seed': `
       const value = new recipes.SharedValue(client, '/a', 'fast', { serializer: recipes.json<'fast' | 'safe'>() });
       const mode: 'fast' | 'safe' = value.getValue();`,
+    'reads the options of its jobs and workers': `
+      ({ retryPauseMs = 1_000 }: recipes.WorkOptions): number => 2 * retryPauseMs;
+      (queue: recipes.JobQueue<Job>, options?: recipes.WorkOptions) => [queue.work(() => 1, options), queue.consume(options)];
+      interface Settings extends recipes.WorkOptions { name: string }`,
+    'listens to a job queue, and passes it on as a wider one': `
+      const queue = new recipes.JobQueue<Job, string>(client, '/a');
+      queue.on('error', (error, { item }) => console.log(error, item));
+      const all: recipes.JobQueue[] = [queue];
+      const own: recipes.JobQueue<Job> = queue;`,
     'returns a value from a consumer': `
       const consume: recipes.CallbackConsumer<Job> = (job) => job.id;`,
     'relies on closed lists of events and reasons': `

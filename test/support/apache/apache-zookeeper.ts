@@ -130,6 +130,11 @@ export class ApacheZooKeeper implements AsyncDisposable {
     this.connectString = `127.0.0.1:${port}`;
   }
 
+  /** Unless `config` has named another. */
+  get dataDir(): string {
+    return join(this.#folder, 'data');
+  }
+
   /** Stops it for good and removes its folder. May be called again. */
   async stop(): Promise<void> {
     await this.#end('SIGTERM');

@@ -39,6 +39,10 @@ export class ZkServerProcess implements AsyncDisposable {
     return `127.0.0.1:${this.#port}`;
   }
 
+  get dataDir(): string {
+    return join(this.#folder, 'data');
+  }
+
   /** Lets it crash; {@link restart} brings it back with what it had written. */
   async kill(): Promise<void> {
     await this.#process?.end('SIGKILL');
@@ -49,7 +53,7 @@ export class ZkServerProcess implements AsyncDisposable {
     await this.#process?.end('SIGTERM');
     const file = join(this.#folder, 'zoo.cfg');
     const lines = [
-      `dataDir=${join(this.#folder, 'data')}`,
+      `dataDir=${this.dataDir}`,
       `clientPort=${this.#port}`,
       'clientPortAddress=127.0.0.1',
       `tickTime=${TICK_MS}`,

@@ -39,7 +39,9 @@ export function ageZnodes(tree: DataTree, { versionEnd, stepsMax, stops = false 
   const age = (node: Znode) => {
     const { czxid, mzxid, mtime, version, ephemeralOwner } = tree.stat(node);
     const steps = 1 + (Number(czxid & 0xffffn) % stepsMax);
-    if (version === 0 && mzxid === czxid)
+    // A job queue counts starts by the version of this znode, and makes it anew long before that could wrap.
+    const staysYoung = tree.pathOf(node).endsWith('/layout-2/rate');
+    if (version === 0 && mzxid === czxid && !staysYoung)
       tree.setData(node, tree.data(node)?.slice() ?? null, versionEnd - steps, mzxid, mtime);
     if (ephemeralOwner === 0n && tree.cversion(node) === 0) setCversion(node, COUNTER_MAX - steps);
   };

@@ -30,6 +30,7 @@ const schemaOf = (code: Code) =>
     '~standard': { version: 1, vendor: 'test', validate: before(code, (value: unknown) => ({ value })) },
   }) as const;
 const create = (client: CuratorFramework) => client.create(`${PATH}-`, { mode: 'PERSISTENT_SEQUENTIAL', data: 'data' });
+const jobsOf = (client: CuratorFramework) => new recipes.JobQueue(client, PATH, { partitions: 2 });
 const putWith = (client: CuratorFramework, serializer: recipes.Serializer<string>) =>
   new recipes.DistributedQueue(client, PATH, { serializer }).put('data');
 
@@ -92,6 +93,13 @@ export const FUNCTION_PLACES: Place[] = [
       provoke: 'outage',
     },
   ),
+  inBackground('the pause of a job', ['WorkOptions.retryPauseMs'], ['JobQueue', PATH, 'order-17', 'attempt 1'], {
+    start: (client, code) =>
+      jobsOf(client).work(({ attempt }) => attempt === 1 && Promise.reject(new Error('an earlier failure')), {
+        retryPauseMs: before(code, () => 100),
+      }),
+    provoke: (client) => jobsOf(client).add('data', { id: 'order-17' }),
+  }),
   inBackground("a circuit breaker's policy", ['RetryPolicy.nextDelayMs'], ['circuitBreaking'], {
     options: (code) => ({ circuitBreaking: { nextDelayMs: before(code, () => undefined) } }),
     provoke: 'outage',

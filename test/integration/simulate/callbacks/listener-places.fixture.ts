@@ -51,7 +51,23 @@ const refuse = () => {
   throw new Error('an earlier failure');
 };
 
+/** Its one job causes the event. */
+const jobListener = (event: string): Place[] =>
+  listeners(
+    'JobQueue',
+    [event],
+    (client) => {
+      const jobs = new recipes.JobQueue(client, PATH, { partitions: 2 });
+      jobs.work(({ attempt }) => attempt === 1 && event !== 'done' && refuse(), {
+        attempts: event === 'failed' ? 1 : 2,
+      });
+      return jobs;
+    },
+    { provoke: (client) => new recipes.JobQueue(client, PATH, { partitions: 2 }).add('data') },
+  );
+
 export const LISTENER_PLACES: Place[] = [
+  ...['done', 'retrying', 'failed'].flatMap(jobListener),
   ...listeners('CuratorCache', ['created', 'changed', 'deleted'], (client) => new recipes.CuratorCache(client, PATH)),
   ...listeners('CuratorCache', ['synced'], (client) => new recipes.CuratorCache(client, PATH), AT_EACH_SESSION),
   ...listeners(
