@@ -93,7 +93,7 @@ export const FUNCTION_PLACES: Place[] = [
       provoke: 'outage',
     },
   ),
-  inBackground('the pause of a job', ['WorkOptions.retryPauseMs'], ['JobQueue', PATH, 'order-17', 'attempt 1'], {
+  inBackground('the pause of a job', ['RetryPauses'], ['JobQueue', PATH, 'order-17', 'attempt 1'], {
     start: (client, code) =>
       jobsOf(client).work(({ attempt }) => attempt === 1 && Promise.reject(new Error('an earlier failure')), {
         retryPauseMs: before(code, () => 100),
