@@ -37,14 +37,11 @@ it.each(CREWS.flatMap((crew) => [0, 2_300].map((afterMs) => [afterMs, crew] as c
   },
 );
 
-it.each([
-  ['one priority', 1, 2.5],
-  ['three priorities', 3, 2.5],
-  ['a thousand priorities', 1_000, 3.6],
-])('a job of a backlog with %s costs 30 workers few requests', async (_, priorities, requestsMax) => {
+/** @param shift gives each job another duration */
+async function requestsPerJob(priorities: number, shift: number): Promise<number> {
   const { run, jobs, starts, trafficOf } = await withCrew({ workers: 30 });
   const backlog = Array.from({ length: 4_500 }, (_, index) => ({
-    data: `job ${20 + ((index * 13) % 31)}`,
+    data: `job ${20 + (((index + shift) * 13) % 31)}`,
     priority: ((index * 7_919) % 1_009) % priorities,
   }));
   await run.perform(() => jobs.pause());
@@ -54,5 +51,16 @@ it.each([
     await run.perform(() => jobs.resume());
     await run.runUntil(() => starts.length === backlog.length, 60_000);
   });
-  expect(requests / backlog.length).toBeLessThan(requestsMax);
+  return requests / backlog.length;
+}
+
+// With a thousand priorities the workers collide by chance, so one backlog differs from the next by 2 %.
+it.each([
+  ['one priority', 1, 2.5, 1],
+  ['three priorities', 3, 2.5, 1],
+  ['a thousand priorities', 1_000, 3.5, 3],
+])('a job of a backlog with %s costs 30 workers few requests', async (_, priorities, requestsMax, backlogs) => {
+  let sum = 0;
+  for (let shift = 0; shift < backlogs; shift++) sum += await requestsPerJob(priorities, shift);
+  expect(sum / backlogs).toBeLessThan(requestsMax);
 });
