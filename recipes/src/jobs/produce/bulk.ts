@@ -9,7 +9,7 @@ import { CHANGES_MAX } from '../store/commits.ts';
 import type { DraftJob } from '../store/draft.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout, Shelf } from '../store/layout.ts';
-import { listSorted } from '../store/listing.ts';
+import { listSorted, sum } from '../store/listing.ts';
 import { Reader } from '../store/reader.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
@@ -94,7 +94,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
     shelf === 'delayed' ? timeOf(name) <= now === (state === 'waiting') : !isTimed || timeOf(name) <= before;
   const folders = layout.foldersOf(shelf);
   // Producers may add more quickly than we list, but not in front of the jobs that were there.
-  let left = (await reader.sizes(folders)).reduce((total, size) => total + size, 0);
+  let left = sum(await reader.sizes(folders));
   for (let after = ''; left > 0; left -= LISTED_MAX) {
     const names = (await listSorted(reader, folders, { count: LISTED_MAX, after })).map(({ name }) => name);
     const tickets = names.filter(isWanted).flatMap((name) => (isTimed ? readPrefixed(name) : readTicket(name)) ?? []);
