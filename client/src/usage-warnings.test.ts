@@ -35,6 +35,11 @@ describe('options', () => {
     expect(told()).toEqual([`${call} has no option "${name}", which is ignored: ${advice}`]);
   });
 
+  it.each(['tz', 'ttl'])('%s is no typo of another short name', (name) => {
+    checkOptions('call()', { [name]: 1 }, optionNames({ id: true, acl: true }));
+    expect(told()).toEqual([`call() has no option "${name}", which is ignored: there are id, acl`]);
+  });
+
   it.each(['text', Buffer.from('bytes'), 5000, null, ['a'], () => 1])('%j in their place is refused', (options) => {
     expect(() => checkOptions('call()', options, NAMES)).toThrow(
       /^options: call\(\) takes an object with options, not /,

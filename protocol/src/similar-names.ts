@@ -1,4 +1,7 @@
-/** Whether one name may be a typo of the other: it is a prefix, or they differ in at most two adjacent letters. */
+/**
+ * Whether one name may be a typo of the other: it is a prefix, or they differ in at most two adjacent letters, and share
+ * at least as many.
+ */
 export function areSimilar(one: string, other: string): boolean {
   return areSimilarLetters(toLetters(one), toLetters(other));
 }
@@ -11,5 +14,5 @@ function areSimilarLetters(one: string, other: string): boolean {
   while (start < one.length && one[start] === other[start]) start++;
   let end = 0;
   while (end < one.length - start && end < other.length - start && one.at(-1 - end) === other.at(-1 - end)) end++;
-  return Math.max(one.length, other.length) - start - end <= 2;
+  return Math.max(one.length, other.length) - start - end <= Math.min(2, start + end);
 }
