@@ -33,6 +33,7 @@ export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { getOrCreate } from './get-or-create.ts';
+export { type Habits, habits, withHabits } from './name-suggestions.ts';
 export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,
@@ -61,6 +62,7 @@ export {
   nameOfKind,
   optionNames,
   toWarning,
+  warnBeforeCrash,
   warnOfMistake,
 } from './usage-warnings.ts';
 export { watchEntries } from './watch/change-stream.ts';

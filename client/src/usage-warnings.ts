@@ -5,7 +5,7 @@
 import { isMisreadFlag } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError } from './errors.ts';
 import { ITEM_BYTES, WARNED_BYTES_MAX } from './limits.ts';
-import { suggestName } from './name-suggestions.ts';
+import { habitsOf, suggestName } from './name-suggestions.ts';
 
 const warned = new Set<string>();
 let warnedBytes = 0;
@@ -37,6 +37,29 @@ export function warnOfMistake(mistake: string | Error, above: AnyFunction = warn
   process.emitWarning(warning);
 }
 
+/** Warnings that Node has not printed yet. */
+const unprinted: Error[] = [];
+
+function printAtExit(): void {
+  for (const warning of unprinted.splice(0)) process.emit('warning', warning);
+}
+
+/**
+ * For a mistake that is about to cause an error, such as the call of a missing method. Node prints warnings in the next
+ * tick, which never comes if that error ends the process.
+ */
+export function warnBeforeCrash(mistake: string, above: AnyFunction): void {
+  if (warned.has(mistake)) return;
+  const warning = toWarning(mistake, above);
+  warnOfMistake(warning);
+  if (unprinted.push(warning) > 1) return;
+  process.once('exit', printAtExit);
+  process.nextTick(() => {
+    unprinted.length = 0;
+    process.off('exit', printAtExit);
+  });
+}
+
 /** The names of the options of a call. */
 export interface OptionNames extends ReadonlySet<string> {
   /** The names of the boolean options. */
@@ -59,7 +82,9 @@ export function optionNames<Name extends PropertyKey>(
 export function checkOptions(call: string, options: object, names: OptionNames): void {
   const given: unknown = options;
   if (typeof given !== 'object' || given === null || given instanceof Uint8Array || Array.isArray(given)) {
-    throw new InvalidArgumentError('options', `${call} takes an object with options, not ${nameOfKind(given)}`);
+    const problem = `${call} takes an object with options, not ${nameOfKind(given)}`;
+    const usage = habitsOf(names)?.usage;
+    throw new InvalidArgumentError('options', usage === undefined ? problem : `${problem}: ${usage}`);
   }
   for (const name in options) {
     if (!names.has(name)) warnOfUnknown(call, name, names);
@@ -105,6 +130,8 @@ export function checkEventName(name: unknown, names: ReadonlySet<string>, above:
 }
 
 function adviceFor(name: string, names: ReadonlySet<string>): string {
+  const advice = habitsOf(names)?.advice.get(name);
+  if (advice !== undefined) return advice;
   const suggestion = suggestName(name, names);
   return suggestion === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${suggestion}?`;
 }

@@ -109,7 +109,9 @@ function toCloser(resource: unknown, index: number): Closer {
     return { workload, close: () => workload?.drain().then(() => resource.close()) };
   }
   const closable = Object(resource);
-  if (typeof closable.close === 'function') return { name: argument, close: () => closable.close() };
+  // The function that stops a worker warns whoever reads its missing `close`.
+  const mayHaveClose = typeof resource !== 'function' || 'close' in resource;
+  if (mayHaveClose && typeof closable.close === 'function') return { name: argument, close: () => closable.close() };
   if (typeof closable[Symbol.asyncDispose] === 'function')
     return { name: argument, close: () => closable[Symbol.asyncDispose]() };
   if (typeof resource === 'function') return { name: argument, close: () => resource() };

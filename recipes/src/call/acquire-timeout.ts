@@ -17,7 +17,16 @@ import {
   toHex,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
-import { checkOptions, lendSpan, onAbort, optionNames, shareClasses, startLimit } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  lendSpan,
+  onAbort,
+  optionNames,
+  shareClasses,
+  startLimit,
+  withHabits,
+} from 'zookeeper-client-ts/internal';
+import { ACQUIRE_HABITS } from '../habits/redlock.ts';
 import { keepSpare, silentSignalOf, takeSpare } from '../waiting/spare-signals.ts';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
@@ -32,7 +41,10 @@ export interface AcquireOptions {
 }
 
 /** `owner` is for locks that can be entered again. */
-const OPTIONS = optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true });
+const OPTIONS = withHabits(
+  optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true }),
+  ACQUIRE_HABITS,
+);
 
 /**
  * Rejects misspelled options and non-objects, which would silently mean no time limit.

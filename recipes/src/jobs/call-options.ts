@@ -1,7 +1,17 @@
 /** The options of a job queue's single calls. `options.ts` has those of the queue and its workers. */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, nameOfKind, optionNames, warnOfMistake, withHabits } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../call/limited-call.ts';
+import {
+  ADD_USAGE,
+  BULK_HABITS,
+  EDIT_ALL_HABITS,
+  JOB_HABITS,
+  PAGE_HABITS,
+  STATE_HABITS,
+  TICK_HABITS,
+} from '../habits/bullmq.ts';
+import { kindOf } from '../json/read-back.ts';
 import type { JobState } from './inspect/job-info.ts';
 import { TICK_OPTIONS, type TickOptions } from './produce/schedules.ts';
 import { JOB_OPTIONS, type JobOptions } from './store/new-job.ts';
@@ -36,15 +46,55 @@ export interface BulkOptions extends CallLimit {
 type Names = ReadonlySet<string>;
 
 const CALL_LIMIT = { signal: true, timeoutMs: true } as const;
-export const SCHEDULE_OPTIONS: Names = optionNames<keyof (TickOptions & CallLimit)>({ ...TICK_OPTIONS, ...CALL_LIMIT });
-export const EDIT_ALL_OPTIONS: Names = optionNames<keyof BulkOptions>({ olderThanMs: true, ...CALL_LIMIT });
+export const SCHEDULE_OPTIONS: Names = withHabits(
+  optionNames<keyof (TickOptions & CallLimit)>({ ...TICK_OPTIONS, ...CALL_LIMIT }),
+  TICK_HABITS,
+);
+export const EDIT_ALL_OPTIONS: Names = withHabits(
+  optionNames<keyof BulkOptions>({ olderThanMs: true, ...CALL_LIMIT }),
+  EDIT_ALL_HABITS,
+);
 export const WATCH_OPTIONS: Names = optionNames<'signal'>({ signal: true });
-export const ADD_OPTIONS: Names = optionNames<keyof (JobOptions & CallLimit)>({ ...JOB_OPTIONS, ...CALL_LIMIT });
-export const BULK_OPTIONS: Names = optionNames<keyof JobOptions | 'data'>({ ...JOB_OPTIONS, data: true });
-export const PAGE_OPTIONS: Names = optionNames<keyof GetJobsOptions>({ offset: true, limit: true, ...CALL_LIMIT });
+export const ADD_OPTIONS: Names = withHabits(
+  optionNames<keyof (JobOptions & CallLimit)>({ ...JOB_OPTIONS, ...CALL_LIMIT }),
+  JOB_HABITS,
+);
+export const BULK_OPTIONS: Names = withHabits(
+  optionNames<keyof JobOptions | 'data'>({ ...JOB_OPTIONS, data: true }),
+  BULK_HABITS,
+);
+export const PAGE_OPTIONS: Names = withHabits(
+  optionNames<keyof GetJobsOptions>({ offset: true, limit: true, ...CALL_LIMIT }),
+  PAGE_HABITS,
+);
 
 /** @throws InvalidArgumentError */
 export function checkState(state: JobState, states: readonly JobState[]): void {
-  if (!states.includes(state))
-    throw new InvalidArgumentError('state', `${String(state)} is not one of ${states.join(', ')}`);
+  if (states.includes(state)) return;
+  const known = states.join(', ');
+  if (typeof state !== 'string')
+    throw new InvalidArgumentError('state', `one state is needed, not ${nameOfKind(state)}: pass one of ${known}`);
+  const meant = states.find((each) => each === STATE_HABITS.get(state));
+  throw new InvalidArgumentError('state', `${state} is not one of ${known}${meant ? `: write ${meant}` : ''}`);
+}
+
+const isJobOption = (name: string): boolean => ADD_OPTIONS.has(name) || JOB_HABITS.advice.has(name);
+
+/**
+ * Also detects BullMQ's `add(name, data, options)`. Without its third argument, that can't be told from a text with an
+ * unknown option, which works. So it is only a warning.
+ * @param third what a caller passes beyond the signature. Callers of callbacks pass other things there, which we ignore
+ * @throws InvalidArgumentError
+ */
+export function checkAdd(call: string, data: unknown, options: object, third: unknown): void {
+  const hasName = typeof data === 'string';
+  const hasData = hasName && Object.keys(Object(options)).some((name) => !isJobOption(name));
+  if (kindOf(third) === 'Object') {
+    const names = Object.keys(third as object);
+    if (hasData || names.some(isJobOption) || (hasName && names.length === 0))
+      throw new InvalidArgumentError('options', `${call} takes no third argument: ${ADD_USAGE}`);
+  }
+  checkOptions(call, options, ADD_OPTIONS);
+  if (hasData)
+    warnOfMistake(`${call} stores the text as the job's data, and not its second argument: ${ADD_USAGE}`, checkAdd);
 }

@@ -1,6 +1,6 @@
 /** The time limit of an orderly stop. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { JOBS_MS, warnOfMistake, workloadOf } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../call/acquire-timeout.ts';
 import { checkLimit, LimitedCalls, toListenerLimit } from '../call/limited-call.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
@@ -27,6 +27,11 @@ export function stopWithin(
   { stop, interrupt, takeAway }: Stoppable,
 ): Promise<void> {
   if (options?.constructor === Object) checkLimit('close(options)', options);
+  if ((options as unknown) === true)
+    warnOfMistake(
+      'close(true) waits for the running jobs: pass { timeoutMs: 0 } to give them back at once',
+      stopWithin,
+    );
   const { signal, timeoutMs } = toListenerLimit('close(options)', options);
   const workload = workloadOf(client);
   const { runMs, cleanUpMs } =

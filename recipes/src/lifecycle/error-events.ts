@@ -1,6 +1,12 @@
 /** How a recipe reports the failures that no caller receives. */
 import { type CuratorFramework, hasCode, type LogEntry, type LogFields } from 'zookeeper-client-ts';
-import { type EventArgumentsOf, EventSource, toFailureEntry } from 'zookeeper-client-ts/internal';
+import {
+  type EventArgumentsOf,
+  EventSource,
+  type Habits,
+  toFailureEntry,
+  withHabits,
+} from 'zookeeper-client-ts/internal';
 
 /** Event name → the arguments of its listeners, for recipes that report background errors. */
 export interface ErrorEvents {
@@ -37,8 +43,8 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
   readonly #client: CuratorFramework;
 
   /** @param events the recipe's events besides `error`: a listener for any other name causes a warning */
-  constructor(client: CuratorFramework, name: RecipeName, events: readonly string[] = []) {
-    super(undefined, undefined, new Set([...events, 'error']));
+  constructor(client: CuratorFramework, name: RecipeName, events: readonly string[] = [], habits?: Habits) {
+    super(undefined, undefined, withHabits(new Set([...events, 'error']), habits));
     this.name = name;
     this.#client = client;
   }

@@ -10,9 +10,10 @@
  *   whole time to each, and after an exception goes on acquiring the rest.)
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, nameOfKind, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { checkOptions, nameOfKind, optionNames, shareClasses, withHabits } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions } from '../call/acquire-timeout.ts';
 import { LimitedCalls } from '../call/limited-call.ts';
+import { LOCK_HABITS } from '../habits/redlock.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
 import { FairLock, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
@@ -29,7 +30,10 @@ export interface MultiLockOptions extends Pick<LockOptions, 'reentrant'> {
   readonly inPathOrder?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag', reentrant: 'flag' });
+const OPTIONS = withHabits(
+  optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag', reentrant: 'flag' }),
+  LOCK_HABITS,
+);
 
 type Method = 'acquire' | 'tryAcquire';
 

@@ -3,13 +3,17 @@
  * with it on the same path). Fair: it is granted in the order in which the server got the requests.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames, shareClasses, withHabits } from 'zookeeper-client-ts/internal';
+import { LOCK_HABITS } from '../habits/redlock.ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
 import { FairLock, type LockOptions } from './fair-lock.ts';
 
 export interface MutexOptions extends LockOptions, PlainNameOption {}
 
-const OPTIONS = optionNames<keyof MutexOptions>({ data: true, plainName: true, reentrant: 'flag' });
+const OPTIONS = withHabits(
+  optionNames<keyof MutexOptions>({ data: true, plainName: true, reentrant: 'flag' }),
+  LOCK_HABITS,
+);
 
 /**
  * A lock with one holder at a time, which is granted in the order of the requests.

@@ -1,7 +1,8 @@
 /** Runs work at the times of a cron expression or a period, in one of all instances of a service. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames, withHabits } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
+import { SCHEDULE_HABITS, SCHEDULE_USAGE } from '../habits/cron.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { POLICY_OPTIONS } from '../work/failure-policy.ts';
 import { ticksOf } from '../work/ticks.ts';
@@ -64,14 +65,17 @@ export interface ScheduleOptions {
   readonly maxCrashes?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof ScheduleOptions>({
-  cron: true,
-  timeZone: true,
-  everyMs: true,
-  catchUp: true,
-  id: true,
-  ...POLICY_OPTIONS,
-});
+const OPTIONS = withHabits(
+  optionNames<keyof ScheduleOptions>({
+    cron: true,
+    timeZone: true,
+    everyMs: true,
+    catchUp: true,
+    id: true,
+    ...POLICY_OPTIONS,
+  }),
+  SCHEDULE_HABITS,
+);
 
 /**
  * Runs `work` at each tick, in one of the processes that use the same path. The servers' clock decides, and one run ends before
@@ -109,7 +113,7 @@ export function schedule<T>(
   options: ScheduleOptions,
   work: ((leadership: Ownership, tick: Date) => unknown) | ScheduledJob<T>,
 ): ScheduleHandle {
-  checkRecipe(client, path);
+  checkRecipe(client, path, SCHEDULE_USAGE);
   checkOptions('schedule(client, path, options, work)', options, OPTIONS);
   const { cron, everyMs, timeZone = cron === undefined ? undefined : 'UTC', catchUp = 'once', id } = options;
   const timing = { cron, timeZone, everyMs };

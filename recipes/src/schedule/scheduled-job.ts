@@ -1,7 +1,8 @@
 /** A schedule whose work is to add a job to a queue. */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, nameOfKind, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkOptions, nameOfKind, optionNames, warnOfMistake, withHabits } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../call/acquire-timeout.ts';
+import { BULK_HABITS } from '../habits/bullmq.ts';
 import type { JobQueue } from '../jobs/job-queue.ts';
 import { checkJobOptions, JOB_OPTIONS, type JobOptions } from '../jobs/store/new-job.ts';
 import type { Task } from './attempt.ts';
@@ -23,13 +24,16 @@ export interface ScheduledJob<T> extends Omit<JobOptions, 'id'> {
   readonly skipIfUnfinished?: boolean | undefined;
 }
 
-const OPTIONS = optionNames<keyof ScheduledJob<unknown>>({
-  queue: true,
-  data: true,
-  ...JOB_OPTIONS,
-  timeoutMs: true,
-  skipIfUnfinished: 'flag',
-});
+const OPTIONS = withHabits(
+  optionNames<keyof ScheduledJob<unknown>>({
+    queue: true,
+    data: true,
+    ...JOB_OPTIONS,
+    timeoutMs: true,
+    skipIfUnfinished: 'flag',
+  }),
+  BULK_HABITS,
+);
 
 /** A job's id has at most 256 characters, and the tick takes 25. */
 const JOB_PATH_LENGTH_MAX = 231;

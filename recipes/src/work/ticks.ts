@@ -6,6 +6,8 @@ import { CronDate, CronPattern } from 'croner';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../call/recipe-arguments.ts';
+import { respell } from '../habits/cron-spelling.ts';
+import { kindOf } from '../json/read-back.ts';
 import { TimeZone } from './time-zone.ts';
 
 /** A cron expression with its time zone, or a period. */
@@ -63,14 +65,34 @@ function cronTicks(cron: string, timeZone: string | undefined): TickAfter {
   return (time) => zone.nextInstant({ after, isFixedTime: pattern.isFixedTime }, time);
 }
 
+const FORMAT = "write minute, hour, day, month and weekday, such as '30 2 * * MON-FRI'. Seconds may come first";
+
 function toPattern(cron: string): CronPattern {
-  const remedy = "write minute, hour, day, month and weekday, such as '30 2 * * MON-FRI'. Seconds may come first";
-  if (typeof cron !== 'string') throw new InvalidArgumentError('cron', `${nameOfKind(cron)} is no text: ${remedy}`);
+  if (kindOf(cron) === 'Date')
+    throw new InvalidArgumentError('cron', 'a schedule repeats: for one run at a date, add a job with delayMs');
+  if (typeof cron !== 'string') throw new InvalidArgumentError('cron', `${nameOfKind(cron)} is no text: ${FORMAT}`);
   try {
-    // `sloppyRanges` admits a step from a number, such as `5/15`.
-    return new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard', sloppyRanges: true });
+    return parse(cron);
   } catch (cause) {
     const reason = (cause as Error).message.replace(/^CronPattern: |\.$/g, '');
-    throw new InvalidArgumentError('cron', `${JSON.stringify(cron)} is invalid (${reason}): ${remedy}`, { cause });
+    const problem = `${JSON.stringify(cron)} is invalid (${reason}): ${remedyFor(cron)}`;
+    throw new InvalidArgumentError('cron', problem, { cause });
+  }
+}
+
+/** `sloppyRanges` admits a step from a number, such as `5/15`. */
+const parse = (cron: string): CronPattern =>
+  new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard', sloppyRanges: true });
+
+function remedyFor(cron: string): string {
+  const respelled = respell(cron);
+  try {
+    parse(respelled);
+    return `write '${respelled}'`;
+  } catch {
+    // The caller reports what is wrong with the expression as it was given.
+    if (/\bL-\d/i.test(cron))
+      return "no day counts from a month's end but L: name the days, and check the tick in the work";
+    return /\/[1-9]\d/.test(cron) ? `${FORMAT}. A step stays within its field: pass everyMs for a longer one` : FORMAT;
   }
 }

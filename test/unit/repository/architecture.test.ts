@@ -122,7 +122,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   recipes: [
-    'children lifecycle waiting',
+    'children habits lifecycle waiting',
     'call json',
     'serializer',
     'telemetry',

@@ -1,6 +1,7 @@
 /** Sets and removes stored schedules. `store/stored-schedule.ts` says how they go on. */
-import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames, withHabits } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
+import { TIMING_HABITS } from '../../habits/cron.ts';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { OWN_POLICY_OPTIONS } from '../../work/job-policy.ts';
 import type { Change } from '../store/change.ts';
@@ -30,7 +31,10 @@ export interface TickOptions extends Pick<JobOptions, 'priority' | keyof typeof 
 
 export const TICK_OPTIONS = { priority: true, ...OWN_POLICY_OPTIONS } as const;
 export const SCHEDULES_MAX = 100_000;
-const TIMING_OPTIONS = optionNames<keyof ScheduleTiming>({ cron: true, timeZone: true, everyMs: true });
+const TIMING_OPTIONS = withHabits(
+  optionNames<keyof ScheduleTiming>({ cron: true, timeZone: true, everyMs: true }),
+  TIMING_HABITS,
+);
 /** The name is part of each job's id. */
 const NAME_LENGTH_MAX = 200;
 /** Each ending writes the data again, for the schedule and for its next job. */

@@ -1,5 +1,7 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
 import type { CallLimit } from '../../call/limited-call.ts';
+import { RUNNING_JOB_MEMBERS } from '../../habits/bullmq.ts';
+import { addAnswers } from '../../habits/missing-members.ts';
 import type { ActiveJob, HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
@@ -60,3 +62,5 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ActiveJob<T> {
     return { id, data, key, attempt, token: String(token) };
   }
 }
+
+addAnswers(JobHandle, 'a running job', RUNNING_JOB_MEMBERS);

@@ -1,0 +1,241 @@
+/** The calls of BullMQ, redlock and node-cron, as a program in JavaScript makes them. It walks the tables of `habits/`. */
+import { deepStrictEqual } from 'node:assert';
+import { readdirSync, readFileSync } from 'node:fs';
+import { inspect } from 'node:util';
+import { describe, expect, it } from 'vitest';
+import * as recipes from 'zookeeper-recipes-ts';
+import * as bullmq from '../../../recipes/src/habits/bullmq.ts';
+import * as cron from '../../../recipes/src/habits/cron.ts';
+import * as redlock from '../../../recipes/src/habits/redlock.ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+import { noteWarnings } from './warnings.fixture.ts';
+
+const { InterProcessMultiLock, InterProcessMutex, InterProcessReadWriteLock, JobQueue, lockManager, schedule } =
+  recipes;
+const TABLES = Object.fromEntries(Object.entries({ ...bullmq, ...cron, ...redlock }).filter(([, each]) => each.advice));
+const DAILY = { everyMs: 86_400_000 };
+const idle = () => undefined;
+
+/** Runs a program on a new server. */
+async function perform(program) {
+  const run = await connected();
+  return await run.perform(async () => {
+    const { client } = run;
+    const queue = new JobQueue(client, '/mail', { partitions: 1 });
+    return await program({
+      client,
+      queue,
+      locks: lockManager(client, '/locks'),
+      mutex: new InterProcessMutex(client, '/a'),
+    });
+  });
+}
+
+async function inHandler(queue, handler) {
+  queue.work((job) => void (job.data === 0 && handler(job)), { attempts: 1 });
+  await (await queue.add(0)).result();
+}
+
+async function untilTick(client) {
+  let handle: recipes.ScheduleHandle;
+  const leadership = await new Promise((resolve) => (handle = schedule(client, '/b', { everyMs: 100 }, resolve)));
+  await handle();
+  return { handle, leadership };
+}
+
+/** Each table of options, with the calls that consult it. */
+const CALLS = {
+  QUEUE_HABITS: [({ client }, options) => new JobQueue(client, '/b', options)],
+  WORK_HABITS: [({ queue }, options) => queue.work(idle, options)(), ({ queue }, options) => queue.consume(options)],
+  KEEP_HABITS: [({ client }, keepDone) => new JobQueue(client, '/b', { keepDone })],
+  JOB_HABITS: [
+    ({ queue }, options) => queue.add('text', options),
+    ({ queue }, options) => inHandler(queue, (job) => job.followUp(queue, 1, options)),
+  ],
+  BULK_HABITS: [
+    ({ queue }, options) => queue.addBulk([{ data: 1, ...options }]),
+    ({ client, queue }, options) => schedule(client, '/b', DAILY, { queue, data: 1, ...options })(),
+  ],
+  TICK_HABITS: [({ queue }, options) => queue.setSchedule('a', DAILY, 1, options)],
+  TIMING_HABITS: [({ queue }, options) => queue.setSchedule('a', { ...DAILY, ...options }, 1)],
+  PAGE_HABITS: [
+    ({ queue }, options) => queue.getJobs('done', options),
+    ({ queue }, options) => queue.getSchedules(options),
+  ],
+  EDIT_ALL_HABITS: [
+    ({ queue }, options) => queue.removeAll('done', options),
+    ({ queue }, options) => queue.retryAll('done', options),
+  ],
+  EVENT_HABITS: [({ queue }, events) => Object.keys(events).map((name) => queue.on(name, idle))],
+  SCHEDULE_HABITS: [({ client }, options) => schedule(client, '/b', { ...DAILY, ...options }, idle)()],
+  ACQUIRE_HABITS: [
+    ({ mutex }, options) => mutex.using(idle, options),
+    ({ mutex }, options) => mutex.tryAcquire(options),
+  ],
+  REQUEST_HABITS: [({ locks }, options) => locks.request('a', options, idle)],
+  LOCK_HABITS: [
+    ({ client }, options) => new InterProcessMutex(client, '/b', options),
+    ({ client }, options) => new InterProcessMultiLock(client, ['/b'], options),
+    ({ client }, options) => new InterProcessReadWriteLock(client, '/b', options),
+  ],
+};
+
+/** Each table of members, with the calls that show their objects to `look`. */
+const OBJECTS = {
+  QUEUE_MEMBERS: [({ queue }, look) => look(queue)],
+  WORKER_MEMBERS: [({ queue }, look) => look(queue.work(idle))],
+  ADDED_JOB_MEMBERS: [async ({ queue }, look) => look(await queue.add(1))],
+  RUNNING_JOB_MEMBERS: [({ queue }, look) => inHandler(queue, look)],
+  SCHEDULE_MEMBERS: [async ({ client }, look) => look((await untilTick(client)).handle)],
+  LEADERSHIP_MEMBERS: [async ({ client }, look) => look((await untilTick(client)).leadership)],
+  MANAGER_MEMBERS: [({ locks }, look) => look(locks)],
+  GRANTED_LOCK_MEMBERS: [({ locks }, look) => locks.request('a', look)],
+  HANDLE_MEMBERS: [
+    ({ mutex }, look) => mutex.using(look),
+    ({ client }, look) => new InterProcessMultiLock(client, ['/b']).using(look),
+  ],
+};
+
+const rowsOf = (callsByTable) =>
+  Object.entries(callsByTable).flatMap(([table, calls]) => calls.map((call, index) => [table, index, call]));
+
+describe('the tables', () => {
+  it('each have a call here', () => {
+    expect(Object.keys({ ...CALLS, ...OBJECTS }).sort()).toEqual(Object.keys(TABLES).sort());
+  });
+
+  it('advise only calls and options that the API reference has', () => {
+    const folder = new URL('../../../docs/reference/api/', import.meta.url);
+    const pages = readdirSync(folder, { recursive: true }).filter((page) => page.endsWith('.md'));
+    const known = new Set(pages.flatMap((page) => readFileSync(new URL(page, folder), 'utf8').match(/\w+/g)));
+    const texts = Object.values(TABLES).flatMap(({ advice, usage = '' }) => [usage, ...advice.values()]);
+    const named = new Set(texts.join(' ').match(/\b[a-z]+[A-Z]\w*|\w+(?=\()|(?<=\w\.)\w+/g));
+    expect(named.size).toBeGreaterThan(50);
+    expect([...named].filter((name) => !known.has(name))).toEqual([]);
+  });
+
+  it.each(rowsOf(CALLS))('answer each option or event: %s, call %i', async (table, _, call) => {
+    const warnings = noteWarnings();
+    const rows = [...TABLES[table].advice];
+    await perform((parts) => call(parts, Object.fromEntries(rows.map(([name]) => [name, 1]))));
+    const answers = warnings.map((text) => /"(.+?)".*?: (.*)/.exec(text)?.slice(1));
+    expect(answers).toEqual(rows);
+  });
+
+  it.each(rowsOf(OBJECTS))('answer each member, which stays missing: %s, object %i', async (table, _, show) => {
+    const warnings = noteWarnings();
+    const rows = [...TABLES[table].advice];
+    let found: unknown;
+    const look = (object) => {
+      found = rows.filter(([name]) => name in object || object[name] !== undefined);
+    };
+    await perform((parts) => show(parts, look));
+    expect(found).toEqual([]);
+    expect(warnings.map((text) => / has no (\w+): (.*)/.exec(text)?.slice(1))).toEqual(rows);
+  });
+});
+
+describe('an object that answers', () => {
+  it.each(rowsOf(OBJECTS))(
+    'is awaited, logged, copied and compared as any other: %s, object %i',
+    async (_, __, show) => {
+      const seen: object[] = [];
+      await perform((parts) => show(parts, (object) => seen.push(object)));
+      const object = await seen[0];
+      expect(object).toBeInstanceOf(Object);
+      const keys: string[] = [];
+      for (const key in object) keys.push(key);
+      expect(keys).toEqual(Object.keys({ ...object }));
+      expect(inspect(object, { showHidden: true, depth: 0 })).not.toMatch(
+        /getJobCounts|updateProgress|extend|destroy:/,
+      );
+      expect(() => JSON.stringify(object)).not.toThrow();
+    },
+  );
+
+  it('equals a plain copy if it was plain', async () => {
+    const job = await perform(({ queue }) => queue.add(1, { id: 'a' }));
+    deepStrictEqual(job, { id: 'a', outcome: 'added', result: job.result });
+    expect(JSON.stringify(job)).toBe('{"id":"a","outcome":"added"}');
+  });
+
+  it('takes a member of that name from a program or its subclass', async () => {
+    class Mail extends JobQueue {
+      getJobCounts = () => this.counts();
+    }
+    const queue = await perform(({ client }) => Object.assign(new Mail(client, '/b'), { clean: 1 }));
+    expect(Object.keys(queue)).toEqual(['path', 'getJobCounts', 'clean']);
+    expect('clean' in JobQueue.prototype).toBe(false);
+  });
+});
+
+it.each([
+  [() => new JobQueue('mail', { connection: {} }), "write new JobQueue(client, '/mail')"],
+  [({ client }) => new JobQueue(client, { connection: {} }), "write new JobQueue(client, '/mail')"],
+  [({ client }) => new JobQueue(client, 'mail:high'), 'write "/mail:high"'],
+  [({ client }) => new JobQueue(client, '/b', { keepDone: true }), 'write { count, ageMs }'],
+  [({ queue }) => queue.add('welcome', 'ann'), 'jobs have no names'],
+  [({ queue }) => queue.work('./processor.js'), 'write work(handler'],
+  [({ queue }) => queue.getJobs(['failed'], 0, 10), 'one state is needed, not a list: pass one of waiting'],
+  [({ queue }) => queue.getJobs(), 'one state is needed'],
+  [({ queue }) => queue.getJobs('failed', 0, 10), 'write { offset, limit }'],
+  ...[...bullmq.STATE_HABITS].map(([theirs, ours]) => [({ queue }) => queue.getJobs(theirs), `: write ${ours}`]),
+  [({ queue }) => queue.removeAll('active'), /is not one of waiting, delayed, failed, done$/],
+  [({ queue }) => queue.setSchedule('a', '0 3 * * *', 1), "write { cron: '0 3 * * *' }"],
+  [() => lockManager([{}], { retryCount: 1 }), "write lockManager(client, '/locks')"],
+  [({ locks }) => locks.request(['a'], 5000, idle), 'a lock has no duration'],
+  [({ locks }) => locks.request(['a'], 5000, {}, idle), 'a lock has no duration'],
+  [({ locks }) => locks.request(['a'], 5000), 'a lock has no duration'],
+  [({ mutex }) => mutex.acquire(['a'], 5000), 'a lock has no duration'],
+  [({ mutex }) => mutex.using(['a'], 5000, idle), 'using(work, { timeoutMs })'],
+  [() => schedule('0 3 * * *', idle), 'write schedule(client, '],
+  [({ client }) => schedule(client, '0 3 * * *', idle), 'write schedule(client, '],
+  [({ client }) => schedule(client, '/b', '0 3 * * *', idle), 'write schedule(client, '],
+  [
+    ({ client }) => new recipes.DistributedQueue(client, '/b', { serializer: { '~standard': { validate: idle } } }),
+    'json(schema)',
+  ],
+])('%s is refused with our way to write it', async (program, advice) => {
+  await expect(perform(program)).rejects.toThrow(advice);
+});
+
+describe("BullMQ's add", () => {
+  it.each([
+    [{ id: 'user-17' }, { delayMs: 1 }],
+    [{ id: 'user-17' }, { jobId: 'a' }],
+    [{ id: 'user-17' }, {}],
+    [{ to: 'ann' }, { unknown: 1 }],
+    [undefined, { delay: 1 }],
+  ])('with the data %j and the options %j is refused, and adds nothing', async (data, options) => {
+    await perform(async ({ queue }) => {
+      await expect(queue.add('welcome', data, options)).rejects.toThrow(/no third argument.*jobs have no names/);
+      expect(await queue.getJobs('waiting')).toEqual([]);
+    });
+  });
+
+  it('without options stores the name, with a warning that says so', async () => {
+    const warnings = noteWarnings();
+    const job = await perform(async ({ queue }) => queue.getJob((await queue.add('welcome', { to: 'ann' })).id));
+    expect(job.data).toBe('welcome');
+    expect(warnings.at(-1)).toMatch(/stores the text as the job's data.*jobs have no names/);
+  });
+
+  it.each([[undefined], [0], [['a']], [new Map()], [{ request: 1 }]])(
+    'is not seen in a text with an id, which a caller follows with %j',
+    async (third) => {
+      expect(await perform(({ queue }) => queue.add('text', { id: 'a' }, third))).toMatchObject({ id: 'a' });
+    },
+  );
+});
+
+it('close(true) warns that it waits', async () => {
+  const warnings = noteWarnings();
+  await perform(({ queue }) => queue.close(true));
+  expect(warnings).toEqual([expect.stringContaining('pass { timeoutMs: 0 }')]);
+});
+
+it("a handler with BullMQ's token and signal warns that the job has them", async () => {
+  const warnings = noteWarnings();
+  await perform(({ queue }) => queue.work((_job, _token, _signal) => undefined)());
+  expect(warnings).toEqual([expect.stringContaining('read job.token and job.signal')]);
+});
