@@ -16,6 +16,7 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import { warnOfJsonLosses } from '../json/losses.ts';
 import { checkWrite, json, type Serializer } from '../serializer/serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';
@@ -100,7 +101,11 @@ function toPayloadJson({ payload, payloadClass }: ServiceInstance): unknown {
   if (payload === undefined || payload === null) return null;
   if (Array.isArray(payload)) return [payloadClass ?? 'java.util.ArrayList', payload];
   if (payloadClass === undefined) return payload;
-  return isObject(payload) ? { '@class': payloadClass, ...payload } : [payloadClass, payload];
+  if (!isObject(payload)) return [payloadClass, payload];
+  const members = { '@class': payloadClass, ...payload };
+  // The spread empties a `Map` or a promise before `json()` can see it.
+  if (Object.keys(members).length === 1) warnOfJsonLosses(payload, 'data.payload', undefined);
+  return members;
 }
 
 function splitPayload(stored: unknown): { readonly payloadClass: string | undefined; readonly value: unknown } {

@@ -44,19 +44,20 @@ export function warnOfJsonLosses(value: unknown, root: string, path: string | un
   }
 }
 
-/** Ordinary data allocates nothing: a place is put together on the way back. */
-function lossesOf(value: unknown): readonly Loss[] | undefined {
-  if (typeof value === 'string') return undefined;
-  if (typeof value === 'number')
-    return Number.isFinite(value) ? undefined : loss(String(value), 'stores as null: pass a finite number, null or a text');
-  if (typeof value === 'object') {
-    if (value === null) return undefined;
+/** Small, so that V8 inlines it into the loops. Ordinary data allocates nothing: a place is made on the way back. */
+const lossesOf = (value: unknown): readonly Loss[] | undefined =>
+  typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value) ? undefined : lossesOfOther(value);
+
+function lossesOfOther(value: unknown): readonly Loss[] | undefined {
+  if (typeof value === 'object' && value !== null) {
     const { toJSON, then } = value as { readonly toJSON?: unknown; readonly then?: unknown };
     if (typeof then === 'function') return loss('a promise', 'stores without its value: await it first');
     if (typeof toJSON === 'function') return lossOfOwnJson(value);
     if (Array.isArray(value)) return lossesOfList(value);
-    return (value.constructor === Object ? undefined : lossOfInstance(value)) ?? lossesOfFields(value);
+    const isPlain = Object.getPrototypeOf(value) === Object.prototype;
+    return (isPlain ? undefined : lossOfInstance(value)) ?? lossesOfFields(value);
   }
+  if (typeof value === 'number') return loss(String(value), 'stores as null: pass a finite number, null or a text');
   if (typeof value === 'function' && !('toJSON' in value))
     return loss('a function', 'leaves out: call it and pass its result, or pass a name for it');
   return typeof value === 'symbol' ? loss('a symbol', 'leaves out: pass a text') : undefined;
@@ -120,7 +121,10 @@ function lossOfInstance(value: object): Loss[] | undefined {
   if (ArrayBuffer.isView(value)) return loss(withArticle(kind), 'stores as an object: pass a list of its numbers');
   if (BOXES.has(kind) || !hasOnlyHiddenState(value)) return undefined;
   const name = kind === 'Object' ? value.constructor?.name || 'object' : kind;
-  return loss(withArticle(name), 'stores as {}, because it has no public fields: pass plain data, or give it a toJSON()');
+  return loss(
+    withArticle(name),
+    'stores as {}, because it has no public fields: pass plain data, or give it a toJSON()',
+  );
 }
 
 /** An object without fields can only have state if its classes have members that read it. */

@@ -2,7 +2,7 @@
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import { isStandardSchema, type StandardSchema } from '../json/standard-schema.ts';
-import { checksWrites, checkWrite, json, type Serializer } from '../serializer/serializer.ts';
+import { checksWrites, checkWrite, json, type Serializer, serialize } from '../serializer/serializer.ts';
 import { type ParentTemplate, type PathParameters, PathTemplate } from './path-template.ts';
 import { TypedChildren } from './typed-children.ts';
 import { TypedZnode } from './typed-znode.ts';
@@ -44,7 +44,7 @@ export function model<Template extends string, T>(
   schema: StandardSchema<T> | Serializer<T>,
 ): Model<Template, T> {
   const paths = new PathTemplate(template);
-  const serializer = toModelSerializer(schema);
+  const serializer = toModelSerializer(template, schema);
   return {
     ...serializer,
     template,
@@ -54,7 +54,7 @@ export function model<Template extends string, T>(
   };
 }
 
-function toModelSerializer<T>(schema: StandardSchema<T> | Serializer<T>): Serializer<T> {
+function toModelSerializer<T>(template: string, schema: StandardSchema<T> | Serializer<T>): Serializer<T> {
   if (isStandardSchema(schema)) return json(schema);
   if (typeof schema?.serialize !== 'function' || typeof schema.deserialize !== 'function') {
     const needed = 'a Standard Schema, or a serializer such as json(parse)';
@@ -65,7 +65,7 @@ function toModelSerializer<T>(schema: StandardSchema<T> | Serializer<T>): Serial
   return {
     ...schema,
     serialize(value) {
-      const data = schema.serialize(value);
+      const data = serialize(schema, template, value);
       checkWrite(() => schema.deserialize(data));
       return data;
     },

@@ -24,7 +24,7 @@ import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { deserialize, type Serializer, withoutChecks } from '../serializer/serializer.ts';
+import { deserialize, type Serializer, serialize, withoutChecks } from '../serializer/serializer.ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
@@ -146,7 +146,7 @@ export class AtomicZnode<T, Missing> {
    */
   compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
     const serializer = withoutChecks(this.#parts.serializer);
-    const wanted = Buffer.from(serializer.serialize(expected));
+    const wanted = Buffer.from(serialize(serializer, this.path, expected));
     let hasMoved = false;
     const change: Change<T, Missing> = (found, isThere) => {
       if (!isThere) return undefined;
@@ -251,7 +251,7 @@ export class AtomicZnode<T, Missing> {
     const changed = change(found, stat !== undefined);
     if (changed === undefined) return { kind: 'left', found };
     if (!isForced) assertConditional(this.path, version);
-    const data = this.#parts.serializer.serialize(changed.value);
+    const data = serialize(this.#parts.serializer, this.path, changed.value);
     const zxid = !isForced && isYoung(stat) ? stat?.mzxid : undefined;
     return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, stat, signal, givesWay: !hasTurn }))
       ? { kind: 'written', found, written: changed.value }

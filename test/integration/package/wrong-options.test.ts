@@ -94,7 +94,8 @@ const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
     /^(value|expected|delta|seed\w*)$/,
     (owner) => (/Long/.test(owner) ? 1n : /Integer|Count/.test(owner) ? 1 : Buffer.from('1')),
   ],
-  [/^(data|stored)$/, () => Buffer.from('1')],
+  // The data of jobs is JSON.
+  [/^(data|stored)$/, (owner) => (/Job/.test(owner) ? 1 : Buffer.from('1'))],
   [/^values$/, () => [Buffer.from('1')]],
   [/^(count|priority|not|quantity|maxLeases|voters|member\w+)$/, () => 1],
   [/^dueAt$/, () => new Date()],

@@ -8,7 +8,7 @@ import type { Change } from '../store/change.ts';
 import type { Draft, DraftJob } from '../store/draft.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
-import { checkJobOptions, checkName, DELAY_MS_MAX, type JobOptions, serialize } from '../store/new-job.ts';
+import { checkJobOptions, checkName, DELAY_MS_MAX, type JobOptions, toJobData } from '../store/new-job.ts';
 import { encodeSchedule, type Plan, type Stored, ticksOfStored, timingText } from '../store/stored-schedule.ts';
 
 /**
@@ -52,7 +52,7 @@ export function toPlan<T>(store: JobStore<T>, timing: ScheduleTiming, value: T, 
   ticksOfStored({ cron, timeZone, everyMs });
   const { priority, attempts, retryPauseMs, jitter, timeLimitMs } = options;
   const own = checkJobOptions({ priority, attempts, retryPauseMs, jitter, timeLimitMs });
-  const data = serialize(store, value, 'a schedule', DATA_BYTES_MAX);
+  const data = toJobData(store, value, 'a schedule', DATA_BYTES_MAX);
   return { cron, timeZone, everyMs, priority: priority || undefined, options: own, data };
 }
 
