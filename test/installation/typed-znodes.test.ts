@@ -13,6 +13,8 @@ const schema = z.object({ rate: z.number(), mode: z.enum(['fast', 'safe']).defau
 const schema = z.object({ rate: z.number(), mode: z.enum(['fast', 'safe']).default('safe') });`,
   valibot: `import * as v from 'valibot';
 const schema = v.object({ rate: v.number(), mode: v.optional(v.picklist(['fast', 'safe']), 'safe') });`,
+  yup: `import * as yup from 'yup';
+const schema = yup.object({ rate: yup.number().required(), mode: yup.string().oneOf(['fast', 'safe']).default('safe') });`,
   // Its definitions in strings need TypeScript 5.1.
   arktype: `import { type } from 'arktype';
 const schema = type({ rate: type.number, mode: type.enumerated('fast', 'safe').default('safe') });`,
@@ -142,4 +144,41 @@ describe.each([
     const tsc = join(folder, `node_modules/${compiler}/bin/tsc`);
     expect(await run(process.execPath, [tsc, '--pretty', 'false'], { cwd }).catch(String)).toBe('');
   });
+});
+
+const WITH_YUP = `
+import assert from 'node:assert/strict';
+import { connect, JobQueue, json, model } from 'curator-ts';
+import { TestingServer } from 'curator-ts/testing';
+import * as yup from 'yup';
+
+const server = await TestingServer.start();
+const client = await connect(server.connectString);
+const item = yup.object({ id: yup.number().required() });
+const schema = yup.object({ rate: yup.number().required(), at: yup.date(), items: yup.array(item) });
+const limits = model('/limits', schema).at(client);
+await limits.set({ rate: 1, at: new Date(5) });
+assert.deepEqual(await limits.update((old) => ({ ...old, rate: 2 })), { rate: 2, at: new Date(5) });
+await assert.rejects(limits.set({ items: [{}] }), { code: 'INVALID_ARGUMENT', message: /^(?=.*field rate: )(?=.*field items.0.id: )/ });
+await assert.rejects(limits.set({ rate: '3' }), /would read another value/);
+await client.setData('/limits', '{"rate":"many"}');
+await assert.rejects(limits.get(), { code: 'DESERIALIZATION', message: /field rate: / });
+
+const queue = new JobQueue(client, '/jobs', { partitions: 1, serializer: json(yup.lazy(() => item)) });
+queue.work(({ data }) => data.id + 1);
+assert.equal(await (await queue.add({ id: 1 })).result(), 2);
+await assert.rejects(queue.add({}), /field id: /);
+await queue.close();
+
+assert.throws(() => json(yup.string()).serialize(null), /cannot be null/);
+assert.throws(() => json(yup.number().test(async () => true)).serialize(1), /asynchronous.*return at once/);
+assert.throws(() => json(yup.number().test(() => assert.fail('own bug'))).serialize(1), /own bug/);
+await client.close();
+await server.close();
+console.log('right');
+`;
+
+it("yup's schemas check writes and reads, although their standard interface is asynchronous", async () => {
+  const cwd = await write(join(folder, 'with-yup'), { 'main.mjs': WITH_YUP });
+  expect(await run(process.execPath, ['main.mjs'], { cwd })).toBe('right\n');
 });

@@ -70,6 +70,11 @@ describe('json with a schema', () => {
     expect(() => json(schema).deserialize(Buffer.from('1'))).toThrow(/asynchronous/);
   });
 
+  it('names the remedy for a library that always answers with a promise', () => {
+    const schema = { '~standard': { vendor: 'other', validate: async (value) => ({ value }) }, validateSync: () => 1 };
+    expect(() => json(schema).serialize(1)).toThrow(refused('pass its synchronous parser: json((value) => …)'));
+  });
+
   it('names three fields at most', () => {
     expect(() => json(z.array(z.number())).serialize(Array(1000).fill('a'))).toThrow(/field 2: [^;]+; and 997 more$/);
   });
