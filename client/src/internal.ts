@@ -1,6 +1,7 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
 export { OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
 export {
   AsyncScopes,
   inBackground,
@@ -54,6 +55,8 @@ export {
   tryTransaction,
 } from './operations/try-transaction.ts';
 export { startLimit } from './session/transport.ts';
+export { startHandlerLimit, startOwnTimer } from './test-time/keep-alive-clock.ts';
+export { callHandler, followCall, followStoring } from './test-time/waits.ts';
 export { type CreatedTogether, type NewChild, TOGETHER, type Together } from './together.ts';
 export {
   checkFlag,

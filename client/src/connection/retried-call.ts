@@ -27,6 +27,7 @@ import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import { isRetryable, type RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+import { followCall } from '../test-time/waits.ts';
 import { checkMs, checkSignal } from '../zookeeper/arguments.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -86,7 +87,7 @@ export class RetriedCalls {
    * @param dataBytes the size of the data that the call holds while it waits
    */
   run<T>(attempt: CallAttempt<T>, options: OperationOptions, terms: CallTerms, dataBytes = 0): Promise<T> {
-    return new Promise<T>((resolve, reject) => {
+    const call = new Promise<T>((resolve, reject) => {
       if (this.host.lifecycle === 'STOPPED') {
         this.host
           .whenClosed()
@@ -96,6 +97,7 @@ export class RetriedCalls {
         new RetriedCall(this, attempt, options, terms, dataBytes, resolve, reject).start();
       }
     });
+    return followCall(this.host.clock, 'client', call);
   }
 
   /** Lets each call go on or end, after a change of the client's state, session or lifecycle. */

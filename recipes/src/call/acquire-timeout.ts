@@ -19,6 +19,7 @@ import {
 } from 'zookeeper-client-ts';
 import {
   checkOptions,
+  followCall,
   lendSpan,
   onAbort,
   optionNames,
@@ -141,10 +142,13 @@ export async function withinTime<T>(limit: LimitOfClient<T>, work: (signal: Abor
   const limitMs = checkTimeout(limit.timeoutMs);
   limit.signal?.throwIfAborted();
   try {
-    if (limit.signal === undefined && limitMs === Number.POSITIVE_INFINITY) return await wait(silentSignalOf(clock));
-    return await new Promise<T>((resolve, reject) =>
-      new LimitedWait({ limit, client, clock, limitMs, resolve, reject }).run(wait),
-    );
+    const call =
+      limit.signal === undefined && limitMs === Number.POSITIVE_INFINITY
+        ? wait(silentSignalOf(clock))
+        : new Promise<T>((resolve, reject) =>
+            new LimitedWait({ limit, client, clock, limitMs, resolve, reject }).run(wait),
+          );
+    return await followCall(clock, 'recipe', call);
   } catch (error) {
     if (hasCode(error, 'CLIENT_CLOSED')) await client?.whenClosed();
     throw error;

@@ -3,7 +3,7 @@
  * results, such as the seed or an empty list, and its waits never end.
  */
 import type { Clock, Timer } from 'zookeeper-client-ts';
-import { warnOfMistake } from 'zookeeper-client-ts/internal';
+import { startOwnTimer, warnOfMistake } from 'zookeeper-client-ts/internal';
 import type { RecipeState } from './recipe-state.ts';
 
 const warned = new WeakSet<object>();
@@ -35,7 +35,7 @@ export class ExpectedStart {
 
   /** Starts the timer of the warning. */
   expect(): void {
-    if (this.#isLatent()) this.#timer ??= this.#clock.after(START_EXPECTED_MS, this.#warn);
+    if (this.#isLatent()) this.#timer ??= startOwnTimer(this.#clock, START_EXPECTED_MS, this.#warn);
   }
 
   /** Call this when the recipe starts or closes. */

@@ -3,7 +3,7 @@
  * or its grace ends. They share one timer and one set of listeners, which exist only while something is held.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { EventSource, getOrCreate } from 'zookeeper-client-ts/internal';
+import { EventSource, getOrCreate, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 
@@ -68,7 +68,9 @@ export class LeaseWatch {
     if (this.#dueAt <= dueAt) return;
     this.#timer?.cancel();
     this.#dueAt = dueAt;
-    this.#timer = clock.after(Math.max(dueAt - clock.now(), 0), this.#checkAll);
+    const leftMs = Math.max(dueAt - clock.now(), 0);
+    // A skip of a `TestingClock` extends the lease by its own length.
+    this.#timer = startOwnTimer(clock, leftMs, this.#checkAll, needsGrace(client) ? leftMs : Number.POSITIVE_INFINITY);
   }
 
   #stopTimer(): void {

@@ -4,7 +4,7 @@
  * of a session is not: the lease guards against that.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { ChurnMap, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { LeaseWatch } from './lease-watch.ts';
 import type { Cover } from './owned-znode.ts';
 
@@ -24,7 +24,7 @@ export class NewZnodes {
   add(newness: Newness): void {
     this.#all.set(newness, true);
     this.#ends ??= {
-      timer: this.client.clock.after(NEW_MS, this.#endAll),
+      timer: startOwnTimer(this.client.clock, NEW_MS, this.#endAll),
       // This also keeps the lease's timer, which each of many short holds would otherwise start and stop.
       stopWatching: LeaseWatch.of(this.client).add(this.#endAll),
     };

@@ -3,7 +3,7 @@
  * would seem to hang. The line costs no request, and a client logs it once for each path.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { getOrCreate } from 'zookeeper-client-ts/internal';
+import { getOrCreate, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const NOTICE_AFTER_MS = 3_000;
 /** Paths are unbounded in number. Beyond this count, a line may be repeated. */
@@ -35,7 +35,7 @@ export class WaitNotice {
   waitFor(describe: () => string): void {
     this.#describe = describe;
     if (this.#timer !== undefined || noticedOf.get(this.#client)?.paths.has(this.#path)) return;
-    this.#timer = this.#client.clock.after(NOTICE_AFTER_MS, () => this.#log());
+    this.#timer = startOwnTimer(this.#client.clock, NOTICE_AFTER_MS, () => this.#log());
   }
 
   stop(): void {

@@ -1,6 +1,7 @@
 /** Calls the program's work for one attempt at a tick. It keeps the time limit, and reports what goes wrong. */
+
 import { type CuratorFramework, type LogEntry, OperationTimeoutError } from 'zookeeper-client-ts';
-import { startLimit } from 'zookeeper-client-ts/internal';
+import { callHandler, startHandlerLimit, type TimedHandler } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
@@ -24,6 +25,9 @@ export interface AttemptScope {
   readonly timeoutMs: number;
   readonly overruns: Overruns;
 }
+
+export const describeTick = (path: string, tick: number): string =>
+  `the tick ${new Date(tick).toISOString()} of ${path}`;
 
 /** A log entry that names the tick. `what` is the rest of its sentence. */
 export function aboutTick(path: string, { tick, attempts }: OpenTick, what?: string): LogEntry {
@@ -69,7 +73,7 @@ export class Attempt {
     const ending = await new Promise<Ending>((resolve) => {
       this.#end = (ending) => resolve(ending);
       const timer = Number.isFinite(timeoutMs)
-        ? startLimit(client.clock, timeoutMs, () => resolve(this.#onTimeout()))
+        ? startHandlerLimit(client.clock, timeoutMs, () => resolve(this.#onTimeout()))
         : undefined;
       // The watch ends with the attempt or with the client, and so does the time limit.
       watching = this.#reportOverruns(store).finally(() => timer?.cancel());
@@ -111,7 +115,7 @@ export class Attempt {
             return { outcome: 'skipped', durationMs: this.#elapsedMs, lastJob: earlier };
         }
       }
-      await work(this.#leadership, new Date(tick));
+      await callHandler(this.#scope.client.clock, () => work(this.#leadership, new Date(tick)), this.#toHandler);
       return { outcome: 'done', durationMs: this.#elapsedMs, lastJob: isUnfinished && tick };
     } catch (thrown) {
       return isInterruption(signal, thrown)
@@ -119,6 +123,11 @@ export class Attempt {
         : this.#fail(thrown);
     }
   }
+
+  readonly #toHandler = (): TimedHandler => ({
+    describe: () => describeTick(this.#scope.path, this.#state.open.tick),
+    isOver: () => this.#ended.signal.aborted || this.#scope.client.lifecycle === 'STOPPED',
+  });
 
   #onTimeout(): Ending {
     const { path, timeoutMs } = this.#scope;

@@ -1,6 +1,6 @@
 /** Waits that no event about a znode or the connection ends. */
 import type { Clock, CuratorFramework } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 /** Resolves after `timeoutMs`, or as soon as `signal` fires. */
 export const pause = (clock: Clock, timeoutMs: number, signal?: AbortSignal): Promise<void> =>
@@ -10,7 +10,20 @@ export const pause = (clock: Clock, timeoutMs: number, signal?: AbortSignal): Pr
 export const pauseWhileOpen = (client: CuratorFramework, timeoutMs: number, signal?: AbortSignal): Promise<void> =>
   sleep(client.clock, timeoutMs, signal, client);
 
-function sleep(clock: Clock, timeoutMs: number, signal?: AbortSignal, client?: CuratorFramework): Promise<void> {
+/** Like {@link pauseWhileOpen}, between two looks at something that is due in `dueMs`. See `pollUntil`. */
+export const pauseBetweenPolls = (
+  client: CuratorFramework,
+  { pollMs, dueMs }: { pollMs: number; dueMs: number },
+  signal: AbortSignal,
+): Promise<void> => sleep(client.clock, pollMs, signal, client, dueMs);
+
+function sleep(
+  clock: Clock,
+  timeoutMs: number,
+  signal?: AbortSignal,
+  client?: CuratorFramework,
+  dueMs = timeoutMs,
+): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted || client?.lifecycle === 'STOPPED') return resolve();
     const end = (): void => {
@@ -18,7 +31,7 @@ function sleep(clock: Clock, timeoutMs: number, signal?: AbortSignal, client?: C
       for (const stop of stops) stop?.();
       resolve();
     };
-    const timer = clock.after(timeoutMs, end);
+    const timer = startOwnTimer(clock, timeoutMs, end, dueMs);
     const stops = [signal && onAbort(signal, end), client?.on('lifecycle', end)];
   });
 }

@@ -10,18 +10,30 @@
  *   pays for none.
  */
 import { ClientClosedError, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { canWrite, isOutage } from './outage.ts';
 
 /** What follows a step. */
-export type Next<T> =
-  | { readonly kind: 'done'; readonly value: T }
-  | { readonly kind: 'again' }
-  /** Until a wake-up, or at most for `timeoutMs`. */
-  | { readonly kind: 'sleep'; readonly timeoutMs?: number };
+export type Next<T> = { readonly kind: 'done'; readonly value: T } | { readonly kind: 'again' } | Sleep;
+
+/** Until a wake-up, or at most for `timeoutMs`. See {@link pollUntil} for `dueMs`. */
+interface Sleep {
+  readonly kind: 'sleep';
+  readonly timeoutMs?: number;
+  readonly dueMs?: number;
+}
 
 export const done = <T>(value: T): Next<T> => ({ kind: 'done', value });
 export const sleepFor = (timeoutMs: number): Next<never> => ({ kind: 'sleep', timeoutMs });
+/**
+ * Sleeps until something is due, and looks around after `pollMs` at the latest, as whether a clock has stepped. A
+ * `TestingClock` skips such looks. A loop that stays idle with {@link sleepFor} makes tests of long times slow.
+ */
+export const pollUntil = (dueMs: number, pollMs: number): Next<never> => ({
+  kind: 'sleep',
+  timeoutMs: Math.min(dueMs, pollMs),
+  dueMs,
+});
 export const AGAIN: Next<never> = { kind: 'again' };
 export const SLEEP: Next<never> = { kind: 'sleep' };
 /** For a step that must be repeated although no event is certain to arrive. */
@@ -89,15 +101,15 @@ export class RecipeLoop {
       if (next.kind === 'done') return next.value;
       const hasChanged = client.stateChanges !== stateChanges || client.lifecycle !== lifecycle;
       if (next.kind === 'sleep' && !hasChanged && !this.#isDue && !signal?.aborted) {
-        await this.#sleep(next.timeoutMs, signal);
+        await this.#sleep(next, signal);
       }
     }
   }
 
-  #sleep(timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<void> {
+  #sleep({ timeoutMs, dueMs }: Sleep, signal: AbortSignal | undefined): Promise<void> {
     const client = this.#client;
     return new Promise((resolve) => {
-      const timer = timeoutMs === undefined ? undefined : client.clock.after(timeoutMs, this.wake);
+      const timer = timeoutMs === undefined ? undefined : startOwnTimer(client.clock, timeoutMs, this.wake, dueMs);
       const stops = [client.on('state', this.wake), client.on('lifecycle', this.wake)];
       if (signal !== undefined) stops.push(onAbort(signal, this.wake));
       this.#endSleep = () => {

@@ -4,7 +4,7 @@
  */
 import type { CuratorFramework, LogEntry } from 'zookeeper-client-ts';
 import { ChurnMap, outsideLocks } from 'zookeeper-client-ts/internal';
-import { pauseWhileOpen } from './pause.ts';
+import { pauseBetweenPolls } from './pause.ts';
 
 /** When a call counts as slow: a job or a message, and a call that is expected to end at once. */
 export const SLOW_MS = { work: 300_000, ending: 30_000 };
@@ -56,11 +56,18 @@ export class SlowCalls {
     const { signal } = this.#closing;
     this.#isChecking = true;
     while (this.#calls.size > 0) {
-      await pauseWhileOpen(this.#client, this.#slowMs / CHECKS, signal);
+      await pauseBetweenPolls(this.#client, { pollMs: this.#slowMs / CHECKS, dueMs: this.#nextSlowMs }, signal);
       if (signal.aborted || this.#client.lifecycle === 'STOPPED') return;
       this.#check();
     }
     this.#isChecking = false;
+  }
+
+  /** The time until one of the present calls must be logged. */
+  get #nextSlowMs(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const { startedAt, slowMs } of this.#calls.values()) first = Math.min(first, startedAt + slowMs);
+    return first - this.#client.clock.now();
   }
 
   #check(): void {

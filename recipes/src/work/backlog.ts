@@ -4,7 +4,7 @@
  */
 
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { inBackground } from 'zookeeper-client-ts/internal';
+import { inBackground, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
 
 /** The items that wait in a queue, for health checks. */
@@ -51,7 +51,7 @@ export class BacklogGauge {
     this.#stopListening = client.on('lifecycle', () => {
       if (client.lifecycle === 'STOPPED') this.close();
     });
-    this.#timer = inBackground(() => client.clock.after(0, () => void this.#tick()));
+    this.#timer = inBackground(() => startOwnTimer(client.clock, 0, () => void this.#tick()));
   }
 
   /** Reads the backlog, and publishes it if the gauge runs. */
@@ -80,7 +80,8 @@ export class BacklogGauge {
     } catch (error) {
       client.log('debug', () => ({ line: `the depth of the queue ${path} can't be read: ${error}`, recipe, path }));
     }
-    if (!this.#isClosed) this.#timer = client.clock.after(intervalMs, () => void this.#tick());
+    if (!this.#isClosed)
+      this.#timer = startOwnTimer(client.clock, intervalMs, () => void this.#tick(), Number.POSITIVE_INFINITY);
   }
 
   #stop(): void {

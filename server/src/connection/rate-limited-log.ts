@@ -26,4 +26,9 @@ export class RateLimitedLog {
     log(this.#runLog, 'warn', line + others, { ...fields, limit: kind });
     this.#kinds.set(kind, { since: now, untold: 0 });
   }
+
+  /** A testing clock has left out this time. It counts all the same. */
+  onSkipped(ms: Millis): void {
+    for (const told of this.#kinds.values()) told.since -= ms;
+  }
 }

@@ -302,6 +302,11 @@ export class ClientSessions {
     return true;
   }
 
+  /** See `Server.onSkipped`. */
+  onSkipped(ms: Millis): void {
+    this.#throttle.onSkipped(ms);
+  }
+
   /** When {@link wake} should be called next. */
   nextDeadline(): Millis {
     return Math.min(this.#tracker.nextDeadline(), this.local.nextDeadline());

@@ -47,6 +47,10 @@ export class Maintenance {
     };
   }
 
+  get sweeper(): Sweeper | undefined {
+    return this.#options.sweeper;
+  }
+
   /** The newest complete snapshot. Its time is -1 if it existed at the start. */
   get lastSnapshot(): ServerView['lastSnapshot'] {
     const zxid = this.#options.snapshots.newest;

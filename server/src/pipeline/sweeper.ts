@@ -3,7 +3,7 @@ import { CONTAINER_CHECK_INTERVAL_MS, type ServerConfig } from '../config/config
 import type { Database } from '../database.ts';
 import type { Clock, Millis } from '../ports.ts';
 import type { Ask } from '../request/request.ts';
-import { Sweep } from '../tree/sweep.ts';
+import { firstDueTime, Sweep } from '../tree/sweep.ts';
 
 export interface SweeperOptions {
   readonly config: ServerConfig;
@@ -53,6 +53,25 @@ export class Sweeper {
     if (now < this.#nextCheck) return;
     this.#nextCheck = now + this.#options.config.containerCheckIntervalMs;
     this.#isCheckDue = true;
+  }
+
+  /** For a testing clock: the time until the first check that will find something. */
+  idleMs(): Millis {
+    if (this.#underWay > 0 || this.wantsTurn) return 0;
+    const { config, clock, database } = this.#options;
+    const intervalMs = config.containerCheckIntervalMs;
+    const checkMs = Math.max(this.#nextCheck - clock.now(), 0);
+    const dueMs = firstDueTime(database.tree, config.containerNeverUsedMsMax) - clock.wallTime();
+    return dueMs <= checkMs ? checkMs : checkMs + Math.ceil((dueMs - checkMs) / intervalMs) * intervalMs;
+  }
+
+  /** A testing clock has skipped checks that would have found nothing. The next one keeps its time on the wall clock. */
+  onSkipped(ms: Millis): void {
+    const { config, clock } = this.#options;
+    const intervalMs = config.containerCheckIntervalMs;
+    this.#nextCheck -= ms;
+    const missedMs = clock.now() - this.#nextCheck;
+    if (missedMs > 0) this.#nextCheck += Math.ceil(missedMs / intervalMs) * intervalMs;
   }
 
   get wantsTurn(): boolean {

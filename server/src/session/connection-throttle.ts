@@ -104,6 +104,12 @@ export class ConnectionThrottle {
     return true;
   }
 
+  /** A testing clock has left out this time. It counts all the same. */
+  onSkipped(ms: Millis): void {
+    this.#filledAt -= ms;
+    this.#chanceChangedAt -= ms;
+  }
+
   #fill(now: Millis): void {
     const passed = now - this.#filledAt;
     if (passed <= this.#limits.fillTimeMs) return;

@@ -134,6 +134,10 @@ export class Faults {
     return this.#faults.length === 0;
   }
 
+  get delaysAnswers(): boolean {
+    return this.#faults.some(({ isEnded, effect }) => !isEnded && effect.kind === 'late');
+  }
+
   choose(
     operation: TestingOperation | undefined,
     requests: TestingRequests,

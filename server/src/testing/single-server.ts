@@ -11,9 +11,10 @@ import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
 import { Faults, type FaultyRequests, type TestingOperation, type TestingRequests } from './faults.ts';
 import { withFaults } from './faulty-clients.ts';
 import { foldersInMemory } from './memory-folders.ts';
+import { clocksFor, type ServerClocks } from './server-clocks.ts';
 import { type ServerRun, startServerRun, testingDefaults } from './server-run.ts';
 import { type TestingTls, withCertificate } from './testing-certificates.ts';
-import { clocksFor, type TestingClock } from './testing-clock.ts';
+import type { TestingClock } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
 /** The options of a testing server: the settings of a normal server, all optional. */
@@ -32,7 +33,10 @@ export class TestingServerStateError extends Error {
   readonly code = 'TESTING_SERVER_STATE';
 }
 
-type State = ({ readonly kind: 'running' } & ServerRun) | { readonly kind: 'stopped' } | { readonly kind: 'closed' };
+type State =
+  | ({ readonly kind: 'running'; readonly leaveClock: () => void } & ServerRun)
+  | { readonly kind: 'stopped' }
+  | { readonly kind: 'closed' };
 
 /**
  * A ZooKeeper server for tests (Curator's `TestingServer`). It runs the real server in this process on a free loopback
@@ -54,7 +58,7 @@ type State = ({ readonly kind: 'running' } & ServerRun) | { readonly kind: 'stop
 export class TestingServer implements AsyncDisposable {
   readonly #config: ServerConfig;
   readonly #runLog: RunLog | undefined;
-  readonly #newClock: () => Clock;
+  readonly #clocks: ServerClocks;
   readonly #clock: Clock;
   readonly #authority: CertificateAuthority | undefined;
   readonly #faults = new Faults();
@@ -73,8 +77,8 @@ export class TestingServer implements AsyncDisposable {
 
   private constructor({ runLog, clock, ...options }: TestingServerOptions, { tls, authority }: TestingTls) {
     this.#authority = authority;
-    this.#newClock = clocksFor({ clock, dataDir: options.dataDir });
-    this.#clock = this.#newClock();
+    this.#clocks = clocksFor({ clock, dataDir: options.dataDir });
+    this.#clock = this.#clocks.forServer();
     this.#config = completeConfig({ ...testingDefaults(options.dataDir), endsSessionsAhead: true, ...options, tls });
     this.#runLog = runLog;
     this.#memory = options.dataDir === undefined ? foldersInMemory(this.#clock) : undefined;
@@ -282,17 +286,23 @@ export class TestingServer implements AsyncDisposable {
       runLog: this.#runLog,
       clock: this.#clock,
       memory: this.#memory,
-      toNetwork: (tcp) => withFaults(tcp, this.#faults, this.#newClock),
+      toNetwork: (tcp) => withFaults(tcp, this.#faults, this.#clocks.forTest),
       onFailure: (error) => this.#reportFailure(error),
     });
     this.#address = run.address;
-    this.#state = { kind: 'running', ...run };
+    const leaveClock = this.#clocks.add({
+      running: () => [run.server],
+      areSteady: () => !run.machine.isPaused,
+      holdsAnswers: () => this.#faults.delaysAnswers,
+    });
+    this.#state = { kind: 'running', leaveClock, ...run };
   }
 
   async #stop(): Promise<void> {
     const state = this.#state;
     if (state.kind !== 'running') return;
     this.#state = { kind: 'stopped' };
+    state.leaveClock();
     await state.stop();
   }
 }

@@ -1,46 +1,74 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { ConfigError } from '../config/config.ts';
+import { TEST_TIME, type TestTime } from 'zookeeper-protocol-ts/internal';
 import { SystemClock } from '../node/time/system-clock.ts';
-import type { Clock, Millis } from '../ports.ts';
+import { warnOfUnknownOptions } from '../node/unknown-options.ts';
+import { Timeline } from './time/timeline.ts';
+import { roundUp } from './time/timers.ts';
 
-interface Timer {
-  readonly at: Millis;
-  readonly run: () => void;
+/** @inline */
+interface ClockOptions {
+  /** The date at which the clock starts, from 1970 to 4999: a `Date`, or ms since 1970. Default: the present. */
+  readonly now?: Date | number | undefined;
 }
 
-/** After this many turns of the event loop without new work, servers and clients have answered each other. */
-const IDLE_TURNS = 6;
-/** A program that sends requests without a pause is never idle. Time moves on after this many turns. */
-const BUSY_TURNS_MAX = 500;
+/** @inline */
+interface AdvanceOptions {
+  /**
+   * Whether the time stands still while a job's handler, a queue's consumer or a tick runs. The call then resolves when they
+   * have ended, and their outcomes are stored. Default: false.
+   */
+  readonly waitForHandlers?: boolean | undefined;
+  /** How much real time each of them may take. Default: 4000, which is less than test runners give a test. */
+  readonly handlerTimeoutMs?: number | undefined;
+}
+
+const CLOCK_OPTIONS = new Set<keyof ClockOptions>(['now']);
+const ADVANCE_OPTIONS = new Set<keyof AdvanceOptions>(['waitForHandlers', 'handlerTimeoutMs']);
+const HANDLER_TIMEOUT_MS = 4000;
+/** The year 5000. The names of jobs have no room for much later times. */
+const START_MS_LIMIT = 95_617_584_000_000;
 
 /**
  * A clock for the servers and clients of a test. It runs like a real clock, and {@link advance} moves it ahead.
  *
  * ```ts
- * const clock = new TestingClock();
+ * const clock = new TestingClock({ now: new Date('2030-01-01T00:00Z') });
  * await using server = await TestingServer.start({ clock });
  * await using client = await connect(server.connectString, { clock });
- * await clock.advance(3_600_000);
+ * schedule(client, '/nightly', { cron: '0 3 * * *' }, sendReports);
+ * await clock.advance(14 * 86_400_000, { waitForHandlers: true });
  * ```
  *
+ * `advance` skips idle time, so weeks take a moment. While a server is paused or a client has no connection, it runs every
+ * ping and timeout instead, and sessions end as they would in real time.
+ *
  * Give it to every client of that server. A client with a real clock sends no pings during `advance`, so its session
- * expires. `advance` runs every timer on the way, so it suits minutes and hours. A server with a `dataDir` refuses the
- * clock, because a real disk can't keep up.
+ * expires. A server with a `dataDir` refuses the clock, because a real disk can't keep up. `Date`, `setTimeout` and the
+ * checks of TLS certificates keep to the real time.
  */
 export class TestingClock {
-  readonly #real = new SystemClock();
-  readonly #wallOriginMs = this.#real.wallTime() - this.#real.now();
-  /** Earliest first; timers for the same time in the order of their start. */
-  readonly #timers: Timer[] = [];
-  #aheadMs = 0;
-  /** The time during `advance`. Real time doesn't count then, so a busy machine expires no session. */
-  #steppedTo: Millis | undefined;
-  #idleTurns = 0;
-  #advances: Promise<unknown> = Promise.resolve();
+  readonly #timeline = new Timeline();
+  readonly #wallOriginMs: number;
+
+  /** @throws RangeError unless `now` is a date from 1970 to 4999 */
+  constructor(options: ClockOptions = {}) {
+    if (typeof options !== 'object' || isDate(options)) {
+      throw new RangeError('new TestingClock(options) takes an object: pass a start date as { now: date }');
+    }
+    warnOfUnknownOptions('new TestingClock(options)', options, { names: CLOCK_OPTIONS, start: toStartMs });
+    const now = options?.now;
+    const startMs = now === undefined ? new SystemClock().wallTime() : toStartMs(now);
+    this.#wallOriginMs = roundUp(startMs) - this.#timeline.now();
+  }
+
+  /** @internal */
+  get [TEST_TIME](): TestTime {
+    return this.#timeline;
+  }
 
   /** Monotonic time, ms, with an arbitrary origin. */
   now(): number {
-    return this.#steppedTo ?? this.#real.now() + this.#aheadMs;
+    return this.#timeline.now();
   }
 
   /** What `Date.now()` would return on this clock. */
@@ -50,98 +78,50 @@ export class TestingClock {
 
   /** What `setTimeout` would do on this clock. */
   after(ms: number, run: () => void): { cancel(): void } {
-    const timer = { at: this.now() + ms, run };
-    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer);
-    this.#setRealAlarm();
-    return {
-      cancel: () => {
-        const index = this.#timers.indexOf(timer);
-        if (index !== -1) this.#timers.splice(index, 1);
-        this.#setRealAlarm();
-      },
-    };
+    return this.#timeline.after(ms, run);
   }
 
   /** What `setImmediate` does. `advance` waits for it before the time moves on. */
   soon(run: () => void): void {
-    this.#idleTurns = 0;
-    this.#real.soon(run);
+    this.#timeline.soon(run);
   }
 
   /**
-   * Moves the time ahead, from timer to timer. Servers and clients exchange their messages in between, so sessions stay
-   * alive. Calls that overlap run one after the other.
-   * @throws RangeError unless `ms` is a finite number, 0 or more
+   * Moves the time ahead. Whatever is due on the way happens at its time, and sessions stay alive. Calls that overlap run one
+   * after the other.
+   *
+   * With `waitForHandlers`, a handler may do real I/O or use real timers. If it waits for a timer of this clock or for a call
+   * of a recipe, such as a lock or a job's result, the time moves on. It may then still wait when the call resolves.
+   * Leaders and shards are not awaited.
+   * @throws RangeError unless `ms` is a finite number, 0 or more, or for a wrong option
+   * @throws Error that names a handler which takes longer than `handlerTimeoutMs`. The time stops short of its goal then.
    */
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number, options: AdvanceOptions = {}): Promise<void> {
     if (!Number.isFinite(ms) || ms < 0) {
       throw new RangeError(`clock.advance(ms): ${String(ms)} is not a finite number of 0 or more`);
     }
-    const advance = () => this.#advance(ms);
-    this.#advances = this.#advances.then(advance, advance);
-    await this.#advances;
-  }
-
-  async #advance(ms: Millis): Promise<void> {
-    this.#steppedTo = this.now();
-    const end = this.#steppedTo + ms;
-    this.#setRealAlarm();
-    try {
-      await this.#untilIdle();
-      for (let next = this.#timers[0]; next !== undefined && next.at <= end; next = this.#timers[0]) {
-        this.#steppedTo = Math.max(this.#steppedTo, next.at);
-        this.#runFirstTimer();
-        await this.#untilIdle();
-      }
-      this.#steppedTo = end;
-    } finally {
-      this.#aheadMs = this.#steppedTo - this.#real.now();
-      this.#steppedTo = undefined;
-      this.#setRealAlarm();
+    warnOfUnknownOptions('clock.advance(ms, options)', options, { names: ADVANCE_OPTIONS, start: this.advance });
+    const { waitForHandlers = false, handlerTimeoutMs = HANDLER_TIMEOUT_MS } = options ?? {};
+    if (typeof waitForHandlers !== 'boolean') {
+      throw new RangeError(`clock.advance: waitForHandlers takes a boolean, not a ${typeof waitForHandlers}`);
     }
-  }
-
-  async #untilIdle(): Promise<void> {
-    this.#idleTurns = 0;
-    for (let turns = 0; this.#idleTurns++ < IDLE_TURNS && turns < BUSY_TURNS_MAX; turns++) {
-      await new Promise<void>((resolve) => this.#real.soon(resolve));
+    if (typeof handlerTimeoutMs !== 'number' || !(handlerTimeoutMs > 0)) {
+      throw new RangeError(`clock.advance: handlerTimeoutMs takes a number above 0, not ${String(handlerTimeoutMs)}`);
     }
-  }
-
-  #runFirstTimer(): void {
-    const timer = this.#timers.shift();
-    this.#setRealAlarm();
-    timer?.run();
-  }
-
-  #setRealAlarm(): void {
-    const first = this.#steppedTo === undefined ? this.#timers[0] : undefined;
-    this.#real.setAlarm((first?.at ?? Number.POSITIVE_INFINITY) - this.#aheadMs, () => this.#runFirstTimer());
+    await this.#timeline.advance(ms, waitForHandlers ? handlerTimeoutMs : undefined);
   }
 }
 
 shareClasses({ TestingClock });
 
-/**
- * Makes the clocks of a testing server, each with an alarm of its own: real ones, or those that follow the option
- * `clock`.
- * @throws ConfigError
- */
-export function clocksFor({ clock, dataDir }: { clock?: TestingClock | undefined; dataDir?: unknown }): () => Clock {
-  if (clock === undefined) return () => new SystemClock();
-  if (!(clock instanceof TestingClock)) throw new ConfigError('clock: not a TestingClock');
-  if (dataDir !== undefined) throw new ConfigError('clock: a real disk cannot follow it; leave out dataDir');
-  return () => {
-    let alarm: { cancel(): void } | undefined;
-    return {
-      now: () => clock.now(),
-      wallTime: () => clock.wallTime(),
-      soon: (run) => clock.soon(run),
-      setAlarm(at, wake) {
-        alarm?.cancel();
-        // Rounded up: a sum of fractions must not ring the alarm before its time.
-        alarm = at === Number.POSITIVE_INFINITY ? undefined : clock.after(Math.ceil(at - clock.now()), wake);
-      },
-    };
-  };
+/** Jest runs a test in another realm, where `instanceof` fails. */
+const isDate = (value: unknown): boolean => Object.prototype.toString.call(value) === '[object Date]';
+
+function toStartMs(now: unknown): number {
+  const ms = isDate(now) ? Number(now) : now;
+  if (typeof ms === 'number' && ms >= 0 && ms < START_MS_LIMIT) return ms;
+  const given = typeof now === 'string' ? `the text ${JSON.stringify(now)}` : String(now);
+  throw new RangeError(
+    `new TestingClock({ now }): ${given} is not a date from 1970 to 4999. Pass a Date, or ms since 1970`,
+  );
 }

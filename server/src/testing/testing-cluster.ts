@@ -14,9 +14,9 @@ import { Faults, type FaultyRequests, type TestingOperation, type TestingRequest
 import { withFaults } from './faulty-clients.ts';
 import { foldersInMemory } from './memory-folders.ts';
 import { PeerWires } from './peer-wires.ts';
+import { clocksFor, type ServerClocks } from './server-clocks.ts';
 import { type ServerRun, startServerRun, testingDefaults } from './server-run.ts';
 import { type TestingTls, withCertificate } from './testing-certificates.ts';
-import { clocksFor } from './testing-clock.ts';
 import { type TestingSnapshot, type TestingTree, znodesOf } from './testing-tree.ts';
 
 /** The cluster or one of its servers is in the wrong state for the call. */
@@ -66,7 +66,8 @@ const ESTABLISHED_MS_MAX = 30_000;
 export class TestingCluster implements AsyncDisposable {
   readonly #options: TestingClusterOptions;
   readonly #certificates: TestingTls;
-  readonly #newClock: () => Clock;
+  readonly #clocks: ServerClocks;
+  readonly #leaveClock: () => void;
   readonly #clock: Clock;
   readonly #faults = new Faults();
   readonly #wires = new PeerWires((run) => this.#clock.soon(run));
@@ -83,8 +84,8 @@ export class TestingCluster implements AsyncDisposable {
   private constructor(voters: number, options: TestingClusterOptions, certificates: TestingTls) {
     this.#options = options;
     this.#certificates = certificates;
-    this.#newClock = clocksFor(options);
-    this.#clock = this.#newClock();
+    this.#clocks = clocksFor(options);
+    this.#clock = this.#clocks.forTest();
     const members = Array.from({ length: voters + (options.observers ?? 0) }, (_, index) =>
       memberOf(index + 1, index < voters ? 'participant' : 'observer'),
     );
@@ -95,6 +96,11 @@ export class TestingCluster implements AsyncDisposable {
       address: { host: '127.0.0.1', port: 0 },
       running: undefined,
     }));
+    this.#leaveClock = this.#clocks.add({
+      running: () => this.#servers.flatMap(({ running }) => running?.server ?? []),
+      areSteady: () => this.servers.every((id) => !this.#running(id).machine.isPaused && this.#hasLeader(id)),
+      holdsAnswers: () => this.#faults.delaysAnswers,
+    });
   }
 
   /**
@@ -351,6 +357,7 @@ export class TestingCluster implements AsyncDisposable {
   /** Stops all servers permanently. In-memory data is lost, and a `dataDir` stays. May be called twice. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#leaveClock();
     await Promise.all(this.#servers.map(({ id }) => this.kill(id)));
     for (const server of this.#servers) server.memory = undefined;
   }
@@ -377,9 +384,9 @@ export class TestingCluster implements AsyncDisposable {
     const run = await startServerRun({
       config: this.#configOf(member),
       runLog: this.#options.runLog?.(id),
-      clock: this.#newClock(),
+      clock: this.#clocks.forServer(),
       memory: member.memory,
-      toNetwork: (tcp) => this.#networkOf(id, withFaults(tcp, this.#faults, this.#newClock)),
+      toNetwork: (tcp) => this.#networkOf(id, withFaults(tcp, this.#faults, this.#clocks.forTest)),
       onFailure: (error, server) => {
         if (member.running?.server === server) member.running = undefined;
         this.#reportFailure(error);

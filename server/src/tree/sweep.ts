@@ -81,16 +81,25 @@ export class Sweep {
   }
 
   #isDue(node: Znode, now: number): boolean {
-    const tree = this.#tree;
-    if (tree.numChildren(node) > 0) return false;
-    const owner = tree.owner(node);
-    const unusedMs = now - tree.mtime(node);
-    // Past the time to live, not at it, as in Apache ZooKeeper.
-    if (owner !== CONTAINER_OWNER) return unusedMs > (ttlOf(owner) ?? Number.POSITIVE_INFINITY);
-    const { neverUsedMsMax } = this.#options;
-    // The stored cversion counts the children that it ever had. It wraps, and is then negative.
-    return tree.cversion(node) !== 0 || (neverUsedMsMax > 0 && unusedMs >= neverUsedMsMax);
+    return now >= dueTimeOf(this.#tree, node, this.#options.neverUsedMsMax);
   }
+}
+
+/** From when on a sweep deletes something, by the wall clock, unless the tree changes. It may be infinite either way. */
+export function firstDueTime(tree: DataTree, neverUsedMsMax: number): number {
+  let first = Number.POSITIVE_INFINITY;
+  for (const node of candidatesOf(tree)) first = Math.min(first, dueTimeOf(tree, node, neverUsedMsMax));
+  return first;
+}
+
+function dueTimeOf(tree: DataTree, node: Znode, neverUsedMsMax: number): number {
+  if (tree.numChildren(node) > 0) return Number.POSITIVE_INFINITY;
+  const owner = tree.owner(node);
+  // Past the time to live, not at it, as in Apache ZooKeeper.
+  if (owner !== CONTAINER_OWNER) return tree.mtime(node) + (ttlOf(owner) ?? Number.POSITIVE_INFINITY) + 1;
+  // The stored cversion counts the children that it ever had. It wraps, and is then negative.
+  if (tree.cversion(node) !== 0) return Number.NEGATIVE_INFINITY;
+  return neverUsedMsMax > 0 ? tree.mtime(node) + neverUsedMsMax : Number.POSITIVE_INFINITY;
 }
 
 /** Oldest first. Each kind ends after as many as there were at its start, so that a stream of new ones ends too. */

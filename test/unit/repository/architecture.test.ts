@@ -98,7 +98,7 @@ const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'names-by-number version',
     'copies der create-mode error-code ids json lease-promise misread-flag op-code printable process-hold similar-names thrown watch-event',
-    'marshalling-error path properties sasl',
+    'marshalling-error path properties sasl test-time',
     'asn1 jute',
     'codec framing',
     'records',
@@ -112,7 +112,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'failure-line',
     'event-source features schema',
     'session',
-    'asking-transport drain',
+    'asking-transport drain test-time',
     'diagnostics tls',
     'zookeeper',
     'ensemble exit operations',

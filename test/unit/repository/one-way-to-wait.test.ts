@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 const root = fileURLToPath(new URL('../../../recipes/src', import.meta.url));
 
 const OWN_MEANS: Record<string, RegExp> = {
-  'a timer': /\bclock\.after\(|\bstartLimit\(/,
+  'a timer': /\bclock\.after\(|\bstart(Limit|HandlerLimit|OwnTimer)\(/,
   'a pause constant': /\bconst (\w+_)?PAUSE_MS\b/,
   'a grace period': /\bconst (\w+_)?GRACE_MS\b/,
   'a copy of canWrite': /connected (&&|\|\|) [\w.#]*state [!=]== 'READ_ONLY'/,

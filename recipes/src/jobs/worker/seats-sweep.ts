@@ -6,7 +6,7 @@
 import { ANY_LENGTH } from '../../children/listing.ts';
 import { fromZnodeName } from '../../children/znode-names.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
-import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { Draft } from '../store/draft.ts';
 import type { KeeperScope } from './keeper.ts';
@@ -44,7 +44,7 @@ export class SeatsSweep {
     if (names.length === 0) return SLEEP;
     const intervalMs = Math.max(INTERVAL_MS, names.length * INTERVAL_MS_PER_KEY);
     this.#dueAt = now + intervalMs;
-    return sleepFor(intervalMs);
+    return pollUntil(Number.POSITIVE_INFINITY, intervalMs);
   }
 
   close(): void {

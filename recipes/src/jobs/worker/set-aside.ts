@@ -3,7 +3,7 @@
  * This one tries a job again when its record or its permissions have changed, or after an hour.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { type Next, pollUntil, SLEEP } from '../../waiting/recipe-loop.ts';
 import type { JobLayout } from '../store/layout.ts';
 import type { Ticket } from '../store/ticket.ts';
 import type { Picked } from './share/ticket-folder.ts';
@@ -62,7 +62,10 @@ export class SetAside {
       entry.look ??= look;
       if (look !== entry.look || now >= entry.until) this.#remove(name, entry);
     }
-    return this.#entries.size === 0 ? SLEEP : sleepFor(Math.ceil(this.#lookedAt + intervalMs - now));
+    // The oldest entry is the first.
+    const [oldest] = this.#entries.values();
+    const lookMs = Math.ceil(this.#lookedAt + intervalMs - now);
+    return oldest === undefined ? SLEEP : pollUntil(Math.max(oldest.until - now, lookMs), lookMs);
   }
 
   async #lookAt(path: string): Promise<string> {

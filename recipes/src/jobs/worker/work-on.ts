@@ -1,4 +1,6 @@
 /** Calls a program's function for one job, and ends the attempt by its outcome. */
+
+import { callHandler } from 'zookeeper-client-ts/internal';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isStoppedByDrain } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
@@ -29,7 +31,12 @@ export function workOn<T, Result>(
     running.hasHeardInterruption ? running.release() : running.complete(result).catch(fail);
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
-    const call = async () => await handler(job);
+    const call = async () =>
+      await callHandler(
+        running.client.clock,
+        () => handler(job),
+        () => running,
+      );
     (span === undefined ? call() : span.run(call)).then(
       (result) => resolve(running.isOpen ? { settling: complete(result) } : undefined),
       (error: unknown) => resolve({ settling: fail(error) }),

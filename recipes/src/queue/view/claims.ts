@@ -7,7 +7,9 @@
  *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
  * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Claims.close}.
  */
+
 import type { Clock } from 'zookeeper-client-ts';
+import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import type { ItemName } from '../item/item-names.ts';
 import type { QueueView } from './view.ts';
 
@@ -85,24 +87,25 @@ export class Claims {
   }
 
   /**
-   * Claims the next item, or returns how many ms to wait unless the view changes. That may be infinite.
+   * Claims the next item, or returns how to wait unless the view changes.
    * @param options.isUrgent whether to skip the pause that lets other clients have their turn
    */
-  claimNext({ isUrgent = false } = {}): Claim | number {
+  claimNext({ isUrgent = false } = {}): Claim | Next<never> {
     const view = this.#view;
     // The acknowledgement that has made room would outdate a new list.
-    if (this.#isFull && this.#isRefreshDue()) return Number.POSITIVE_INFINITY;
+    if (this.#isFull && this.#isRefreshDue()) return SLEEP;
     const item = this.#next();
     if (item === undefined || !this.#isDue(item)) {
       view.turns.onIdle();
-      const dueInMs = item && Math.min(item.dueAt - this.#clock.wallTime(), WALL_CLOCK_CHECK_MS);
-      return Math.min(dueInMs ?? Number.POSITIVE_INFINITY, view.items.nextResumeAt - this.#clock.now());
+      const resumeMs = view.items.nextResumeAt - this.#clock.now();
+      if (item === undefined) return Number.isFinite(resumeMs) ? sleepFor(resumeMs) : SLEEP;
+      return pollUntil(Math.min(item.dueAt - this.#clock.wallTime(), resumeMs), WALL_CLOCK_CHECK_MS);
     }
     // A pause helps only if the view learns meanwhile what others take.
     const pauseMs = view.followsOthers ? view.turns.remainingMs() : 0;
     // After a collision attempts go one at a time: a whole batch would probably collide again.
-    if (this.#undecided > 0 && view.isLive && view.turns.hasJustCollided) return Number.POSITIVE_INFINITY;
-    if (pauseMs > 0 && !isUrgent) return pauseMs;
+    if (this.#undecided > 0 && view.isLive && view.turns.hasJustCollided) return SLEEP;
+    if (pauseMs > 0 && !isUrgent) return sleepFor(pauseMs);
     const claim = { item, startedAt: this.#clock.now(), isWon: false };
     view.items.claim(item, this);
     this.#open.set(item.name, claim);
