@@ -1,6 +1,6 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
-export { OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export { isError, OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
 export { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
 export {
   AsyncScopes,

@@ -3,7 +3,7 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkOptions, isError, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 
@@ -68,7 +68,7 @@ export class LimitedCalls {
     } catch (error) {
       if (!hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') || error === options.signal?.reason) throw error;
       const { cause, timeoutMs } = error;
-      const why = cause instanceof Error ? `: ${cause.message}` : '';
+      const why = isError(cause) ? `: ${cause.message}` : '';
       const path = this.#path;
       throw new OperationTimeoutError(`${call} at ${path} did not finish within ${timeoutMs} ms${why}`, {
         path,
