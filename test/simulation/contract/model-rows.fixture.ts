@@ -1,7 +1,7 @@
 /** The rows of models and migrations. */
 import { migrate, model, string } from 'zookeeper-recipes-ts';
 import { values$ } from 'zookeeper-recipes-ts/rx';
-import { loop, once, request, subscription, wait } from './kinds.fixture.ts';
+import { loop, once, request, subscription, upkeep, wait } from './kinds.fixture.ts';
 import { and, firstFrom, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
@@ -49,6 +49,14 @@ export const MODEL_ROWS: readonly Row[] = [
       'TypedZnode.watch': {
         kind: watching,
         call: async (znode, options, stage) => firstOf(stage, znode.watch(options)),
+        gives: 'x',
+      },
+      'TypedZnode.live': {
+        kind: upkeep,
+        async call(znode, options) {
+          using live = await znode.live(options);
+          return live.value;
+        },
         gives: 'x',
       },
       values$: { kind: subscription, call: async (znode) => firstFrom(values$(znode)), gives: 'x' },

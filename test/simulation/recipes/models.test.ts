@@ -287,6 +287,40 @@ describe.each([
   });
 });
 
+describe('a live value', () => {
+  it('follows its znode through bad data, a deletion and an outage, until it is closed', async () => {
+    const { run, limits, store, errors } = await start(GOOD);
+    const live = await run.perform(() => limits.live({ default: { rate: 9 } }));
+    const rates = [live.value.rate];
+    for (const data of [BAD, undefined]) rates.push(await store(data).then(() => live.value.rate));
+    run.world.network.resetConnections('c1');
+    await store('{"rate":2}');
+    await run.runFor(5_000);
+    rates.push(live.value.rate);
+    await run.perform(async () => live.close());
+    await store('{"rate":3}');
+    expect([...rates, live.value.rate]).toEqual([1, 1, 9, 2, 2]);
+    expect([errors, run.server.view().watches.total]).toEqual([[named], 0]);
+  });
+
+  it('rejects for bad data at the start if there is no default, and leaves no watch', async () => {
+    const { run, limits, failure } = await start(BAD);
+    expect(await failure(() => limits.live())).toMatchObject({ code: 'DESERIALIZATION', message: named });
+    await run.runFor(50);
+    expect(run.server.view().watches.total).toBe(0);
+  });
+
+  it('outlasts the signal of its start', async () => {
+    const { run, limits, store } = await start();
+    const starting = new AbortController();
+    const live = await run.perform(() => limits.live({ signal: starting.signal }));
+    expect(live.value).toBeUndefined();
+    starting.abort();
+    await store(GOOD);
+    expect(live.value).toEqual({ rate: 1 });
+  });
+});
+
 it('SharedValue and NodeCache name path, version and field of bad data at the start', async () => {
   const { run, client, errors, failure } = await start(BAD);
   await run.perform(() => new NodeCache(client, PATH, { serializer: Limits }).start());
