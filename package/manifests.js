@@ -5,7 +5,7 @@ import { read, toFile } from './files.js';
 /** These are published under their own names too. Each imports only from those before it. */
 export const SEPARATE_PACKAGES = ['protocol', 'client', 'recipes', 'server'];
 /** The folders that `curator-ts` is joined from. */
-export const PARTS = [...SEPARATE_PACKAGES, 'console', 'simulator'];
+export const PARTS = [...SEPARATE_PACKAGES, 'console', 'simulator', 'nestjs'];
 
 export const manifestOf = (folder) => JSON.parse(read(`${folder}/package.json`));
 

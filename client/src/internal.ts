@@ -33,8 +33,10 @@ export {
 export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
+export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';
 export { type Habits, habits, withHabits } from './name-suggestions.ts';
+export { debugLogger, isLogging } from './logger.ts';
 export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,
@@ -72,4 +74,5 @@ export { watchEntries } from './watch/change-stream.ts';
 export { LiveValue } from './watch/live-value.ts';
 export { isWriteMark, toContent } from './watch/write-mark.ts';
 export { isOtherData, isSameZnode } from './watch/znode-change.ts';
+export { checkMs } from './zookeeper/arguments.ts';
 export { ANY_VERSION, compareCounters, counterAfter, stepsBetween } from './zookeeper/counters.ts';

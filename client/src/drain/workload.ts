@@ -58,6 +58,7 @@ export class Workload {
   #isReviewDue = false;
   readonly #drained: Promise<void>;
   #onDrained: (() => void) | undefined;
+  readonly #awaitingJobs: (() => void)[] = [];
 
   constructor(clock: Clock, log: (level: 'info' | 'warn', line: string) => void) {
     this.#clock = clock;
@@ -134,9 +135,20 @@ export class Workload {
     return this.#drained;
   }
 
+  /** Once the taking has stopped: resolves when no job, message or tick runs, or when the drain is over. */
+  async whenJobsEnded(): Promise<void> {
+    const ended = new Promise<void>((resolve) => this.#awaitingJobs.push(resolve));
+    this.#reviewSoon();
+    await Promise.race([ended, this.#drained]);
+  }
+
   /** The client is closed. */
   close(): void {
     if (this.#phase.kind !== 'closed') this.#end('closed');
+  }
+
+  get #hasJobs(): boolean {
+    return this.#counts.job + this.#counts.tick > 0;
   }
 
   get #signalAt(): number {
@@ -163,6 +175,7 @@ export class Workload {
   #review(): void {
     const phase = this.#phase;
     if (!this.isDraining || phase.kind === 'givingUp') return;
+    if (!this.#hasJobs) for (const resolve of this.#awaitingJobs.splice(0)) resolve();
     if (phase.kind === 'stopped') {
       // Without a deadline, whoever has stopped the taking decides when the drain goes on.
       if (this.#deadline !== undefined) this.#at(this.#signalAt, () => this.#finish());
@@ -172,7 +185,7 @@ export class Workload {
       this.#at(this.#deadline?.endAt ?? phase.at + this.#cleanUpMs, () => this.#giveUp());
     } else {
       // Locks that were taken during the drain may serve a job or a tick, so they last as long as one runs.
-      const isPatient = this.#deadline !== undefined || this.#counts.job + this.#counts.tick > 0;
+      const isPatient = this.#deadline !== undefined || this.#hasJobs;
       this.#at(isPatient ? this.#signalAt : 0, () => this.#interrupt());
     }
   }
@@ -190,7 +203,7 @@ export class Workload {
 
   get #cleanUpMs(): number {
     // A job or a tick has had its time, and so have the callbacks that it runs in.
-    if (this.#counts.job + this.#counts.tick > 0) return CLEAN_UP_MS.job;
+    if (this.#hasJobs) return CLEAN_UP_MS.job;
     return this.#counts.callback > 0 ? CLEAN_UP_MS.callback : CLEAN_UP_MS.handle;
   }
 

@@ -67,6 +67,16 @@ const packages = {
     ],
     commands: ['index.ts'],
   },
+  nestjs: {
+    imports: [
+      'zookeeper-client-ts',
+      'zookeeper-client-ts/internal',
+      'zookeeper-recipes-ts',
+      '@nestjs/common',
+      '@nestjs/core',
+    ],
+    commands: ['index.ts'],
+  },
 } as const;
 type PackageName = keyof typeof packages;
 
@@ -118,7 +128,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'ensemble exit operations',
     'cli connection gzip-compression-provider together',
     'watch',
-    'framework internal rx',
+    'framework rx',
+    'internal',
     'index',
   ],
   recipes: [
@@ -163,6 +174,15 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   simulator: ['api arguments machine simulation-error', 'guest', 'globals', 'run', 'search', 'simulate', 'index'],
+  nestjs: [
+    'health-indicator options paths roles',
+    'client tokens',
+    'decorators discovery',
+    'start-work',
+    'lifecycle',
+    'curator-module',
+    'index',
+  ],
 };
 
 /** The core: synchronous code that sees the machine only through ports. In the server this is all but the two areas that adapt it. */
@@ -399,9 +419,8 @@ describe('the sources', () => {
   });
 
   it('recognize the errors of Node in every realm', () => {
-    // `recipes` meets only errors that the client has made, and those of the program.
     const wrong = sources
-      .filter((source) => source.package !== 'recipes' && source.path !== 'protocol/src/thrown.ts')
+      .filter((source) => source.path !== 'protocol/src/thrown.ts')
       .filter((source) => /\binstanceof (Aggregate)?Error\b/.test(source.code))
       .map((source) => source.path);
     expect(wrong).toEqual([]);

@@ -46,3 +46,9 @@ describe.each([...new Map(asked)])('%s', (name, range) => {
     expect(read('docs/internals/dependencies.md')).toContain(`\`${name}\``);
   });
 });
+
+it('the lock file has no package of Nest, which an install from git would fetch', () => {
+  const paths = Object.keys(JSON.parse(read('package-lock.json')).packages);
+  expect(paths).toContain('node_modules/rolldown');
+  expect(paths.filter((path) => path.includes('@nestjs/'))).toEqual([]);
+});

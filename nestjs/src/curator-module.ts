@@ -1,0 +1,123 @@
+/** The providers of the client and its recipes. */
+import type { DynamicModule, FactoryProvider, InjectionToken } from '@nestjs/common';
+import { ModulesContainer } from '@nestjs/core';
+import { CuratorFramework, IllegalStateError } from 'zookeeper-client-ts';
+import { JobQueue, type JobQueueOptions, lockManager, type Model } from 'zookeeper-recipes-ts';
+import { connectClient } from './client.ts';
+import { CuratorHealthIndicator } from './health-indicator.ts';
+import { ClientHooks, checkOneRoot, WorkHooks } from './lifecycle.ts';
+import { type AsyncOptions, type CuratorModuleOptions, provideOptions, type RegisterQueueOptions } from './options.ts';
+import { LOCKS_PATH, pathOf } from './paths.ts';
+import { CURATOR_LOCKS, CURATOR_OPTIONS, getModelToken, getQueueToken } from './tokens.ts';
+
+/**
+ * Connects a Nest application to ZooKeeper. Import `forRoot` once, and call `app.enableShutdownHooks()`. Every module can
+ * then inject `CuratorFramework`, the locks and {@link CuratorHealthIndicator}, and use {@link Cron} and {@link Leader}.
+ *
+ *     @Module({
+ *       imports: [CuratorModule.forRoot({ connectString: 'zk1:2181' }), CuratorModule.registerQueue({ name: 'mail' })],
+ *     })
+ *     class AppModule {}
+ */
+// biome-ignore lint/complexity/noStaticOnlyClass: a module of Nest is a class
+export class CuratorModule {
+  /** The application starts when the client has connected, and fails to start if `connect` rejects. */
+  static forRoot(options: CuratorModuleOptions): DynamicModule {
+    return CuratorModule.forRootAsync({ useFactory: () => options });
+  }
+
+  /** Like {@link forRoot}, with options that other providers compute. */
+  static forRootAsync(options: AsyncOptions<CuratorModuleOptions, 'createCuratorOptions'>): DynamicModule {
+    const optionsProviders = provideOptions('forRootAsync(options)', CURATOR_OPTIONS, options, 'createCuratorOptions');
+    return {
+      module: CuratorModule,
+      global: true,
+      imports: [...(options.imports ?? []), { module: CuratorWorkModule, providers: [provideHooks(WorkHooks)] }],
+      providers: [
+        ...optionsProviders,
+        provideClient(),
+        withClient(CURATOR_LOCKS, (client) => lockManager(client, LOCKS_PATH)),
+        withClient(CuratorHealthIndicator, (client) => new CuratorHealthIndicator(client)),
+        provideHooks(ClientHooks),
+      ],
+      exports: [CURATOR_OPTIONS, CuratorFramework, CURATOR_LOCKS, CuratorHealthIndicator],
+    };
+  }
+
+  /** Provides queues to the module that imports it: for {@link InjectQueue} and {@link Processor}. */
+  static registerQueue(...queues: readonly RegisterQueueOptions[]): DynamicModule {
+    return CuratorModule.registerQueueAsync(...queues.map((queue) => ({ name: queue?.name, useFactory: () => queue })));
+  }
+
+  /** Like {@link registerQueue}, with options that other providers compute. */
+  static registerQueueAsync(
+    ...queues: readonly ({ readonly name: string } & AsyncOptions<
+      JobQueueOptions<unknown>,
+      'createRegisterQueueOptions'
+    >)[]
+  ): DynamicModule {
+    const providers = queues.flatMap((queue) => {
+      const token = getQueueToken(queue.name);
+      const optionsToken = `${token} (options)`;
+      const open = (client: CuratorFramework, { name: _name, ...options }: Partial<RegisterQueueOptions> = {}) =>
+        new JobQueue(client, pathOf('queue', queue.name), options);
+      return [
+        ...provideOptions('registerQueueAsync(options)', optionsToken, queue, 'createRegisterQueueOptions'),
+        withClient(token, open, optionsToken),
+      ];
+    });
+    return {
+      module: CuratorModule,
+      imports: queues.flatMap(({ imports = [] }) => imports),
+      providers,
+      exports: queues.map(({ name }) => getQueueToken(name)),
+    };
+  }
+
+  /**
+   * Provides the `Live` value of a model to the module that imports it: for {@link InjectModel}. The value is loaded
+   * before the application starts.
+   * @param model one without parameters in its path
+   * @param options its `default` is the value of a missing znode, and of one with bad data at the start
+   */
+  static registerModel<T>(
+    model: Pick<Model<'/', T>, 'path' | 'at'>,
+    options: { readonly default?: T | undefined } = {},
+  ): DynamicModule {
+    const token = getModelToken(model);
+    const providers = [withClient(token, (client) => model.at(client).live(options))];
+    return { module: CuratorModule, providers, exports: [token] };
+  }
+}
+
+/** See `lifecycle.ts`. */
+class CuratorWorkModule {}
+
+const provideClient = (): FactoryProvider => ({
+  provide: CuratorFramework,
+  useFactory(options: CuratorModuleOptions, container: ModulesContainer) {
+    checkOneRoot(container);
+    return connectClient(options);
+  },
+  inject: [CURATOR_OPTIONS, ModulesContainer],
+});
+
+const provideHooks = (Hooks: typeof WorkHooks | typeof ClientHooks): FactoryProvider => ({
+  provide: Hooks,
+  useFactory: (client: CuratorFramework, options: CuratorModuleOptions, container: ModulesContainer) =>
+    new Hooks(client, options, container),
+  inject: [CuratorFramework, CURATOR_OPTIONS, ModulesContainer],
+});
+
+/** Nest's own message for a missing client would advise to provide it in our module. */
+function withClient<Others extends unknown[]>(
+  provide: string | typeof CuratorHealthIndicator,
+  make: (client: CuratorFramework, ...others: Others) => unknown,
+  ...others: InjectionToken[]
+): FactoryProvider {
+  const useFactory = (client: CuratorFramework | undefined, ...rest: unknown[]) => {
+    if (client !== undefined) return make(client, ...(rest as Others)); // Nest injects the tokens in their order
+    throw new IllegalStateError(`${provide} needs a client: import CuratorModule.forRoot(options) in the root module`);
+  };
+  return { provide, useFactory, inject: [{ token: CuratorFramework, optional: true }, ...others] };
+}

@@ -1,0 +1,123 @@
+/** The decorators, named as in `@nestjs/bullmq` and `@nestjs/schedule`. */
+import { Inject, Injectable, type Scope } from '@nestjs/common';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { checkFlag, checkOptions, nameOfKind } from 'zookeeper-client-ts/internal';
+import type {
+  ActiveJob,
+  JobQueueEvents,
+  LeaderSelectorOptions,
+  Model,
+  ScheduleOptions,
+  WorkOptions,
+} from 'zookeeper-recipes-ts';
+import { checkName } from './paths.ts';
+import { addRole, type Pauses } from './roles.ts';
+import { CURATOR_LOCKS, getModelToken, getQueueToken } from './tokens.ts';
+
+const QUEUE_OPTIONS = new Set(['name', 'scope']);
+
+/** The options of `JobQueue.work`. */
+export interface ProcessorOptions extends Omit<WorkOptions<Pauses>, 'deadLetters'> {
+  /** The name of another registered queue, which gets a letter for each job that fails for good. */
+  readonly deadLetters?: string | undefined;
+}
+
+/**
+ * Lets the method `process` of a provider work on the jobs of a registered queue, as `JobQueue.work` does. A provider with
+ * the scope of a request is made for each job, which is its `REQUEST`.
+ */
+export function Processor(
+  queue: string | { readonly name: string; readonly scope?: Scope | undefined },
+  options: ProcessorOptions = {},
+): ClassDecorator {
+  const given = typeof queue === 'object' ? queue : { name: queue };
+  checkOptions('@Processor({ name, scope }, options)', given, QUEUE_OPTIONS);
+  const { name, scope } = given;
+  checkName('the queue of @Processor', name);
+  return (target) => {
+    if (scope !== undefined) Injectable({ scope })(target);
+    addRole('@Processor', target.prototype, { kind: 'processor', method: 'process', name, options });
+  };
+}
+
+/** A base class for a {@link Processor}, as in `@nestjs/bullmq`. It only lets the compiler check `process`. */
+export abstract class WorkerHost {
+  abstract process(job: ActiveJob<never>): unknown;
+}
+
+/**
+ * Calls a method of a {@link Processor} at an event of its queue in this process.
+ *
+ * | event                  | arguments                                                         |
+ * | ---------------------- | ----------------------------------------------------------------- |
+ * | `active`               | the job, before `process` gets it                                 |
+ * | `completed`, or `done` | its `JobInfo` and its result                                      |
+ * | `retrying`             | its `JobInfo`, and the error of an attempt that is not the last   |
+ * | `failed`               | its `JobInfo` and the error, when it has failed for good          |
+ * | `error`                | an error that no caller receives, such as that of any attempt     |
+ */
+export function OnWorkerEvent(event: keyof JobQueueEvents<unknown> | 'active' | 'completed'): MethodDecorator {
+  return (target, method) =>
+    addRole('@OnWorkerEvent', target, { kind: 'listener', method, event: event === 'completed' ? 'done' : event });
+}
+
+/** The options of `schedule`, and these. */
+export interface CronOptions extends Omit<ScheduleOptions, 'cron' | 'everyMs'> {
+  /**
+   * All instances meet at `/schedules/<name>`, so keep it when you rename the method. A name that begins with a slash is
+   * the whole path.
+   */
+  readonly name: string;
+  /** If true, this instance leaves the ticks to others. */
+  readonly disabled?: boolean | undefined;
+  /** As in `@nestjs/schedule`. It changes nothing: one run always ends before the next begins. */
+  readonly waitForCompletion?: true | undefined;
+}
+
+/**
+ * Runs a method at each tick, on one of all instances, as `schedule` does. It gets the leadership and the tick's `Date`.
+ *
+ * Unlike in `@nestjs/schedule`, the default time zone is UTC, a tick that throws is retried, and the latest missed tick runs.
+ */
+export function Cron(cron: string, options: CronOptions): MethodDecorator {
+  if (typeof cron !== 'string') {
+    const remedy = 'for work at one time, add a job with { delayMs, id }';
+    throw new InvalidArgumentError('cron', `@Cron takes an expression, not ${nameOfKind(cron)}: ${remedy}`);
+  }
+  const { name, disabled = false, waitForCompletion = true, ...ofSchedule } = options ?? {};
+  checkName(`@Cron('${cron}', { name })`, name);
+  checkFlag('@Cron(cron, options)', 'disabled', disabled);
+  if (!waitForCompletion) {
+    const remedy = 'for runs side by side, let the method add a job to a queue';
+    throw new InvalidArgumentError('waitForCompletion', `the runs of @Cron never overlap: ${remedy}`);
+  }
+  return (target, method) =>
+    addRole('@Cron', target, { kind: 'cron', method, name, disabled, options: { ...ofSchedule, cron } });
+}
+
+/**
+ * Calls a method whenever this instance becomes the leader of all instances, as a `LeaderSelector` with `autoRequeue` does.
+ * It gets the leadership, and must stop its work when `leadership.signal` fires. That also fires when a shutdown begins.
+ *
+ * If the method returns earlier, the instance still leads. If it throws, the error is logged, and another instance leads.
+ * @param name the election lies at `/leaders/<name>`. A name that begins with a slash is the whole path
+ */
+export function Leader(name: string, options: LeaderSelectorOptions = {}): MethodDecorator {
+  checkName('@Leader(name)', name);
+  return (target, method) => addRole('@Leader', target, { kind: 'leader', method, name, options });
+}
+
+/** Injects the `JobQueue` that `CuratorModule.registerQueue` has made. */
+export function InjectQueue(name: string): PropertyDecorator & ParameterDecorator {
+  return Inject(getQueueToken(name));
+}
+
+/** Injects the `Live` value that `CuratorModule.registerModel` has loaded. */
+export function InjectModel(model: Pick<Model<'/', unknown>, 'path'>): PropertyDecorator & ParameterDecorator {
+  return Inject(getModelToken(model));
+}
+
+/** Injects the `LockManager` of the path `/locks`. */
+export function InjectLocks(): PropertyDecorator & ParameterDecorator {
+  return Inject(CURATOR_LOCKS);
+}

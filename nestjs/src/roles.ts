@@ -1,0 +1,46 @@
+/**
+ * What the decorators note about the methods of a class.
+ *
+ * The notes hang on the prototype, under the method's name. So they survive other decorators that replace the method,
+ * and a test can spy on it.
+ */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import type { JobQueueEvents, LeaderSelectorOptions, ScheduleOptions, WorkOptions } from 'zookeeper-recipes-ts';
+
+export type Role = { readonly method: PropertyKey } & (
+  | {
+      readonly kind: 'processor';
+      readonly name: string;
+      readonly options: Omit<WorkOptions<Pauses>, 'deadLetters'> & { readonly deadLetters?: string | undefined };
+    }
+  | { readonly kind: 'listener'; readonly event: keyof JobQueueEvents<unknown> | 'active' }
+  | { readonly kind: 'cron'; readonly name: string; readonly options: ScheduleOptions; readonly disabled: boolean }
+  | { readonly kind: 'leader'; readonly name: string; readonly options: LeaderSelectorOptions }
+);
+
+/** @inline */
+export type Pauses = number | readonly number[] | ((attempt: number, error: unknown) => number);
+
+/** The copies for `import` and `require` share it. */
+const ROLES = Symbol.for('curator-ts.nestjs.roles');
+
+const ownRolesOf = (prototype: object): readonly Role[] =>
+  Object.getOwnPropertyDescriptor(prototype, ROLES)?.value ?? [];
+
+/** @param decorator its name, for messages */
+export function addRole(decorator: string, prototype: unknown, role: Role): void {
+  if (typeof prototype !== 'object' || prototype === null) {
+    const remedy = 'put it on a method that is not static, and compile with experimentalDecorators';
+    throw new InvalidArgumentError(decorator, remedy);
+  }
+  Object.defineProperty(prototype, ROLES, { value: [...ownRolesOf(prototype), role], configurable: true });
+}
+
+/** With those of the base classes. A decorator replaces those of its kind that a base class has on the same method. */
+export function rolesOf(instance: unknown): Role[] {
+  const prototype: object | null = typeof instance === 'object' && instance ? Object.getPrototypeOf(instance) : null;
+  if (prototype === null) return [];
+  const own = ownRolesOf(prototype);
+  const isReplaced = ({ kind, method }: Role) => own.some((role) => role.kind === kind && role.method === method);
+  return [...own, ...rolesOf(prototype).filter((role) => !isReplaced(role))];
+}

@@ -1,0 +1,96 @@
+/** Starts the recipes that the decorators ask for. */
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { onAbort } from 'zookeeper-client-ts/internal';
+import { type ActiveJob, JobQueue, LeaderSelector, type Ownership, schedule } from 'zookeeper-recipes-ts';
+import type { Decorated } from './discovery.ts';
+import { pathOf } from './paths.ts';
+import type { Role } from './roles.ts';
+
+type RoleOf<Kind> = Extract<Role, { readonly kind: Kind }>;
+
+/**
+ * @returns the elections. A drain ends the other work, but waits for a leader
+ * @throws InvalidArgumentError naming the method whose decorator is wrong
+ */
+export function startWork(client: CuratorFramework, all: readonly Decorated[]): LeaderSelector[] {
+  const selectors: LeaderSelector[] = [];
+  const takenBy = new Map<string, string>();
+  for (const decorated of all) {
+    for (const role of decorated.roles) {
+      const method = decorated.nameOf(role);
+      const take = (path: string): string => {
+        const other = takenBy.get(path);
+        if (other !== undefined) {
+          const remedy = 'give each its own name, and list a provider in only one module';
+          throw new InvalidArgumentError(
+            'name',
+            `${other} uses ${path} too, and only one of them would run: ${remedy}`,
+          );
+        }
+        takenBy.set(path, method);
+        return path;
+      };
+      naming(method, () => {
+        if (role.kind === 'processor') startWorker(client, decorated, role);
+        else if (role.kind === 'listener') checkListener(decorated);
+        else if (role.kind === 'leader')
+          selectors.push(elect(client, take(pathOf('leader', role.name)), decorated, role));
+        else if (!role.disabled)
+          schedule(client, take(pathOf('cron', role.name)), role.options, (...args) => decorated.call(role, ...args));
+      });
+    }
+  }
+  return selectors;
+}
+
+/** The recipes know only the option, and an application has many decorators with it. */
+function naming(method: string, start: () => void): void {
+  try {
+    start();
+  } catch (cause) {
+    throw cause instanceof InvalidArgumentError ? new InvalidArgumentError(method, cause.message, { cause }) : cause;
+  }
+}
+
+function checkListener({ roles }: Decorated): void {
+  if (roles.some(({ kind }) => kind === 'processor')) return;
+  throw new InvalidArgumentError('@OnWorkerEvent', 'its class needs @Processor, which names the queue');
+}
+
+function startWorker(client: CuratorFramework, decorated: Decorated, role: RoleOf<'processor'>): void {
+  const queue = decorated.findQueue(role.name);
+  // A test has replaced it.
+  if (!(queue instanceof JobQueue)) return;
+  const listeners = decorated.roles.filter((each) => each.kind === 'listener');
+  for (const listener of listeners)
+    if (listener.event !== 'active')
+      queue.on(listener.event, (...args: readonly unknown[]) => decorated.call(listener, ...args));
+  const onActive = listeners.filter(({ event }) => event === 'active');
+  const announce = async (listener: Role, job: ActiveJob<unknown>): Promise<void> => {
+    try {
+      await decorated.call(listener, job);
+    } catch (error) {
+      const line = `JobQueue ${queue.path}, event active: ${decorated.nameOf(listener)} threw`;
+      client.reportError(error, { line, recipe: 'JobQueue', path: queue.path, event: 'active' });
+    }
+  };
+  const { deadLetters: lettersName, ...options } = role.options;
+  const deadLetters = lettersName === undefined ? undefined : decorated.findQueue(lettersName);
+  queue.work(
+    (job) => {
+      for (const listener of onActive) void announce(listener, job);
+      return decorated.call(role, job);
+    },
+    { ...options, deadLetters: deadLetters instanceof JobQueue ? deadLetters : undefined },
+  );
+}
+
+function elect(client: CuratorFramework, path: string, decorated: Decorated, role: RoleOf<'leader'>): LeaderSelector {
+  const takeLeadership = async (_client: CuratorFramework, leadership: Ownership): Promise<void> => {
+    await decorated.call(role, leadership);
+    // It may have left work running. And the instances would elect and call it again without a pause.
+    const { signal } = leadership;
+    if (!signal.aborted) await new Promise<void>((resolve) => onAbort(signal, resolve));
+  };
+  return new LeaderSelector(client, path, { takeLeadership }, role.options).autoRequeue().start();
+}
