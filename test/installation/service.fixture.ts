@@ -8,11 +8,12 @@ import { eventually, type Program, startProgram } from '../support/process/progr
 interface Place {
   readonly cwd: string;
   readonly connectString: string;
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Runs Node until the test ends. An HTTP server in it gets a free port of the loopback address. */
-export const startNode = (words: readonly string[], { cwd, connectString }: Place): Program =>
-  startProgram(process.execPath, words, { cwd, env: { CONNECT: connectString, HOST: '127.0.0.1', PORT: '0' } });
+export const startNode = (words: readonly string[], { cwd, connectString, env }: Place): Program =>
+  startProgram(process.execPath, words, { cwd, env: { CONNECT: connectString, HOST: '127.0.0.1', PORT: '0', ...env } });
 
 /** Starts a program that prints the address of its HTTP server as JSON. */
 export async function startService(words: readonly string[], place: Place) {

@@ -24,6 +24,7 @@ const TOOLS = {
   '@nestjs/common': '11',
   '@nestjs/core': '11',
   '@nestjs/platform-express': '11',
+  '@nestjs/platform-fastify': '11',
   '@opentelemetry/api': '1',
   '@opentelemetry/sdk-trace-node': '2',
   '@types/express': '5',
@@ -32,6 +33,7 @@ const TOOLS = {
   deno: '2',
   esbuild: '0',
   express: '5',
+  fastify: '5',
   jest: '30',
   mocha: '11',
   nanoid: '3',
@@ -46,6 +48,7 @@ const TOOLS = {
   typescript5: 'npm:typescript@5.9',
   typescript50: 'npm:typescript@5.0',
   typescript7: 'npm:typescript@7',
+  yup: '1',
   zod: '4',
   zod3: 'npm:zod@3',
 };

@@ -1,0 +1,615 @@
+/** The module in applications of one process. `module.test.ts` copies this file into a Nest project, and runs it with jest. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  Controller,
+  Get,
+  Global,
+  Inject,
+  Injectable,
+  type LoggerService,
+  Module,
+  type ModuleMetadata,
+  Scope,
+} from '@nestjs/common';
+import { REQUEST } from '@nestjs/core';
+import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
+import { CronExpression } from '@nestjs/schedule';
+import { Test, type TestingModule, type TestingModuleBuilder } from '@nestjs/testing';
+import {
+  type ActiveJob,
+  CuratorFramework,
+  connect,
+  controlSchedule,
+  type Job,
+  type JobInfo,
+  JobQueue,
+  type Live,
+  type LockManager,
+  model,
+  type Ownership,
+  readSchedule,
+  schedule,
+  string,
+} from 'curator-ts';
+import {
+  Cron,
+  CURATOR_LOCKS,
+  CuratorHealthIndicator,
+  CuratorModule,
+  type CuratorModuleOptions,
+  getQueueToken,
+  InjectLocks,
+  InjectModel,
+  InjectQueue,
+  Leader,
+  OnWorkerEvent,
+  Processor,
+  WorkerHost,
+} from 'curator-ts/nestjs';
+import { TestingServer } from 'curator-ts/testing';
+
+jest.setTimeout(20_000);
+
+const EACH_SECOND = '* * * * * *';
+const MAIL = CuratorModule.registerQueue({ name: 'mail', partitions: 2 });
+
+let server: TestingServer;
+let admin: CuratorFramework;
+let apps: { close(): Promise<void> }[];
+/** What the providers of a test have done, in order. */
+let events: unknown[];
+let lines: string[];
+
+const note =
+  (level: string) =>
+  (line: unknown, ...rest: unknown[]) =>
+    void lines.push(`${level} ${rest.at(-1)} ${line}`);
+const logger: LoggerService = { log: note('log'), warn: note('warn'), error: note('error'), debug: note('debug') };
+const trouble = () => lines.filter((line) => !line.startsWith('log'));
+
+beforeEach(async () => {
+  server = await TestingServer.start();
+  admin = await connect(server.connectString);
+  [apps, events, lines] = [[], [], []];
+});
+
+afterEach(async () => {
+  for (const app of apps) await app.close();
+  await admin.close();
+  const { sessions } = server;
+  await server.close();
+  expect(sessions).toEqual([]);
+});
+
+const forRoot = (options: Partial<CuratorModuleOptions> = {}) =>
+  CuratorModule.forRoot({ connectString: server.connectString, ...options });
+
+async function compile(metadata: ModuleMetadata, change = (builder: TestingModuleBuilder) => builder) {
+  return await change(Test.createTestingModule(metadata).setLogger(logger)).compile();
+}
+
+async function start(...args: Parameters<typeof compile>): Promise<TestingModule> {
+  const app = await compile(...args);
+  apps.push(app);
+  return await app.init();
+}
+
+async function until(isTrue: () => unknown): Promise<void> {
+  while (!(await isTrue())) await sleep(5);
+}
+
+const queueOf = (app: Pick<TestingModule, 'get'>, name = 'mail') => app.get<JobQueue>(getQueueToken(name));
+
+function gate() {
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { open, opened };
+}
+
+describe('the client', () => {
+  it('has the recommended options, unless the application has others', async () => {
+    const timeoutOf = async (options: Partial<CuratorModuleOptions>) =>
+      (await start({ imports: [forRoot(options)] })).get(CuratorFramework).zookeeper.sessionTimeoutMs;
+    expect(await timeoutOf({})).toBe(16_000);
+    expect(await timeoutOf({ sessionTimeoutMs: undefined })).toBe(16_000);
+    expect(await timeoutOf({ sessionTimeoutMs: 9_000 })).toBe(9_000);
+  });
+
+  it("writes to Nest's logger, and keeps its details out of it", async () => {
+    const app = await start({ imports: [forRoot()] });
+    await app.get<LockManager>(CURATOR_LOCKS).request('a', () => undefined);
+    expect(trouble()).toEqual([]);
+    await server.restart();
+    await until(() => lines.some((line) => /^log Curator .*RECONNECTED/.test(line)));
+    expect(trouble()).toEqual([expect.stringMatching(/^warn Curator .*SUSPENDED/)]);
+  });
+
+  @Injectable()
+  class Config {
+    createCuratorOptions = async () => ({ connectString: server.connectString, namespace: 'shop' });
+    createRegisterQueueOptions = () => ({ maxBacklog: 1, partitions: 1 });
+  }
+  @Module({ providers: [Config], exports: [Config] })
+  class ConfigModule {}
+
+  it.each([
+    ['useFactory', { imports: [ConfigModule], inject: [Config] }],
+    ['useClass', { useClass: Config }],
+    ['useExisting', { imports: [ConfigModule], useExisting: Config }],
+  ])('and a queue take their options from %s', async (way, options) => {
+    const made = <T>(useFactory: (config: Config) => T) =>
+      way === 'useFactory' ? { ...options, useFactory } : options;
+    const app = await start({
+      imports: [
+        CuratorModule.forRootAsync(made((config) => config.createCuratorOptions())),
+        CuratorModule.registerQueueAsync({ name: 'mail', ...made((config) => config.createRegisterQueueOptions()) }),
+      ],
+    });
+    await queueOf(app).add(1);
+    await expect(queueOf(app).add(2)).rejects.toThrow(/maxBacklog/);
+    expect(await admin.getChildren('/shop/jobs')).toContain('mail');
+  });
+
+  it('is healthy while it is connected, and until the shutdown', async () => {
+    const app = await start({ imports: [forRoot()] });
+    const health = app.get(CuratorHealthIndicator);
+    expect(health.isHealthy('zk')).toEqual({ zk: { status: 'up', state: 'CONNECTED' } });
+    await server.stop();
+    await until(() => health.isHealthy().zookeeper.status === 'down');
+    await server.start();
+    await until(() => health.isHealthy().zookeeper.status === 'up' && admin.connected);
+    await app.close();
+    expect(health.isHealthy()).toEqual({ zookeeper: { status: 'down', state: 'SHUTTING_DOWN' } });
+  });
+});
+
+describe('@Processor', () => {
+  it('works on the jobs of a plain program, and tells its listeners, also those of a base class', async () => {
+    abstract class Base extends WorkerHost {
+      @OnWorkerEvent('active') active(job: Job<string>) {
+        events.push(`active ${job.data} ${job.attempt}`);
+      }
+      @OnWorkerEvent('failed') failed(_job: JobInfo<string>, _error: Error) {
+        events.push('replaced');
+      }
+    }
+    @Processor('mail', { attempts: 2, retryPauseMs: 1, deadLetters: 'dead' })
+    class Mailer extends Base {
+      async process({ data }: Job<string>) {
+        if (data === 'bad') throw new Error('refused');
+        return data.toUpperCase();
+      }
+      @OnWorkerEvent('completed') completed(job: JobInfo<string>, result: string) {
+        events.push(`completed ${job.data} ${result}`);
+      }
+      @OnWorkerEvent('retrying') retrying(job: JobInfo<string>, error: Error) {
+        events.push(`retrying ${job.data} ${error.message}`);
+      }
+      @OnWorkerEvent('failed') override failed(job: JobInfo<string>, error: Error) {
+        events.push(`failed ${job.data} ${error.message}`);
+      }
+    }
+    const dead = CuratorModule.registerQueue({ name: 'dead' });
+    const app = await start({ imports: [MAIL, dead, forRoot()], providers: [Mailer] });
+    const plain = new JobQueue(admin, '/jobs/mail');
+    await plain.add('good');
+    await until(() => events.length === 2);
+    await plain.add('bad');
+    await until(() => events.length === 6);
+    expect(events).toEqual([
+      ...['active good 1', 'completed good GOOD'],
+      ...['active bad 1', 'retrying bad refused', 'active bad 2', 'failed bad refused'],
+    ]);
+    expect(await queueOf(app, 'dead').counts()).toMatchObject({ waiting: 1 });
+    expect(trouble()).toEqual(Array(2).fill(expect.stringMatching(/^error Curator .*\/jobs\/mail.*refused/)));
+  });
+
+  it.each(['active', 'completed'] as const)('finishes its job although a listener of %s throws', async (event) => {
+    @Processor('mail')
+    class Mailer {
+      process = () => 'sent';
+      @OnWorkerEvent(event) async listen() {
+        throw new Error('a bug');
+      }
+    }
+    const app = await start({ imports: [forRoot(), MAIL], providers: [Mailer] });
+    expect(await (await queueOf(app).add(1)).result()).toBe('sent');
+    await until(() => trouble().length > 0);
+    expect(trouble()).toEqual([expect.stringMatching(/^error Curator JobQueue \/jobs\/mail, event .*a bug/)]);
+  });
+
+  it('with the scope of a request is made for each job, which it can inject', async () => {
+    @Processor({ name: 'mail', scope: Scope.REQUEST })
+    class Mailer {
+      constructor(@Inject(REQUEST) private readonly job: ActiveJob<string>) {}
+      process() {
+        return this.job.data;
+      }
+    }
+    const app = await start({ imports: [forRoot(), MAIL], providers: [Mailer] });
+    const jobs = await queueOf(app).addBulk([{ data: 'a' }, { data: 'b' }]);
+    expect(await Promise.all(jobs.map((job) => job.result()))).toEqual(['a', 'b']);
+  });
+
+  it('uses the options that its own module has registered', async () => {
+    @Processor('mail')
+    class Mailer {
+      process = ({ data }: Job<string>) => data;
+    }
+    @Module({ imports: [CuratorModule.registerQueue({ name: 'mail', serializer: string })], providers: [Mailer] })
+    class MailModule {}
+    @Module({ imports: [CuratorModule.registerQueue({ name: 'mail' })] })
+    class OtherModule {}
+    await start({ imports: [forRoot(), OtherModule, MailModule, CuratorModule.registerQueue({ name: 'mail' })] });
+    const job = await new JobQueue(admin, '/jobs/mail', { serializer: string }).add('no JSON');
+    expect(await job.result()).toBe('no JSON');
+  });
+
+  it('does not start on a queue that a test has replaced', async () => {
+    @Processor('mail')
+    class Mailer {
+      constructor(@InjectQueue('mail') readonly mails: JobQueue) {}
+      process() {}
+    }
+    const mock = { add: jest.fn() };
+    const app = await start({ imports: [forRoot(), MAIL], providers: [Mailer] }, (builder) =>
+      builder.overrideProvider(getQueueToken('mail')).useValue(mock),
+    );
+    expect(app.get(Mailer).mails).toBe(mock);
+  });
+});
+
+describe('@Cron', () => {
+  /** As a decorator for transactions or traces does. */
+  const Wrapped = (): MethodDecorator => (_target, _key, descriptor: PropertyDescriptor) => {
+    const method = descriptor.value;
+    descriptor.value = function (this: unknown, ...args: unknown[]) {
+      events.push('wrapped');
+      return method.apply(this, args);
+    };
+  };
+
+  it.each([
+    ['a singleton with an alias', Scope.DEFAULT],
+    ['a transient provider', Scope.TRANSIENT],
+    ['a provider with the scope of a request', Scope.REQUEST],
+  ])('runs in %s, also under another decorator', async (_, scope) => {
+    @Injectable({ scope })
+    class Billing {
+      private readonly word = 'billing';
+      @Wrapped()
+      @Cron('0 3 1 1 *', { name: 'invoices', timeZone: 'Asia/Tokyo', waitForCompletion: true })
+      send({ token }: Ownership, tick: Date) {
+        events.push([this.word, typeof token, typeof tick.getTime()]);
+      }
+    }
+    await start({ imports: [forRoot()], providers: [Billing, { provide: 'alias', useExisting: Billing }] });
+    await until(async () => (await readSchedule(admin, '/schedules/invoices'))?.timeZone === 'Asia/Tokyo');
+    await controlSchedule(admin, '/schedules/invoices').runNow();
+    await until(() => events.length === 2);
+    expect(events).toEqual(['wrapped', ['billing', 'bigint', 'number']]);
+  });
+
+  it('runs in a controller, at a path of its own, unless it is disabled', async () => {
+    @Controller()
+    class Reports {
+      @Cron(EACH_SECOND, { name: 'off', disabled: true })
+      @Cron(EACH_SECOND, { name: '/reports/daily' })
+      report() {
+        events.push('report');
+      }
+    }
+    await start({ imports: [forRoot()], controllers: [Reports] });
+    await until(() => events.length > 0);
+    expect((await admin.getChildren('/')).sort()).toEqual(['reports', 'zookeeper']);
+  });
+
+  it("takes each of Nest's named expressions", async () => {
+    const expressions = Object.values(CronExpression);
+    expect(expressions.length).toBeGreaterThan(80);
+    for (const [at, cron] of expressions.entries()) await schedule(admin, `/named/${at}`, { cron }, () => {}).close();
+  });
+});
+
+describe('@Leader', () => {
+  const leaderThat = (name: string, lead: (leadership: Ownership) => unknown) => {
+    @Injectable()
+    class Relay {
+      @Leader('relay', { id: name })
+      run(leadership: Ownership) {
+        events.push(`${name} leads`);
+        leadership.signal.addEventListener('abort', () => events.push(`${name} ends`));
+        return lead(leadership);
+      }
+    }
+    return start({ imports: [forRoot()], providers: [Relay] });
+  };
+  const participants = async () => (await admin.getChildren('/leaders/relay')).length;
+
+  it('leads on after its method has returned, until its application closes', async () => {
+    const first = await leaderThat('a', () => undefined);
+    await until(() => events.length > 0);
+    await leaderThat('b', ({ signal }) => sleep(600_000, undefined, { signal }));
+    await until(async () => (await participants()) === 2);
+    expect(events).toEqual(['a leads']);
+    await first.close();
+    await until(() => events.length === 3);
+    await apps[1].close();
+    expect(events).toEqual(['a leads', 'a ends', 'b leads', 'b ends']);
+    expect(trouble()).toEqual([]);
+  });
+
+  it('passes the leadership on when its method throws, and joins again', async () => {
+    const { open, opened } = gate();
+    await leaderThat('a', () => opened.then(() => Promise.reject(new Error('a bug'))));
+    await until(() => events.length > 0);
+    await leaderThat('b', () => undefined);
+    await until(async () => (await participants()) === 2);
+    open();
+    await until(async () => events.includes('b leads') && (await participants()) === 2);
+    expect(trouble()).toEqual([expect.stringMatching(/^error Curator .*\/leaders\/relay.*a bug/)]);
+  });
+
+  it('passes the leadership on when it is released', async () => {
+    const { open, opened } = gate();
+    await leaderThat('a', (leadership) => opened.then(() => leadership.release()));
+    await until(() => events.length > 0);
+    await leaderThat('b', () => undefined);
+    await until(async () => (await participants()) === 2);
+    open();
+    await until(async () => events.includes('b leads') && (await participants()) === 2);
+    expect([events, trouble()]).toEqual([['a leads', 'a ends', 'b leads'], []]);
+  });
+
+  it('is called again in a new session', async () => {
+    const app = await leaderThat('a', () => undefined);
+    await until(() => events.length > 0);
+    await server.expireSession(app.get(CuratorFramework).sessionId);
+    await until(() => events.length === 3);
+    expect(events).toEqual(['a leads', 'a ends', 'a leads']);
+  });
+});
+
+it('a model has its value in constructors already, and follows its znode', async () => {
+  const Banner = model('/banner', string);
+  @Injectable()
+  class Page {
+    constructor(@InjectModel(Banner) readonly banner: Live<string>) {
+      events.push(banner.value);
+    }
+  }
+  await Banner.at(admin).set('stored');
+  const app = await start({
+    imports: [CuratorModule.registerModel(Banner, { default: 'none' }), forRoot()],
+    providers: [Page],
+  });
+  expect(events).toEqual(['stored']);
+  await Banner.at(admin).delete();
+  await until(() => app.get(Page).banner.value === 'none');
+});
+
+it('an instance without workers only adds jobs', async () => {
+  @Processor('mail')
+  class Everything {
+    process() {}
+    @Cron(EACH_SECOND, { name: 'tick' }) tick() {}
+    @Leader('relay') lead() {}
+  }
+  const app = await start({ imports: [forRoot({ workers: false }), MAIL], providers: [Everything] });
+  await queueOf(app).add(1);
+  await app.close();
+  expect((await admin.getChildren('/')).sort()).toEqual(['jobs', 'zookeeper']);
+  expect(await new JobQueue(admin, '/jobs/mail').counts()).toMatchObject({ waiting: 1, done: 0 });
+});
+
+describe('the life of an application', () => {
+  const HOOKS = ['onModuleDestroy', 'beforeApplicationShutdown', 'onApplicationShutdown'];
+
+  /** It is ready late, and takes a lock in each hook of the shutdown. */
+  @Injectable()
+  class Database {
+    constructor(@InjectLocks() private readonly locks: LockManager) {}
+    async onApplicationBootstrap() {
+      await sleep(100);
+      events.push('the database is ready');
+    }
+    onModuleDestroy = () => this.note('onModuleDestroy');
+    beforeApplicationShutdown = () => this.note('beforeApplicationShutdown');
+    onApplicationShutdown = () => this.note('onApplicationShutdown');
+    private note(hook: string) {
+      return this.locks.request('database', ({ signal }) => sleep(20, hook, { signal }).then(events.push.bind(events)));
+    }
+  }
+  @Module({ providers: [Database] })
+  class DatabaseModule {}
+  @Global()
+  @Module({ providers: [Database] })
+  class GlobalDatabaseModule {}
+  const below = (imported: NonNullable<ModuleMetadata['imports']>[number]) => ({
+    module: class {},
+    imports: [imported],
+  });
+
+  it.each<[string, () => ModuleMetadata]>([
+    ['in the root module', () => ({ imports: [forRoot()], providers: [Database] })],
+    ['before our module', () => ({ imports: [DatabaseModule, forRoot()] })],
+    ['after our module', () => ({ imports: [forRoot(), DatabaseModule] })],
+    ['far from the root', () => ({ imports: [forRoot(), below(below(DatabaseModule))] })],
+    ['nearer to the root than our module', () => ({ imports: [DatabaseModule, below(below(forRoot()))] })],
+    ['global, before our module', () => ({ imports: [GlobalDatabaseModule, forRoot()] })],
+    ['global, after our module', () => ({ imports: [forRoot(), GlobalDatabaseModule] })],
+  ])('puts all work inside the life of a database that is %s, and the client around it', async (_, metadataOf) => {
+    const { open, opened } = gate();
+    const work = async (name: string, { signal }: { signal: AbortSignal }) => {
+      events.push(`${name} begins`);
+      await opened;
+      await sleep(100);
+      events.push(`${name} ends${signal.aborted ? ' at its signal' : ''}`);
+    };
+    @Processor('mail')
+    class Everything {
+      process = (job: Job<unknown>) => work('a job', job);
+      @Cron(EACH_SECOND, { name: 'tick' }) tick(leadership: Ownership) {
+        return work('a tick', leadership);
+      }
+      @Leader('relay') lead(leadership: Ownership) {
+        return work('a leader', leadership);
+      }
+    }
+    const plain = new JobQueue(admin, '/jobs/mail', { partitions: 2 });
+    await plain.addBulk([{ data: 1 }, { data: 2 }]);
+    const { imports = [], providers = [] } = metadataOf();
+    const app = await start({ imports: [...imports, MAIL], providers: [...providers, Everything] });
+    await until(() => events.length === 4);
+    const closed = app.close();
+    await until(() => app.get(CuratorHealthIndicator).isHealthy().zookeeper.status === 'down');
+    open();
+    await closed;
+
+    expect(events[0]).toBe('the database is ready');
+    expect(events.slice(4, 7).sort()).toEqual(['a job ends', 'a leader ends at its signal', 'a tick ends']);
+    expect(events.slice(7)).toEqual(HOOKS);
+    expect(await plain.counts()).toMatchObject({ done: 1, waiting: 1, running: 0 });
+    expect((await readSchedule(admin, '/schedules/tick'))?.runs).toMatchObject([{ outcome: 'done' }]);
+    expect(trouble()).toEqual([]);
+    apps = [];
+  });
+
+  it('waits for a worker that the application has started itself', async () => {
+    const { open, opened } = gate();
+    const app = await start({ imports: [forRoot(), DatabaseModule] });
+    const queue = new JobQueue(app.get(CuratorFramework), '/own', { partitions: 2 });
+    queue.work(async () => {
+      open();
+      await sleep(100);
+      events.push('the job ends');
+    });
+    await queue.add(1);
+    await opened;
+    await app.close();
+    expect(events.slice(1)).toEqual(['the job ends', ...HOOKS]);
+    apps = [];
+  });
+
+  it('does not wait for a moment without locks, and interrupts no request that holds one', async () => {
+    const { open, opened } = gate();
+    @Controller()
+    class Carts {
+      constructor(@InjectLocks() private readonly locks: LockManager) {}
+      @Get() checkOut() {
+        return this.locks.request('cart', async ({ signal }) => {
+          events.push('locked');
+          await opened;
+          return signal.aborted ? 'interrupted' : 'paid';
+        });
+      }
+      beforeApplicationShutdown = open;
+    }
+    const module = await compile({ imports: [forRoot()], controllers: [Carts] });
+    const app = module.createNestApplication<NestFastifyApplication>(new FastifyAdapter());
+    await app.listen(0, '127.0.0.1');
+    const response = fetch(await app.getUrl(), { headers: { connection: 'close' } });
+    await until(() => events.length > 0);
+    await app.close();
+    expect(await (await response).text()).toBe('paid');
+    expect(trouble()).toEqual([]);
+  });
+
+  it('ends at the deadline although all its work hangs, and gives the job back uncounted', async () => {
+    const hang = (name: string) => new Promise(() => events.push(name));
+    @Processor('mail')
+    class Everything {
+      process = () => hang('job');
+      @Cron(EACH_SECOND, { name: 'tick' }) tick() {
+        return hang('tick');
+      }
+      @Leader('relay') lead() {
+        return hang('leader');
+      }
+    }
+    const app = await start({ imports: [forRoot({ shutdownTimeoutMs: 300 }), MAIL], providers: [Everything] });
+    const { id } = await queueOf(app).add(1);
+    await until(() => events.length === 3);
+    await app.close();
+    const plain = new JobQueue(admin, '/jobs/mail');
+    expect(await plain.getJob(id)).toMatchObject({ state: 'waiting', attempts: 0, crashes: 0 });
+    expect(trouble()).toContainEqual(expect.stringMatching(/^warn Curator the shutdown's time is up/));
+    apps = [];
+  });
+});
+
+describe('a mistake gets its remedy', () => {
+  /** A provider with these decorators on its class and on its method `run`. */
+  function decorated(ofMethod: MethodDecorator[], ofClass: ClassDecorator[] = []) {
+    class Service {
+      run() {}
+    }
+    for (const decorate of ofMethod) decorate(Service.prototype, 'run', {});
+    for (const decorate of ofClass) decorate(Service);
+    return Service;
+  }
+  const startWith = (...providers: ReturnType<typeof decorated>[]) => start({ imports: [forRoot(), MAIL], providers });
+  const withProcess: ClassDecorator = (type) => void Object.assign(type.prototype, { process() {} });
+  const daily = () => Cron('@daily', { name: 'report' });
+  /** What JavaScript lets through. */
+  const loose = (value: unknown) => value as never;
+
+  it("in a warning for each option and event that only Nest's own packages have", async () => {
+    const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const ofMethod = [OnWorkerEvent(loose('stalled')), Cron('@daily', loose({ name: 'a', utcOffset: 60 }))];
+    const ofClass = [withProcess, Processor(loose({ name: 'mail', configKey: 'b' }), loose({ limiter: {} }))];
+    const queue = CuratorModule.registerQueue(loose({ name: 'mail', defaultJobOptions: {} }));
+    await start({ imports: [forRoot(), queue], providers: [decorated(ofMethod, ofClass)] });
+    const warnings = warn.mock.calls.map(([warning]) => String(warning));
+    warn.mockRestore();
+    expect(warnings).toEqual([
+      expect.stringMatching(/"configKey", which is ignored/),
+      expect.stringMatching(/"defaultJobOptions".*pass attempts/),
+      expect.stringMatching(/"utcOffset".*write timeZone/),
+      expect.stringMatching(/"stalled".*job.signal/),
+      expect.stringMatching(/"limiter".*queue.configure/),
+    ]);
+  });
+
+  it.each<[string, () => unknown, RegExp]>([
+    [
+      "BullMQ's connection",
+      () => start({ imports: [CuratorModule.forRoot(loose({ connection: {} }))] }),
+      /connectString: /,
+    ],
+    [
+      'a deadline as text',
+      () => start({ imports: [forRoot({ shutdownTimeoutMs: loose('8s') })] }),
+      /shutdownTimeoutMs/,
+    ],
+    ['a flag as text', () => start({ imports: [forRoot({ workers: loose('false') })] }), /workers: .*pass a boolean/],
+    ['no factory', () => CuratorModule.forRootAsync({}), /needs useFactory, useClass or useExisting/],
+    [
+      'a factory without its method',
+      () => start({ imports: [CuratorModule.forRootAsync({ useClass: loose(class Config {}) })] }),
+      /Config needs a method createCuratorOptions\(\)/,
+    ],
+    ['no forRoot', () => start({ imports: [MAIL] }), /import CuratorModule.forRoot\(options\) in the root module/],
+    ['forRoot twice', () => start({ imports: [forRoot(), forRoot({ namespace: 'a' })] }), /imported twice/],
+    ['a queue without a name', () => CuratorModule.registerQueue(loose({})), /a queue needs a name/],
+    ['a cron job without a name', () => Cron('@daily', loose(undefined)), /@Cron\('@daily', \{ name \}\) needs a name/],
+    ['a cron job at a date', () => Cron(loose(new Date()), { name: 'a' }), /add a job with \{ delayMs, id \}/],
+    ['runs side by side', () => Cron('@daily', { name: 'a', waitForCompletion: loose(false) }), /never overlap/],
+    ['a bad expression', () => startWith(decorated([Cron('daily', { name: 'a' })])), /^Service.run: cron: /],
+    ['one name twice', () => startWith(decorated([daily()]), decorated([daily()])), /uses \/schedules\/report too/],
+    ['a static method', () => daily()(class {}, 'run', {}), /a method that is not static/],
+    ['a leader without a name', () => Leader(loose(undefined)), /@Leader\(name\) needs a name/],
+    ['a processor without process', () => startWith(decorated([], [Processor('mail')])), /Service.process: .*no such/],
+    [
+      'a queue that is not registered',
+      () => startWith(decorated([], [withProcess, Processor('mial')])),
+      /Service.process: the queue mial: .*registerQueue\(\{ name: 'mial' \}\)/,
+    ],
+    ['a listener without a queue', () => startWith(decorated([OnWorkerEvent('failed')])), /its class needs @Processor/],
+    ['a model with a parameter', () => InjectModel(loose(model('/tenants/{name}', string))), /name/],
+  ])('%s', async (_, mistake, message) => {
+    await expect((async () => mistake())()).rejects.toThrow(message);
+    // Nest's `close` repeats the error of the start. The module has closed its client.
+    apps = [];
+  });
+});
