@@ -335,8 +335,9 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
 
 /** The guides that have a test file of their own, with their programs. */
 const TESTED_ELSEWHERE = {
-  'in-a-service': ['app.mts', 'zookeeper-module.mts'],
+  'in-a-service': ['app.mts'],
   monitoring: ['monitored.mts'],
+  nestjs: ['nest-app.mts'],
   simulate: ['billing.test.mts'],
   testing: ['leader.test.mts'],
 };

@@ -24,12 +24,7 @@ const { TestingServer }: typeof Testing = installed('curator-ts/testing');
 beforeAll(async () => {
   const programs = programsOf(page);
   expect(Object.keys(programs)).toHaveLength(blocksOf('ts', page).length);
-  const compilerOptions = {
-    ...TUTORIAL_OPTIONS,
-    experimentalDecorators: true,
-    emitDecoratorMetadata: true,
-    outDir: 'dist',
-  };
+  const compilerOptions = { ...TUTORIAL_OPTIONS, outDir: 'dist' };
   await write(project, {
     'package.json': { type: 'module' },
     'tsconfig.json': { compilerOptions, include: ['*.ts', '*.mts'] },
@@ -78,12 +73,9 @@ it('the Express program stops a checkout in a long outage', async () => {
   expect(await checkout).toMatchObject({ status: 500 });
 });
 
-describe.for([
-  { name: 'express-app', result: { paid: true } },
-  { name: 'nest-app', result: { isHeld: true } },
-])('$name', ({ name, result }) => {
+describe('the Express program', () => {
   it('stays alive during an outage, and is ready again after it', async () => {
-    const service = await startService([`dist/${name}.js`]);
+    const service = await startService(['dist/express-app.js']);
     await service.answers('/ready', { status: 200 });
     await server.stop();
     await service.answers('/ready', { status: 503 });
@@ -93,7 +85,7 @@ describe.for([
   });
 
   it('refuses a second checkout, and finishes the first under its lock after SIGTERM', async () => {
-    const service = await startService([`dist/${name}.js`]);
+    const service = await startService(['dist/express-app.js']);
     const checkOut = () => service.call('/carts/a%2F..%2Fb/checkout', 'POST');
     const first = checkOut();
     await service.prints('checking out');
@@ -101,7 +93,7 @@ describe.for([
     const stopping = service.stop();
     await eventually(() => expect(service.call('/live')).rejects.toThrow());
     finishWork(service);
-    expect(JSON.parse((await first).body)).toEqual({ id: 'a/../b', ...result });
+    expect(JSON.parse((await first).body)).toEqual({ id: 'a/../b', paid: true });
     expect(await stopping).toBe('SIGTERM');
     expect(server.sessions).toEqual([]);
     expect(service.stderr).toBe('');

@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../../support/manual/pages.fixture.ts';
-import { READERS_FILES } from '../../support/manual/service-page.fixture.ts';
 import { root, run, write } from '../../support/process/user.fixture.ts';
+import { NEST_APP } from './nest-app.ts';
 
 /** The text of each page for users, by its path. */
 export function pagesOf(project: string): [path: string, text: string][] {
@@ -70,7 +70,7 @@ export async function compileManual(project: string): Promise<void> {
     'shop.ts': `
       export const checkOut = async (id: string, _held: { signal: AbortSignal }) => ({ id, paid: true });
       export const writeReport = async (day: Date, _signal: AbortSignal) => console.log('report for', day);`,
-    ...('zookeeper-module.mts' in programs && { 'nest-app.ts': READERS_FILES['nest-app.ts'] }),
+    ...('zookeeper-module.mts' in programs && { 'nest-app.ts': NEST_APP }),
     ...programs,
     ...fragments,
   });
