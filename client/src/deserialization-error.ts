@@ -1,5 +1,6 @@
 /** The error for data that a program's serializer, schema or function can't read. Streams and recipes share it. */
 import { type Stat, shareClasses } from 'zookeeper-protocol-ts';
+import { publishCaught } from './channels/story-channels.ts';
 import { ZooKeeperError } from './errors.ts';
 import { messageOf } from './failure.ts';
 
@@ -15,6 +16,7 @@ export function toDeserializationError(
   { path, data, stat }: { readonly path: string; readonly data: Uint8Array; readonly stat?: Stat | undefined },
   cause: unknown,
 ): DeserializationError {
+  publishCaught(cause);
   const version = stat === undefined ? '' : `version ${stat.version}, `;
   const message = `the data can't be read: ${path} (${version}${data.length} bytes): ${describeRejection(cause)}`;
   return new DeserializationError(message, { path, cause });

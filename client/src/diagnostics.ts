@@ -12,6 +12,7 @@
 // A named import would fail on an old Node before the entry point could check the version.
 import diagnostics from 'node:diagnostics_channel';
 import { type KeeperStateName, type SessionId, withJson } from 'zookeeper-protocol-ts';
+import { publisher } from './channels/publisher.ts';
 import type { ConnectionState } from './connection-state.ts';
 import type { RequestTrace } from './session/session-request.ts';
 import type { Clock } from './session/transport.ts';
@@ -100,14 +101,6 @@ export function traceRequest<T>(
       message.latencyMs = clock.now() - calledAt;
     });
   return requests.tracePromise(timed, message);
-}
-
-/** A channel for messages of one type. The message is built only if there is a subscriber. */
-export function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
-  const messages = diagnostics.channel(name);
-  return (toMessage) => {
-    if (messages.hasSubscribers) messages.publish(withJson(toMessage()));
-  };
 }
 
 export const publishSession = publisher<SessionMessage>('zookeeper:session');

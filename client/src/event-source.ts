@@ -4,6 +4,7 @@
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { outsideLocks } from './async-scopes.ts';
+import { publishCaught } from './channels/story-channels.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { type Origin, toFailureEntry } from './failure-line.ts';
 import { ListenerList } from './listener-list.ts';
@@ -123,6 +124,7 @@ export const listenerOf = (event: string): Origin => ({ line: `event ${event}: a
 
 /** For a failure that no `error` listener may receive. */
 export function logFailure(logger: Logger | undefined, error: unknown, origin: Origin): void {
+  publishCaught(error, origin);
   const { line, ...fields } = toFailureEntry(error, origin, 'full');
   log(logger ?? defaultLogger, 'error', line, fields);
 }

@@ -11,6 +11,15 @@ export {
   type SpanHook,
   spanHooks,
 } from './async-scopes.ts';
+export { publisher } from './channels/publisher.ts';
+export {
+  CAUGHT_CHANNEL,
+  type CaughtMessage,
+  publishCaught,
+  publishWork,
+  WORK_CHANNEL,
+  type WorkMessage,
+} from './channels/story-channels.ts';
 export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
 export {
@@ -19,7 +28,6 @@ export {
   type SchemaIssue,
   toDeserializationError,
 } from './deserialization-error.ts';
-export { publisher } from './diagnostics.ts';
 export { isAskedToStop, type Work } from './drain/work.ts';
 export { CLEAN_UP_MS, JOBS_MS, workloadOf } from './drain/workload.ts';
 export {
@@ -35,8 +43,8 @@ export { toFailureEntry } from './failure-line.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';
-export { type Habits, habits, withHabits } from './name-suggestions.ts';
 export { debugLogger, isLogging } from './logger.ts';
+export { type Habits, habits, withHabits } from './name-suggestions.ts';
 export { onAbort } from './on-abort.ts';
 export {
   BOOKKEEPING,

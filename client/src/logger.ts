@@ -4,6 +4,7 @@
  */
 import setUpDebug from 'debug/src/common.js';
 import { printable } from 'zookeeper-protocol-ts';
+import { publishCaught } from './channels/story-channels.ts';
 import { checkMethods } from './check-methods.ts';
 import { describeFailure, messageOf, readFailure } from './failure.ts';
 
@@ -69,6 +70,7 @@ export function log(logger: Logger, level: LogLevel, text: string, fields: LogFi
 
 /** Lines are written in the middle of state changes, which a broken logger must not interrupt. */
 function onLoggerError(error: unknown, line: string): void {
+  publishCaught(error, { line: 'the logger threw' });
   const text = `the logger threw: ${describeFailure(readFailure(error), { stack: true })}\nits line: ${line}`;
   try {
     debugLogger('zookeeper:framework').error(printable(text, { keeps: '\n\t', lengthMax: LINE_LENGTH_MAX }));

@@ -7,6 +7,7 @@
 
 import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
 import { rejectAtCallSite } from '../call-site.ts';
+import { publishCaught } from '../channels/story-channels.ts';
 import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { callListener, listenerOf } from '../event-source.ts';
 import { type AbortSignalWith, onAbort } from '../on-abort.ts';
@@ -175,6 +176,7 @@ export async function withSession<Client, T>(
       session.assertAlive(connection.zookeeper);
       return result;
     } catch (error) {
+      publishCaught(error);
       // The end of the session takes precedence over any error that the work throws.
       const reason: unknown = session.signal.aborted ? session.signal.reason : error;
       if (mode === 'FAIL' || !hasCode(reason, 'SESSION_FAILED') || !session.signal.aborted) throw reason;

@@ -5,6 +5,7 @@
  * after the last close.
  */
 import { printable } from 'zookeeper-protocol-ts';
+import { publishCaught } from '../channels/story-channels.ts';
 import { isAskedToStop } from '../drain/work.ts';
 import { type Workload, workloadOf } from '../drain/workload.ts';
 import { hasCode, InvalidArgumentError, type ZooKeeperError } from '../errors.ts';
@@ -173,8 +174,10 @@ async function close(closer: Closer, leftMs: number): Promise<void> {
     await Promise.race([closer.close(), overdue]);
   } catch (error) {
     // The others are closed all the same.
+    const line = `${closer.name ?? 'a resource'} could not be closed`;
+    publishCaught(error, { line });
     const text = describeFailure(readFailure(error), { stack: true });
-    console.error('%s', printable(`${closer.name ?? 'a resource'} could not be closed: ${text}`, { keeps: '\n\t' }));
+    console.error('%s', printable(`${line}: ${text}`, { keeps: '\n\t' }));
   }
   clearTimeout(timer);
 }

@@ -1,4 +1,6 @@
 /** Where a session reports what the program's listeners and watchers throw. */
+
+import { publishCaught } from '../channels/story-channels.ts';
 import { callListener, logFailure } from '../event-source.ts';
 import type { Origin } from '../failure-line.ts';
 import type { Logger } from '../logger.ts';
@@ -17,7 +19,10 @@ interface ReportOptions {
 export function toReport({ logger, onListenerError }: ReportOptions): Report {
   if (onListenerError === undefined) return (error, origin) => logFailure(logger, error, origin);
   const hearing = { report: (error: unknown) => logFailure(logger, error, { line: 'onListenerError threw' }) };
-  return (error) => void callListener(hearing, onListenerError, error);
+  return (error, origin) => {
+    publishCaught(error, origin);
+    void callListener(hearing, onListenerError, error);
+  };
 }
 
 /** Names the watcher that was called for this event. An event of the connection has no path. */

@@ -4,6 +4,7 @@ import {
   type EventArgumentsOf,
   EventSource,
   type Habits,
+  publishCaught,
   toFailureEntry,
   withHabits,
 } from 'zookeeper-client-ts/internal';
@@ -59,6 +60,7 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
     const origin = incident === undefined ? this.name : toEntry(this.name, incident);
     if (!this.has('error')) return client.reportError(error, origin);
+    publishCaught(error, origin);
     if (incident !== undefined) client.log('warn', () => toFailureEntry(error, origin, 'heard'));
     // `ContextOf` is the rest of these arguments.
     (this as EventSource<AnyErrorEvents>).emit('error', error, ...context);
@@ -68,7 +70,9 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     const what = 'a listener threw';
     if (event !== 'error') return this.report(error, { what, event, znode: znodeAmong(args) });
     // Another `error` event might never end.
-    this.#client.log('error', () => toFailureEntry(error, toEntry(this.name, { what, event }), 'full'));
+    const origin = toEntry(this.name, { what, event });
+    publishCaught(error, origin);
+    this.#client.log('error', () => toFailureEntry(error, origin, 'full'));
   }
 }
 

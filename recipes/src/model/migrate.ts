@@ -17,7 +17,7 @@ import {
   type TransactionOp,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
-import { describeRejection, nameOfKind, onAbort, shareClasses } from 'zookeeper-client-ts/internal';
+import { describeRejection, nameOfKind, onAbort, publishCaught, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
@@ -174,7 +174,10 @@ class Migration {
     const { stateChanges } = this.#client;
     try {
       await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
-        const ops = await unlessAborted(Promise.resolve(step.run({ signal })), signal);
+        const running = (async () => step.run({ signal }))();
+        // It may throw after its lock is lost, when nobody waits for it.
+        running.catch((error: unknown) => publishCaught(error));
+        const ops = await unlessAborted(running, signal);
         if (!Array.isArray(ops))
           throw new TypeError(`it must return a list of operations, such as [], not ${nameOfKind(ops)}`);
         try {

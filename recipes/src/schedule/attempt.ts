@@ -1,7 +1,13 @@
 /** Calls the program's work for one attempt at a tick. It keeps the time limit, and reports what goes wrong. */
 
 import { type CuratorFramework, type LogEntry, OperationTimeoutError } from 'zookeeper-client-ts';
-import { callHandler, startHandlerLimit, type TimedHandler } from 'zookeeper-client-ts/internal';
+import {
+  callHandler,
+  publishWork,
+  startHandlerLimit,
+  type TimedHandler,
+  type WorkMessage,
+} from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
@@ -40,6 +46,12 @@ export function aboutTick(path: string, { tick, attempts }: OpenTick, what?: str
 const CLEAN_UP_MS = 1_000;
 /** Timers can't wait for weeks. */
 const SLEEP_MS_MAX = 86_400_000;
+const EVENTS: Record<Ending['outcome'], WorkMessage['event']> = {
+  done: 'finishes',
+  skipped: 'finishes',
+  failed: 'fails',
+  interrupted: 'gives back',
+};
 
 export class Attempt {
   readonly #scope: AttemptScope;
@@ -70,6 +82,7 @@ export class Attempt {
   ): Promise<Ending> {
     const { client, timeoutMs } = this.#scope;
     let watching: Promise<void> | undefined;
+    this.#publish('begins');
     const ending = await new Promise<Ending>((resolve) => {
       this.#end = (ending) => resolve(ending);
       const timer = Number.isFinite(timeoutMs)
@@ -83,6 +96,7 @@ export class Attempt {
         resolve(ending);
       });
     });
+    this.#publish(EVENTS[ending.outcome], ending);
     this.#ended.abort();
     await watching;
     return ending;
@@ -102,6 +116,16 @@ export class Attempt {
 
   get #elapsedMs(): number {
     return Math.round(this.#scope.client.clock.now() - this.#calledAt);
+  }
+
+  #publish(event: WorkMessage['event'], ending?: Ending): void {
+    const { tick, attempts } = this.#state.open;
+    publishWork(() => ({
+      what: describeTick(this.#scope.path, tick),
+      event,
+      attempt: attempts + 1,
+      error: ending?.outcome === 'failed' ? ending.thrown : undefined,
+    }));
   }
 
   async #call(lastTick: number | undefined): Promise<Ending> {

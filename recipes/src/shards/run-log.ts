@@ -3,7 +3,7 @@
  * may start or stop for one reason, so they share their lines and events.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { ChurnMap, publishWork, type WorkMessage } from 'zookeeper-client-ts/internal';
 import { type RecipeEvents, toEntry } from '../lifecycle/error-events.ts';
 import { explanations, type OwnershipLostReason } from '../ownership/ownership.ts';
 import { publishShards, type ShardsMessage } from '../telemetry/diagnostics.ts';
@@ -25,6 +25,12 @@ export type RunEnd =
 
 /** A line names so many keys, and counts the others. */
 const NAMED_KEYS_MAX = 3;
+const EVENTS: Record<RunEnd['outcome'], WorkMessage['event']> = {
+  returned: 'finishes',
+  stopped: 'gives back',
+  lost: 'loses',
+  failed: 'fails',
+};
 
 export class RunLog {
   readonly #client: CuratorFramework;
@@ -70,6 +76,7 @@ export class RunLog {
   }
 
   onStart(key: string): void {
+    this.#publishWork(key, 'begins');
     this.#running.set(key, true);
     this.#owned++;
     this.#noteChange();
@@ -91,6 +98,7 @@ export class RunLog {
     const wasOwned = this.#disown(key);
     this.#running.delete(key);
     this.#publish(end.outcome, key);
+    this.#publishWork(key, EVENTS[end.outcome], end);
     if (end.outcome === 'failed')
       this.#events.report(end.error, { what: `${this.#describe(key)} threw`, item: key, attempt }, key);
     else if (wasOwned) this.#warn('returned before its signal, and starts again after a pause', key);
@@ -138,6 +146,10 @@ export class RunLog {
       this.#client.log('warn', () => toEntry(this.#events.name, { what: `the work for ${toPhrase(keys)} ${what}` }));
     if (this.#events.has('ownedKeysChanged')) this.#events.emit('ownedKeysChanged', this.ownedKeys);
   };
+
+  #publishWork(key: string, event: WorkMessage['event'], end?: RunEnd): void {
+    publishWork(() => ({ what: this.#describe(key), event, error: end?.outcome === 'failed' ? end.error : undefined }));
+  }
 
   #publish(event: ShardsMessage['event'], key?: string): void {
     const { name } = this.#events;

@@ -86,7 +86,7 @@ const machine = [
   /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
   /^(server\/src\/node|client\/src\/(cli|exit)|(client|protocol)\/src\/tls)\//,
-  /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics)\.ts$/,
+  /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics|channels\/publisher)\.ts$/,
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^client\/src\/async-scopes\.ts$/,
@@ -116,7 +116,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index internal tls',
   ],
   client: [
-    'async-scopes churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
+    'async-scopes channels churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
     'check-methods',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'failure-line',
@@ -173,7 +173,15 @@ const layers: Record<PackageName, readonly string[]> = {
     'command',
     'index',
   ],
-  simulator: ['api arguments machine simulation-error', 'guest', 'globals', 'run', 'search', 'simulate', 'index'],
+  simulator: [
+    'api arguments machine simulation-error test-runner',
+    'guest',
+    'awaited globals',
+    'run',
+    'search',
+    'simulate',
+    'index',
+  ],
   nestjs: [
     'health-indicator options paths roles',
     'client tokens',
