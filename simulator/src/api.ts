@@ -16,7 +16,8 @@ export interface SimulateOptions {
 
 /**
  * What the body of `simulate` builds a run from. The body runs in a process that no fault strikes, and may connect and
- * sleep. A run ends when the body does.
+ * sleep. A run ends when the body does. It fails if `ensemble`, `eventually` or `faults` still waits then, unless that
+ * call's promise was passed to `Promise.race` or `Promise.any`.
  */
 export interface SimulatedWorld {
   /** The seed of this run. */
@@ -29,7 +30,7 @@ export interface SimulatedWorld {
   /**
    * Turns an object into a remote system, such as a database. Request, effect and answer are three events, and faults
    * strike between them. The service itself never fails. It gets and returns copies of plain data. A function that
-   * is passed to it runs in the caller's process.
+   * is passed to it runs in the caller's process. An error goes to the caller, and a failed assertion fails the run.
    */
   service<T extends object>(name: string, methods: T): Remote<T>;
   /**
@@ -58,7 +59,7 @@ export interface SimulatedWorld {
   always(name: string, condition: () => boolean): void;
   /**
    * Waits until the condition holds, and asks every 100 ms. The run fails if it doesn't within `withinMs`: two minutes
-   * by default.
+   * by default. A condition that throws, or in which an assertion fails, does not hold yet.
    */
   eventually(name: string, condition: () => boolean | PromiseLike<boolean>, withinMs?: number): Promise<void>;
   /** The simulation fails if the condition holds in none of its runs. This shows that the faults reach a situation. */
@@ -89,7 +90,10 @@ export interface SimulatedProcessOptions {
   readonly args?: readonly string[] | undefined;
   /** Start it again after an uncaught error. By default that fails the run. */
   readonly restartOnCrash?: boolean | undefined;
-  /** Its HTTP and TCP servers seem to listen, and get no connections. By default `listen` is refused. */
+  /**
+   * Its HTTP and TCP servers seem to listen, and get no connections. All processes may use the same port, and may look
+   * up `localhost`. By default `listen` is refused.
+   */
   readonly mayListen?: boolean | undefined;
 }
 

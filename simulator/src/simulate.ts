@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import type { SimulatedWorld, SimulateOptions } from './api.ts';
 import { checkFunction, checkInteger, checkMs } from './arguments.ts';
+import { mustBeAwaited } from './awaited.ts';
 import { wrapGlobals } from './globals/globals.ts';
 import { bypassHook } from './globals/real-io.ts';
 import { steadyStacks } from './globals/stacks.ts';
@@ -33,7 +34,10 @@ wrapGlobals();
  *
  * To shorten the story, the search removes faults, shortens them, and tries one aimed fault in place of several. The
  * first seed and each failing one run twice. If the two runs differ, the error names the first line that does. Usually
- * a variable has outlived a run. Simulations in one thread take turns.
+ * a variable has outlived a run. Printed text may differ. Simulations in one thread take turns.
+ *
+ * A failed assertion fails the run, also where a service, the client or a recipe catches it. So does a body that ends
+ * while `eventually` or `faults` still waits. A simulation that passes prints the errors in its background.
  *
  * Real I/O can't be replayed, so it fails the run before anything leaves the process, even if the code catches the
  * error:
@@ -49,7 +53,11 @@ wrapGlobals();
  * In jest's ESM mode, add `curator-ts/testing/simulate` to `setupFiles`. Otherwise named imports such as
  * `node:timers/promises` stay real, and are refused. In vitest's pools `vmThreads` and `vmForks` they always are.
  */
-export async function simulate(options: SimulateOptions, body: (world: SimulatedWorld) => unknown): Promise<void> {
+export function simulate(options: SimulateOptions, body: (world: SimulatedWorld) => unknown): Promise<void> {
+  return mustBeAwaited(runInTurn(options, body));
+}
+
+async function runInTurn(options: SimulateOptions, body: Search['test']['body']): Promise<void> {
   const planned = toSearch(options, body);
   if (currentGuest() !== undefined)
     throw new SimulationError('REFUSED', 'simulations do not nest: call simulate from a test');
@@ -70,12 +78,12 @@ async function runAlone(planned: Search): Promise<void> {
   wrapGlobals();
   bypassHook.enable();
   const restoreStacks = steadyStacks();
-  const notice = await search(planned).finally(() => {
+  const notices = await search(planned).finally(() => {
     planned.progress.clear();
     bypassHook.disable();
     restoreStacks();
   });
-  if (notice !== undefined) console.warn(`simulate: ${notice}`);
+  if (notices.length > 0) console.warn(notices.map((notice) => `simulate: ${notice}`).join('\n'));
 }
 
 function toSearch(options: SimulateOptions, body: Search['test']['body']): Search {

@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 // Its named exports must exist before they are synchronized.
 import 'node:process';
 import { wrapClocks } from './clocks.ts';
+import { wrapDateHeader } from './date-header.ts';
 import { wrapOutput } from './output.ts';
 import { withFollowingEnv, wrapProcessObject } from './process-object.ts';
 import { wrapRandomness } from './randomness.ts';
@@ -19,6 +20,7 @@ let hasWrappedIo = false;
 export function wrapGlobals(): void {
   wrapTimers();
   wrapClocks();
+  wrapDateHeader();
   wrapRandomness();
   wrapProcessObject();
   wrapOutput();

@@ -53,6 +53,11 @@ export function wrapProcessObject(): void {
     parentOf(guest, 'process.exit').exit(guest, Number(code ?? process.exitCode ?? guest.exitCode ?? 0));
     throw new ProcessExit(`${guest.name} has exited`);
   });
+  // Nest calls it if a module can't be set up. It would end the test runner.
+  wrap(process, 'abort', (guest) => {
+    parentOf(guest, 'process.abort').onAborted(guest);
+    throw new ProcessExit(`${guest.name} has aborted`);
+  });
   wrap(process, 'kill', (guest, { args: [pid, signal = 'SIGTERM'] }) => {
     if (pid !== guest.properties.pid) {
       throw guest.refuse('signals another process', 'Use the methods of what world.process returns.');

@@ -17,7 +17,7 @@ import zlib from 'node:zlib';
 import { framesAbove, isByLoader } from '../guest/call-stack.ts';
 import { currentGuest, type Guest } from '../guest/guest.ts';
 import { realProcess } from '../machine/real-process.ts';
-import { seemToListen } from './listening.ts';
+import { isOwnLookUp, lookUpLoopback, seemToListen } from './listening.ts';
 import { isPrinting, printToDescriptor } from './output.ts';
 import { type Call, functionsOf, wrap } from './wrap.ts';
 
@@ -48,11 +48,17 @@ const NETWORK_AND_PROCESSES: readonly [string, object, readonly string[]][] = [
 
 export function wrapRealIo(): void {
   for (const [prefix, holder, names] of NETWORK_AND_PROCESSES) {
-    for (const name of names) wrap(holder, name, (guest, call) => refuse(guest, prefix + name, call));
+    for (const name of names) {
+      wrap(holder, name, (guest, call) =>
+        name === 'lookup' && isOwnLookUp(guest, call)
+          ? lookUpLoopback(guest, call)
+          : refuse(guest, prefix + name, call),
+      );
+    }
   }
   wrap(net.Server.prototype, 'listen', (guest, call) => {
     if (guest.parent?.mayListen) return seemToListen(guest, call);
-    const remedy = 'Give world.process the option mayListen, or put the server behind world.service.';
+    const remedy = 'Give world.process the option { mayListen: true }, or put the server behind world.service.';
     throw guest.refuse('calls net.Server.listen', remedy, call.frames());
   });
   for (const name of functionsOf(zlib, /^create/)) {

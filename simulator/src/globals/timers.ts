@@ -2,6 +2,7 @@
 import timers from 'node:timers';
 import promisedTimers from 'node:timers/promises';
 import { currentGuest, type Guest } from '../guest/guest.ts';
+import { isByPolling, vitestTimers } from '../test-runner.ts';
 import { SimulatedTimer } from './simulated-timer.ts';
 import { type Call, wrap, wrapEverywhere } from './wrap.ts';
 
@@ -21,12 +22,24 @@ export function wrapTimers(): void {
     wrap(holder, 'setImmediate', (guest, call) => start(guest, call, { ms: IMMEDIATE_MS, repeats: false }, 1));
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate']) wrapEverywhere(holder, name, clear);
   }
+  wrapPolling(vitestTimers());
   wrap(promisedTimers, 'setTimeout', (guest, { args }) => wait(guest, toDelay(args[0]), args[1], args[2]));
   wrap(promisedTimers, 'setImmediate', (guest, { args }) => wait(guest, IMMEDIATE_MS, args[0], args[1]));
   wrap(promisedTimers, 'setInterval', (guest, { args }) => repeat(guest, toDelay(args[0]), args[1], args[2]));
   wrap(promisedTimers.scheduler, 'wait', (guest, { args }) => wait(guest, toDelay(args[0]), undefined, args[1]));
   wrap(promisedTimers.scheduler, 'yield', (guest) => wait(guest, IMMEDIATE_MS, undefined, undefined));
   wrap(AbortSignal, 'timeout', timeoutSignal);
+}
+
+/** On a real timer, a check that polls would outlast its run, and never fail. */
+function wrapPolling(holder: object): void {
+  for (const name of ['Timeout', 'Interval']) {
+    wrap(holder, `set${name}`, (guest, call) => {
+      const times = { ms: toDelay(call.args[1]), repeats: name === 'Interval' };
+      return isByPolling(call.frames()) ? start(guest, call, times, 2) : call.real();
+    });
+    wrapEverywhere(holder, `clear${name}`, clear);
+  }
 }
 
 /** As Node does it. */

@@ -40,6 +40,8 @@ export interface Parent {
   onSettled(): void;
   /** The guest calls `process.exit`. */
   exit(guest: Guest, code: number): void;
+  /** The guest calls `process.abort`. */
+  onAborted(guest: Guest): void;
   /** The guest sends itself a signal. */
   signal(guest: Guest, signal: string): void;
 }

@@ -28,6 +28,8 @@ export class Faults {
   /** The planned faults that have struck, in that order. */
   readonly struck: PlannedFault[] = [];
   readonly #parts: Parts;
+  /** The kinds that the calls of `faults` have allowed. */
+  readonly #allowed = new Set<FaultKind>();
   #roundCount = 0;
   #activeCount = 0;
   /** Aimed faults whose time has come, oldest first. Each counts the calls that it still lets pass. */
@@ -43,9 +45,20 @@ export class Faults {
     return this.#activeCount > 0;
   }
 
+  /** The body has ended. */
+  onEnd(): void {
+    const { scene, supervisors } = this.#parts;
+    const isOnProcess = (kind: FaultKind) => !kind.startsWith('server');
+    const needsProcess = supervisors.length > 0 && [...this.#allowed].some(isOnProcess);
+    if (this.#allowed.size === 0 || this.struck.some(({ kind }) => !needsProcess || isOnProcess(kind))) return;
+    const remedy = 'Start servers and processes first, keep them running, and check forMs and kinds.';
+    scene.doubts.add(`no fault of world.faults has struck${needsProcess ? ' a process' : ''}. ${remedy}`);
+  }
+
   /** Calls back when `forMs` is over, and the planned faults have healed. */
   unleash(forMs: number, kinds: readonly FaultKind[], done: () => void): void {
     const { scene, servers, services, plan } = this.#parts;
+    for (const kind of kinds) this.#allowed.add(kind);
     const hasServices = services.count > 0;
     const serversMin: Partial<Record<FaultKind, number>> = { cutOff: 1, disconnect: 1, serverCrash: 1, serverSplit: 2 };
     const possible = kinds.filter(

@@ -1,11 +1,13 @@
 /** One run: a new world, in which the body runs until it ends or something fails. */
 import type { SimulatedWorld } from '../api.ts';
 import { spendRandomPools } from '../globals/randomness.ts';
+import type { BackgroundErrors } from './background-errors.ts';
 import { Checks } from './checks.ts';
 import { type Failure, thrownFailure } from './failure.ts';
 import type { PlannedFault } from './fault-plan.ts';
 import { narrate } from './narrator.ts';
 import { Scene } from './scene.ts';
+import { ARRIVAL_MS } from './services.ts';
 import { type Line, toSeconds } from './story.ts';
 import { worldOf } from './world-of.ts';
 
@@ -37,16 +39,20 @@ export interface Outcome {
   readonly struck: readonly PlannedFault[];
   readonly reached: ReadonlyMap<string, boolean>;
   readonly hasLoaded: boolean;
+  readonly backgroundErrors: BackgroundErrors;
+  readonly doubts: ReadonlySet<string>;
 }
 
 export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate }: RunOptions): Promise<Outcome> {
   const scene = new Scene({ seed, env });
   const checks = new Checks(scene);
-  const { world, faults } = worldOf(scene, checks, plan);
+  const { world, faults, services, onEnd } = worldOf(scene, checks, plan);
   let end: 'passed' | 'late' | undefined;
   const runBody = async () => {
     try {
       await body(world);
+      // A last call without `await` may be the one that checks.
+      if (services.unarrivedCount > 0) await scene.until((done) => scene.later(ARRIVAL_MS, done));
       end = 'passed';
     } catch (error) {
       scene.fail(thrownFailure('CHECK_FAILED', 'the test throws', error));
@@ -69,6 +75,7 @@ export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate
   } catch (error) {
     scene.fail(thrownFailure('STUCK', 'the simulation stops with', error));
   }
+  if (end === 'passed') onEnd();
   const outcome: Outcome = {
     seed,
     end: scene.failure ?? end ?? 'late',
@@ -78,6 +85,8 @@ export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate
     struck: faults.struck,
     reached: checks.reached,
     hasLoaded: scene.realWork.hasLoaded,
+    backgroundErrors: scene.backgroundErrors,
+    doubts: scene.doubts,
   };
   scene.end();
   spendRandomPools();

@@ -2,7 +2,8 @@
  * The world of one run, and the guests in it. It enters each guest's events, keeps the story, and remembers the first
  * failure.
  */
-import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { InvalidArgumentError, isZooKeeperError } from 'zookeeper-client-ts';
+import { readFailure } from 'zookeeper-client-ts/internal';
 import { checkName } from '../arguments.ts';
 import { type ClientObserver, clientPortsOf } from '../guest/client-ports.ts';
 import { currentGuest, Guest, type Parent, PORTS, type Stage } from '../guest/guest.ts';
@@ -11,11 +12,16 @@ import type { EventOwner } from '../machine/event-queue.ts';
 import { SeededRandom, wordOf } from '../machine/random.ts';
 import { type Guard, type UnhandledEvent, World } from '../machine/world.ts';
 import type { SimulationError } from '../simulation-error.ts';
+import { notedFailures } from '../test-runner.ts';
+import { failedAssertionIn, namesAssertion } from './assertions.ts';
+import { BackgroundErrors } from './background-errors.ts';
 import { type Failure, thrownFailure } from './failure.ts';
 import { type Line, withoutStack } from './story.ts';
 
 const FIRST_PID = 1001;
 const BODY = 'test';
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the story would show them escaped
+const COLOURS = /\u001b\[[\d;]*m/g;
 
 export interface SceneOptions {
   readonly seed: number;
@@ -38,6 +44,11 @@ export class Scene implements Guard, Stage, ClientObserver {
   readonly body: Guest;
   running: Guest | undefined;
   failure: Failure | undefined;
+  readonly backgroundErrors = new BackgroundErrors();
+  /** Signs that the run has checked less than its test seems to. A right test may have them, so they fail nothing. */
+  readonly doubts = new Set<string>();
+  /** How many conditions of `eventually` are being asked. */
+  askingCount = 0;
   /** What the clients of each process have asked for. */
   readonly sessionTimeoutsMs = new Map<string, number>();
   /** Called after each event of a guest. */
@@ -49,6 +60,8 @@ export class Scene implements Guard, Stage, ClientObserver {
   readonly #guests = new Map<EventOwner | undefined, Guest>();
   /** Node doesn't let us wrap `process.exitCode`. So it is put back after each event. */
   #realExitCode: typeof process.exitCode;
+  /** How many failures the test runner had noted before the event. */
+  #notedCount = 0;
 
   constructor({ seed, env }: SceneOptions) {
     // Our own simulations cut the bytes up. That would only slow these down.
@@ -91,6 +104,31 @@ export class Scene implements Guard, Stage, ClientObserver {
     this.failure ??= failure;
   }
 
+  /** @returns whether `thrown` is or wraps a failed assertion, which fails the run */
+  failIfAssertion(thrown: unknown, where: string): boolean {
+    const assertion = failedAssertionIn(thrown);
+    if (assertion !== undefined) this.fail(thrownFailure('CHECK_FAILED', `an assertion fails in ${where}:`, assertion));
+    return assertion !== undefined;
+  }
+
+  /** We have caught an error for a caller, who may die first or take it for an outage. */
+  onPassedOn(caller: Guest, error: unknown, where: string): void {
+    // For a condition of `eventually` it means "not yet".
+    if (!caller.isSteady || this.askingCount === 0) this.failIfAssertion(error, where);
+  }
+
+  /**
+   * We have caught an error that no caller receives.
+   * @param kind the same for all items of a recipe
+   */
+  onBackgroundError(guest: Guest, error: unknown, { where, kind = where }: { where: string; kind?: string }): void {
+    if (this.failIfAssertion(error, `${guest.name} (${where})`)) return;
+    const { name, code, message } = readFailure(error);
+    // Our own messages have details of the moment, such as the last answer of each server.
+    const sort = isZooKeeperError(error) ? code : `${name} ${message}`;
+    this.backgroundErrors.add(`${kind} ${sort}`, `${guest.name}: ${where}: ${name}: ${message}`);
+  }
+
   /** Calls back after `ms`, outside every guest. With `Infinity` it never does. */
   later(ms: number, run: () => void): void {
     if (Number.isFinite(ms)) this.world.at(this.world.nowMs + ms, run);
@@ -119,6 +157,7 @@ export class Scene implements Guard, Stage, ClientObserver {
     if (guest === undefined) return code();
     this.running = guest;
     this.#realExitCode = process.exitCode;
+    this.#notedCount = notedFailures().length;
     try {
       guest.enter(code);
     } catch (error) {
@@ -146,6 +185,8 @@ export class Scene implements Guard, Stage, ClientObserver {
     }
     if (!guest.isDead) guest.parent?.onSettled();
     this.afterEvent?.();
+    const noted = notedFailures()[this.#notedCount];
+    if (noted !== undefined) this.failIfAssertion(noted, guest.name);
     this.running = undefined;
     return undefined;
   }
@@ -159,7 +200,10 @@ export class Scene implements Guard, Stage, ClientObserver {
   onPrinted(guest: Guest, line: string): void {
     guest.parent?.output.push(line);
     if (withoutStack(line) === '') return;
-    this.tell(guest.name, line.startsWith('zookeeper:') ? 'log' : 'action', `prints ${line}`);
+    const text = `prints ${line.replace(COLOURS, '')}`;
+    this.tell(guest.name, line.startsWith('zookeeper:') ? 'log' : 'print', text);
+    // The program or its framework has caught it, perhaps on purpose.
+    if (namesAssertion(text)) this.backgroundErrors.add('printed assertion', `${guest.name}: ${text}`);
   }
 
   onSessionTimeout(guest: Guest, ms: number): void {

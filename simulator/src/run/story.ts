@@ -1,4 +1,4 @@
-/** What happened in one run, for people. Two runs of a seed must have the same story. */
+/** What happened in one run, for people. Two runs of a seed must have the same story, apart from printed text. */
 import { inspect } from 'node:util';
 import { printable } from 'zookeeper-protocol-ts';
 
@@ -9,19 +9,25 @@ export interface Line {
   /**
    * - `healing`: the end of a fault.
    * - `life`: a start, an end, a connection state or an ownership.
-   * - `action`: a call of a service, or a printed line.
+   * - `work`: a job, a message, a tick or the work for a key begins or ends.
+   * - `action`: a call of a service.
+   * - `print`: a line that the program has printed.
    * - `log`: a line that our client has printed.
    * - `request`: a request to the servers. It is shown only where two runs differ in it.
    */
-  readonly kind: 'fault' | 'healing' | 'life' | 'action' | 'log' | 'request';
+  readonly kind: 'fault' | 'healing' | 'life' | 'work' | 'action' | 'print' | 'log' | 'request';
   /** A call gets its result later. */
   text: string;
+  /** Where the same work has begun before, without an orderly end. */
+  repeats?: Line | undefined;
 }
 
 const TEXT_LENGTH_MAX = 200;
 /** A short story has all faults, and this many other lines. */
 const LAST_LINES = 10;
 const LIFE_LINES = 12;
+const WORK_LINES = 4;
+const REPEATS = 3;
 
 export const toSeconds = (ms: number): string => `${(ms / 1000).toFixed(ms < 1000 ? 3 : 1)} s`;
 
@@ -52,11 +58,13 @@ export function format(lines: readonly Line[], shown: ReadonlySet<Line> = new Se
 
 export const wholeStory = (story: readonly Line[]): string[] => format(story.filter(({ kind }) => kind !== 'request'));
 
-/** The faults and what they interrupted, how each process began and ended its part, and the last events. */
+/** The faults and what they interrupted, how each process began and ended its part, repeated work, and the last events. */
 export function shortStory(story: readonly Line[]): string[] {
   const lines = story.filter(({ kind }) => kind !== 'request');
   const shown = new Set([
-    ...lines.slice(-LAST_LINES),
+    ...lines.filter(({ kind }) => kind !== 'work').slice(-LAST_LINES),
+    ...lines.filter(({ kind }) => kind === 'work').slice(-WORK_LINES),
+    ...lines.flatMap((line) => (line.repeats === undefined ? [] : [line.repeats, line])).slice(-2 * REPEATS),
     ...lines.filter(({ kind }) => kind === 'life').slice(-LIFE_LINES),
   ]);
   const latestActions = new Map<string, Line>();
@@ -65,7 +73,7 @@ export function shortStory(story: readonly Line[]): string[] {
     if (line.kind === 'fault' || line.kind === 'healing') {
       shown.add(line).add(latestActions.get(line.who) ?? line);
       actors = new Set();
-    } else if (line.kind === 'action') {
+    } else if (line.kind === 'action' || line.kind === 'print') {
       if (!actors.has(line.who)) shown.add(line);
       actors.add(line.who);
       latestActions.set(line.who, line);
@@ -73,6 +81,10 @@ export function shortStory(story: readonly Line[]): string[] {
   }
   return format(lines, shown);
 }
+
+/** Loggers keep state in their modules, such as the time of their last line. What they print has no effect on a run. */
+export const comparable = (story: readonly Line[]): Line[] =>
+  story.filter(({ kind }) => kind !== 'print' && kind !== 'log');
 
 /** The index of the first line in which two stories differ, or -1. */
 export function firstDifference(first: readonly Line[], second: readonly Line[]): number {

@@ -54,6 +54,9 @@ export class Supervisor implements Parent {
   readonly #isDisturbed: () => boolean;
   #state: State = { kind: 'exited' };
   #isInLastMoment = false;
+  #hasRun = false;
+  /** How long each start has lasted that ended with an error. */
+  readonly #failedLivesMs: number[] = [];
 
   /** @param isDisturbed whether any fault is going on */
   constructor(
@@ -73,6 +76,18 @@ export class Supervisor implements Parent {
   get state(): SimulatedProcess['state'] {
     if (this.#state.kind !== 'alive') return this.#state.kind;
     return this.#state.freezeCount > 0 ? 'frozen' : 'running';
+  }
+
+  /** Whether its `main` was ever called. */
+  get hasRun(): boolean {
+    return this.#hasRun;
+  }
+
+  /** Whether it has failed again and again, and has never stayed up for longer. */
+  get keepsFailing(): boolean {
+    const state = this.#state;
+    if (this.#failedLivesMs.length < 2 || state.kind === 'exited') return false;
+    return state.kind === 'down' || this.#failedLivesMs.some((ms) => this.#scene.world.nowMs - state.startedAtMs <= ms);
   }
 
   /** Some fault has begun, here or elsewhere. */
@@ -124,7 +139,16 @@ export class Supervisor implements Parent {
     for (const listener of listeners) listener(code);
     if (guest.isDead) return;
     this.#giveLastMoment(guest);
+    // After SIGTERM, a code such as 143 is no error.
+    if (code !== 0 && this.#state.kind === 'alive' && this.#state.comeback === undefined) {
+      this.#scene.backgroundErrors.add('exit', `${this.name}: exits with the code ${code}`);
+      this.#noteFailure();
+    }
     this.#end(`exits with the code ${code}`, { isFinished: code === 0 });
+  }
+
+  onAborted(guest: Guest): void {
+    if (!guest.isDead) this.#crash(new Error('it calls process.abort'), this.#options.restartOnCrash);
   }
 
   /** The clients of `closeOnSignals` close their sessions then. */
@@ -154,6 +178,7 @@ export class Supervisor implements Parent {
     const { guest } = this.#state;
     const heard = [event, 'uncaughtException'].find((name) => guest.events.listenerCount(name) > 0);
     if (heard === undefined) return this.#crash(error, this.#options.restartOnCrash);
+    this.#scene.onBackgroundError(guest, error, { where: event });
     try {
       guest.enter(() => guest.events.emit(heard, error, event));
     } catch (another) {
@@ -177,6 +202,7 @@ export class Supervisor implements Parent {
     };
     this.#state = state;
     const run = async () => {
+      this.#hasRun = true;
       try {
         await (typeof main === 'function' ? main() : importAnew(main, guest));
       } catch (error) {
@@ -192,8 +218,16 @@ export class Supervisor implements Parent {
 
   #crash(error: unknown, restarts = false): void {
     if (!restarts) return this.#scene.fail(thrownFailure('CRASHED', `${this.name} crashes with`, error));
-    if (this.#state.kind === 'alive') this.#giveLastMoment(this.#state.guest);
+    if (this.#state.kind !== 'alive') return;
+    const { guest } = this.#state;
+    this.#scene.onBackgroundError(guest, error, { where: 'a crash' });
+    this.#noteFailure();
+    this.#giveLastMoment(guest);
     this.#end(`crashes with ${describeThrown(error)}`);
+  }
+
+  #noteFailure(): void {
+    if (this.#state.kind === 'alive') this.#failedLivesMs.push(this.#scene.world.nowMs - this.#state.startedAtMs);
   }
 
   #end(how?: string, { isFinished = false } = {}): void {

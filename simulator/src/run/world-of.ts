@@ -7,9 +7,11 @@ import { SimulationError } from '../simulation-error.ts';
 import type { Checks } from './checks.ts';
 import { FAULT_KINDS, type PlannedFault } from './fault-plan.ts';
 import { Faults, type ProcessFault } from './faults.ts';
+import { OpenWaits } from './open-waits.ts';
 import type { Scene } from './scene.ts';
 import { Servers } from './servers.ts';
 import { Services } from './services.ts';
+import { toText } from './story.ts';
 import { RESTART_MS, Supervisor } from './supervisor.ts';
 
 const WITHIN_MS_DEFAULT = 120_000;
@@ -21,11 +23,16 @@ const PROCESS_OPTIONS = optionNames<keyof SimulatedProcessOptions>({
   mayListen: 'flag',
 });
 
-export function worldOf(
-  scene: Scene,
-  checks: Checks,
-  plan: readonly PlannedFault[] | undefined,
-): { readonly world: SimulatedWorld; readonly faults: Faults } {
+interface Parts {
+  readonly world: SimulatedWorld;
+  readonly faults: Faults;
+  readonly services: Services;
+  /** Call it when the body has returned. It fails a run that has ended too early. */
+  readonly onEnd: () => void;
+}
+
+export function worldOf(scene: Scene, checks: Checks, plan: readonly PlannedFault[] | undefined): Parts {
+  const waits = new OpenWaits(scene);
   const servers = new Servers(scene);
   const services = new Services(scene);
   const supervisors: Supervisor[] = [];
@@ -57,9 +64,14 @@ export function worldOf(
     };
   };
 
+  const unleash = async (options: FaultOptions) => {
+    const { forMs, kinds } = checkFaults(options);
+    await scene.until((done) => faults.unleash(forMs, kinds, done));
+  };
+
   const world: SimulatedWorld = {
     seed: scene.world.seed,
-    ensemble: whileRunning((size: number) => servers.start(size)),
+    ensemble: whileRunning((size: number) => waits.follow('world.ensemble(…)', servers.start(size))),
     // `Services` makes a remote function of each method.
     service: whileRunning(<T extends object>(name: string, methods: T) => services.add(name, methods) as Remote<T>),
     process: whileRunning((name: string, main: (() => unknown) | URL, options: SimulatedProcessOptions = {}) => {
@@ -72,14 +84,28 @@ export function worldOf(
     always: whileRunning(checks.always.bind(checks)),
     sometimes: whileRunning(checks.sometimes.bind(checks)),
     eventually: whileRunning((name, condition, withinMs = WITHIN_MS_DEFAULT) =>
-      checks.eventually(name, condition, withinMs),
+      waits.follow(`world.eventually(${toText(name)}, …)`, checks.eventually(name, condition, withinMs)),
     ),
-    faults: whileRunning(async (options: FaultOptions) => {
-      const { forMs, kinds } = checkFaults(options);
-      await scene.until((done) => faults.unleash(forMs, kinds, done));
-    }),
+    faults: whileRunning((options: FaultOptions) => waits.follow('world.faults(…)', unleash(options))),
   };
-  return { world, faults };
+  const onEnd = () => {
+    waits.onEnd();
+    faults.onEnd();
+    checkStarts(scene, supervisors);
+  };
+  return { world, faults, services, onEnd };
+}
+
+function checkStarts(scene: Scene, supervisors: readonly Supervisor[]): void {
+  const remedy = 'Wait for its work, with await world.eventually(…) or await world.faults(…).';
+  for (const { name, hasRun, keepsFailing } of supervisors) {
+    if (keepsFailing)
+      scene.doubts.add(`the process ${name} fails again and again, so it may never have done its work.`);
+    if (hasRun) continue;
+    const text = `the test ends before the process ${name} has started. ${remedy}`;
+    if (supervisors.some((other) => other.hasRun)) scene.doubts.add(text);
+    else scene.fail({ code: 'CHECK_FAILED', text, signature: 'no start' });
+  }
 }
 
 function checkProcess(main: unknown, options: SimulatedProcessOptions): void {

@@ -1,7 +1,7 @@
 /** The errors with which a simulation ends. */
 import type { Failure } from '../run/failure.ts';
 import type { Outcome } from '../run/run-seed.ts';
-import { firstDifference, format, type Line, shortStory, wholeStory } from '../run/story.ts';
+import { comparable, firstDifference, format, type Line, shortStory, wholeStory } from '../run/story.ts';
 import { SimulationError } from '../simulation-error.ts';
 import type { Shrunk } from './shrink.ts';
 
@@ -30,18 +30,18 @@ const kindOfEnd = ({ end }: Outcome): string => (typeof end === 'string' ? end :
 
 /** Undefined if the two runs of a seed are equal. */
 export function toDifferenceError(first: Outcome, second: Outcome): SimulationError | undefined {
-  const at = firstDifference(first.story, second.story);
+  const [firstStory, secondStory] = [comparable(first.story), comparable(second.story)];
+  const at = firstDifference(firstStory, secondStory);
   if (at < 0 && first.hash === second.hash && kindOfEnd(first) === kindOfEnd(second)) return undefined;
-  const from = at < 0 ? first.story.length : at;
+  const from = at < 0 ? firstStory.length : at;
   const isTold = ({ kind }: Line) => kind !== 'request';
-  const lineOf = (outcome: Outcome): string =>
-    format(outcome.story.slice(from, from + 1))[0]?.trim() ??
-    `${outcome.endedAtMs / 1000} s  the run ${endOf(outcome)}`;
+  const lineOf = (outcome: Outcome, story: readonly Line[]): string =>
+    format(story.slice(from, from + 1))[0]?.trim() ?? `${outcome.endedAtMs / 1000} s  the run ${endOf(outcome)}`;
   const lines = [
     `seed ${first.seed} is not deterministic. Its two runs differ after these lines:`,
-    ...format(first.story.slice(0, from).filter(isTold).slice(-CONTEXT_LINES)),
-    `  first:  ${lineOf(first)}`,
-    `  second: ${lineOf(second)}`,
+    ...format(firstStory.slice(0, from).filter(isTold).slice(-CONTEXT_LINES)),
+    `  first:  ${lineOf(first, firstStory)}`,
+    `  second: ${lineOf(second, secondStory)}`,
     ...(first.end === 'passed' ? [] : [`The first run ${endOf(first)}`]),
     'Look for state that outlives a run, such as a variable of a module. Also look for copies of Date.now or Math.random',
     'from before the import of curator-ts/testing/simulate.',

@@ -4,7 +4,8 @@ import { toSeconds, wholeStory } from '../run/story.ts';
 import { SimulationError } from '../simulation-error.ts';
 import type { Budget } from './budget.ts';
 import type { Progress } from './progress.ts';
-import { toDifferenceError, toFailedError } from './report.ts';
+import { Remarks } from './remarks.ts';
+import { SEED_VARIABLE, toDifferenceError, toFailedError } from './report.ts';
 import { shrink } from './shrink.ts';
 
 export interface Search {
@@ -18,22 +19,30 @@ export interface Search {
 }
 
 const MORE_TIME = 'Give the test a longer time limit, or set budgetMs.';
+const ONE_SEED = `no other seed has run, and world.sometimes was not checked. Unset ${SEED_VARIABLE} for the whole test.`;
 
-/** @returns what to print: nothing if all seeds have passed */
-export async function search(options: Search): Promise<string | undefined> {
+/** @returns what to print: nothing if all seeds have passed without a remark */
+export async function search(options: Search): Promise<string[]> {
   const { test, firstSeed, seeds, isReplay, budget, progress } = options;
   const reached = new Map<string, boolean>();
+  const remarks = new Remarks();
   let count = 0;
   for (; count < seeds && (count === 0 || !budget.isSearchOver()); count++) {
     progress.show(`seed ${count + 1} of ${seeds}`);
     const isLate = count === 0 ? budget.isOver : budget.isSearchOver;
     let outcome = await runSeed(test, { seed: firstSeed + count, isLate });
-    if (outcome.end === 'late' && count > 0) break;
+    if (outcome.end === 'late' && count > 0) {
+      remarks.onLate(outcome);
+      break;
+    }
     if (outcome.end === 'late') throw toLateError(outcome, budget);
     if (count === 0 || outcome.end !== 'passed') outcome = await repeat(options, outcome);
     if (outcome.end !== 'passed') throw await explain(options, outcome);
-    if (isReplay)
-      return [`seed ${firstSeed} passes, with the hash ${outcome.hash}:`, ...wholeStory(outcome.story)].join('\n');
+    remarks.onPassed(outcome);
+    if (isReplay) {
+      const story = [`seed ${firstSeed} passes, with the hash ${outcome.hash}:`, ...wholeStory(outcome.story)];
+      return [story.join('\n'), ...remarks.all, ONE_SEED];
+    }
     for (const [name, holds] of outcome.reached) reached.set(name, holds || reached.get(name) === true);
   }
   const notice =
@@ -41,7 +50,7 @@ export async function search(options: Search): Promise<string | undefined> {
       ? undefined
       : `only ${count} of ${seeds} seeds fit into the budget of ${toSeconds(budget.ms)}. ${MORE_TIME}`;
   const missed = [...reached].flatMap(([name, holds]) => (holds ? [] : name));
-  if (missed.length === 0) return notice;
+  if (missed.length === 0) return notice === undefined ? remarks.all : [notice, ...remarks.all];
   const remedy = notice ?? 'run more seeds, or let the faults last longer.';
   throw new SimulationError('NEVER_REACHED', `true in none of ${count} seeds: ${missed.join('; ')}\nNote: ${remedy}`);
 }

@@ -1,10 +1,13 @@
 /** The life of a simulated process, and its calls of services. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
 import { LeaderLatch } from 'zookeeper-recipes-ts';
 import { simulate } from 'zookeeper-simulator-ts';
 import { failureOf, outputOf } from './one-process.fixture.ts';
+
+// Each simulation would list the crashes that it has provoked.
+vi.spyOn(console, 'warn').mockImplementation(() => undefined);
 
 const once = (body) => simulate({ seeds: 1 }, body);
 const seconds = () => (Date.now() / 1000) % 3600;
@@ -153,6 +156,12 @@ describe('a process', () => {
       crash();
     };
     expect(await outputOf(restarting, { restartOnCrash: true })).toEqual(['starts', 'starts']);
+  });
+
+  it('crashes by process.abort, which the real process never sees', async () => {
+    expect((await failureOf(outputOf(() => process.abort()))).message).toMatch(
+      'a crashes with Error: it calls process.abort',
+    );
   });
 
   it('is started again if it cannot connect during a fault, and fails the run if it cannot without one', async () => {

@@ -115,6 +115,35 @@ it('with mayListen, a server seems to listen on a port that is really taken', as
   expect(await outputOf(main, { mayListen: true })).toEqual([`true ${port}`, 'false']);
 });
 
+it('with mayListen, a process finds its own machine and no other, and each server gets a port', async () => {
+  const main = async () => {
+    console.log(await promisify(dns.lookup)('localhost'), await dns.promises.lookup('a', { all: true, family: 6 }));
+    for (const host of ['localhost', '::']) console.log(net.createServer().listen(0, host).address());
+  };
+  expect(await outputOf(main, { mayListen: true })).toEqual([
+    "{ address: '127.0.0.1', family: 4 } [ { address: '::1', family: 6 } ]",
+    "{ address: '127.0.0.1', family: 'IPv4', port: 49152 }",
+    "{ address: '::', family: 'IPv6', port: 49153 }",
+  ]);
+  const other = outputOf(() => dns.promises.lookup('127.0.0.1'), { mayListen: true });
+  expect((await failureOf(other)).code).toBe('REFUSED');
+});
+
+it('an HTTP response without a socket has the simulated date, unless it has its own', async () => {
+  const main = async () => {
+    for (const headers of [{}, {}, { date: 'mine' }]) {
+      const response = new http.ServerResponse(new http.IncomingMessage(null)).writeHead(200, headers);
+      console.log(response._header.match(/date: .*/gi).join());
+      await sleep(2000);
+    }
+  };
+  expect(await outputOf(main)).toEqual([
+    'Date: Thu, 01 Jan 2026 00:00:00 GMT',
+    'Date: Thu, 01 Jan 2026 00:00:02 GMT',
+    'date: mine',
+  ]);
+});
+
 it('the same calls work outside a simulation', async () => {
   pooled.write('real');
   fs.writeFileSync(file, '');

@@ -70,7 +70,7 @@ describe('a failure', () => {
   it("shows a process's text without its control characters", async () => {
     const { message } = await failureOf(
       simulate({}, async (world) => {
-        world.process('a', () => console.log('\u001b[2Jred'));
+        world.process('a', () => console.log('\u001b[2J\u001b[31mred'));
         await world.eventually('nothing', () => expect(1).toBe(2), 5000);
       }),
     );
@@ -123,12 +123,22 @@ describe('a second run', () => {
     let count = 0;
     const { code, message } = await failureOf(
       simulate({}, async (world) => {
-        world.process('a', () => console.log(`same\ncount ${++count}\nlater ${count}`));
+        const db = world.service('db', { put: () => undefined });
+        world.process('a', () => ['same', ++count, `later ${count}`].map((row) => db.put(row)));
         await sleep(1);
       }),
     );
     expect(code).toBe('NOT_DETERMINISTIC');
-    expect(message).toMatch(/prints same\n {2}first: .* prints count 1\n {2}second: .* prints count 2\n/);
+    expect(message).toMatch(/db.put\('same'\)\n {2}first: .* db.put\(1\)\n {2}second: .* db.put\(2\)\n/);
+  });
+
+  it('may print other text, and more of it', async () => {
+    let count = 0;
+    await simulate({ seeds: 1 }, async (world) => {
+      world.process('a', () => console.log(`count ${++count}\n`.repeat(count)));
+      await sleep(1);
+    });
+    expect(count).toBe(2);
   });
 
   it('notices data that only the servers see', async () => {

@@ -1,4 +1,5 @@
 /** One cell of the walk: a place, a behaviour and a number of instances, in a simulated world of their own. */
+import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { closeOnSignals, connect, type LogFields, type Logger } from 'zookeeper-client-ts';
@@ -38,6 +39,37 @@ export const walk = (cells: readonly Cell[]): Promise<void> =>
     });
   });
 
+/** The code fails an assertion. The program ignores all errors, unless it is the caller of that code and nothing else. */
+export const failAssertion = (place: Place): Promise<void> =>
+  simulate({ seeds: 1, budgetMs: Number.POSITIVE_INFINITY }, async (world) => {
+    const hosts = await world.ensemble(1);
+    const self = world.process('i0', async () => {
+      process.on('uncaughtException', () => undefined);
+      const code = () => assert.fail('the check');
+      const options = { sessionTimeoutMs: SESSION_MS, ...place.options?.(code) };
+      try {
+        const client = await connect((place.ensemble?.(code, hosts) ?? hosts) as string, options);
+        client.on('error', () => undefined);
+        closeOnSignals(client, { timeoutMs: DEADLINE_MS });
+        await place.start?.(client, code, { behaviour: 'throws', hosts });
+      } catch (error) {
+        if (place.kind === 'call') throw error;
+      }
+    });
+    await provoke(place, [self], hosts);
+    await sleep(60_000);
+  });
+
+async function provoke(place: Place, processes: readonly SimulatedProcess[], hosts: string): Promise<void> {
+  await sleep(1000);
+  if (place.provoke === 'outage') for (const each of processes) void each.cutOff(SESSION_MS * 0.8);
+  else if (place.provoke === 'SIGTERM') for (const each of processes) void each.sigterm();
+  else if (place.provoke !== undefined) {
+    await using client = await connect(hosts);
+    await place.provoke(client);
+  }
+}
+
 /** How long a cell lasts. Work needs the time for its longest pauses, and for the report of a call that hangs. */
 function durationOf({ place, behaviour }: Cell): number {
   if (behaviour.endsWith('SIGTERM')) return 60_000;
@@ -56,13 +88,7 @@ async function run(world: SimulatedWorld, cell: Cell): Promise<void> {
     );
     return self;
   });
-  await sleep(1000);
-  if (place.provoke === 'outage') for (const each of processes) void each.cutOff(SESSION_MS * 0.8);
-  else if (place.provoke === 'SIGTERM') for (const each of processes) void each.sigterm();
-  else if (place.provoke !== undefined) {
-    await using client = await connect(hosts);
-    await place.provoke(client);
-  }
+  await provoke(place, processes, hosts);
   const forMs = durationOf(cell);
   await sleep(startedAt + forMs - Date.now());
   const output = processes.flatMap(({ output }) => output).join('\n');

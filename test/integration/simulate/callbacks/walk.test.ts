@@ -1,9 +1,12 @@
 /** Walks every place where we call a program's code through every way in which that code can go wrong. */
-import { describe, expect, it } from 'vitest';
-import { type Cell, walk } from './cell.fixture.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { type Cell, failAssertion, walk } from './cell.fixture.ts';
 import { BEHAVIOURS, WITHOUT } from './place.fixture.ts';
 import { publishedCallbacks } from './published-callbacks.fixture.ts';
 import { PLACES, WITHOUT_ROW } from './table.fixture.ts';
+
+// Each simulation would list the errors that it has provoked.
+vi.spyOn(console, 'warn').mockImplementation(() => undefined);
 
 describe.each(PLACES.map((place) => [place.name, place] as const))('%s', (_name, place) => {
   const without = { ...WITHOUT[place.kind], ...place.without };
@@ -13,6 +16,12 @@ describe.each(PLACES.map((place) => [place.name, place] as const))('%s', (_name,
   const isShort = ({ behaviour, instances }: Cell) => behaviour === 'throws' && instances === 1;
 
   it('is reported by name when it throws', () => walk(cells.filter(isShort)));
+
+  it('fails the simulation when an assertion fails in it', { tags: ['long'] }, () =>
+    expect(failAssertion(place)).rejects.toThrow(
+      /^seed 1 fails: an assertion fails in i0.*: the check\n.*cell\.fixture/,
+    ),
+  );
 
   it('is not repeated without end or in silence, whatever it does', { tags: ['long'] }, () =>
     walk(cells.filter((cell) => !isShort(cell))),
