@@ -14,6 +14,28 @@ import { runJest } from './jest.fixture.ts';
 
 const EACH_SECOND = { INVOICES_CRON: '* * * * * *' };
 
+/** Rolls a deployment of the unchanged program, with its logger and its HTTP server. */
+const SIMULATION = `
+import { simulate } from 'curator-ts/testing/simulate';
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+process.env.INVOICES_CRON = '* * * * * *'; // a decorator reads it, and all processes share that module
+await simulate({ seeds: 5 }, async (world) => {
+  const options = { env: { CONNECT: await world.ensemble(3) }, mayListen: true };
+  const all = ['a', 'b', 'c'].map((name) => world.process(name, new URL('./dist/src/main.js', import.meta.url), options));
+  const printed = (word) => all.flatMap(({ output }) => output.flatMap((line) => line.split(word).slice(1)));
+  for (const word of ['billing ', 'sending: '])
+    world.always(word + 'once', () => new Set(printed(word)).size === printed(word).length);
+  for (const each of [...all, ...all]) {
+    await sleep(3_000 + Math.random() * 1_000);
+    await each.sigterm();
+  }
+  await world.eventually('the mails go on', () => printed('sent: ').length > 25);
+  assert.ok(printed('listening on').length > 6);
+});
+console.log('passed');`;
+
 const printed = (programs: readonly Program[], pattern: RegExp): string[] =>
   programs.flatMap(({ stdout }) => [...stdout.matchAll(new RegExp(pattern, 'g'))].map(([, found]) => found)).sort();
 
@@ -166,6 +188,11 @@ describe.for(inject('nestProjects'))('Nest $major', (project) => {
     const { tests } = await runJest(project, 'nightly.spec', context);
     expect(tests).toMatchObject([{ status: 'passed' }]);
     expect(tests[0].duration).toBeLessThan(5_000);
+  });
+
+  it('runs unchanged in simulate, where a rolling deployment repeats no tick and no job', async () => {
+    await write(asModules, { 'simulation.js': SIMULATION });
+    expect(await run(process.execPath, ['simulation.js'], { cwd: asModules })).toBe('passed\n');
   });
 
   it('runs in simulate, in jest', async (context) => {
