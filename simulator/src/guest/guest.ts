@@ -24,6 +24,8 @@ const CLOCK_READS_MAX = 1_000_000;
 export interface Stage {
   /** The guest whose event is running. */
   readonly running: Guest | undefined;
+  /** How many events of guests have begun. */
+  readonly eventCount: number;
   readonly realWork: RealWork;
   onRefused(guest: Guest, error: SimulationError): void;
   onPrinted(guest: Guest, line: string): void;
@@ -76,6 +78,8 @@ export class Guest {
   readonly startedAtMs: number;
   exitCode: typeof process.exitCode;
   readonly #stage: Stage;
+  /** The event in which its own code has started each handle. Those of its clients are not here. */
+  readonly #startEvents = new WeakMap<object, number>();
   #clockReads = 0;
   #unfinishedLine = '';
 
@@ -115,7 +119,19 @@ export class Guest {
   /** Starts a timer for the guest's own code. */
   after(ms: number, run: () => void): Timer {
     this.checkTurn();
-    return this.schedule(ms, run);
+    return this.addOwnHandle(this.schedule(ms, run));
+  }
+
+  /** Its own code waits for a timer or a service, until the handle is deleted. */
+  addOwnHandle<Handle extends object>(handle: Handle): Handle {
+    this.handles.add(handle);
+    this.#startEvents.set(handle, this.#stage.eventCount);
+    return handle;
+  }
+
+  /** Whether its own code waits for something that it has started in that event, or later. */
+  waitsSince(eventCount: number): boolean {
+    return [...this.handles].some((handle) => (this.#startEvents.get(handle) ?? -1) >= eventCount);
   }
 
   /** Gives the guest an event. Until then, it keeps the process alive. */

@@ -7,7 +7,6 @@ import { type Failure, thrownFailure } from './failure.ts';
 import type { PlannedFault } from './fault-plan.ts';
 import { narrate } from './narrator.ts';
 import { Scene } from './scene.ts';
-import { ARRIVAL_MS } from './services.ts';
 import { type Line, toSeconds } from './story.ts';
 import { worldOf } from './world-of.ts';
 
@@ -46,13 +45,12 @@ export interface Outcome {
 export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate }: RunOptions): Promise<Outcome> {
   const scene = new Scene({ seed, env });
   const checks = new Checks(scene);
-  const { world, faults, services, onEnd } = worldOf(scene, checks, plan);
+  const { world, faults, onEnd } = worldOf(scene, checks, plan);
   let end: 'passed' | 'late' | undefined;
   const runBody = async () => {
     try {
       await body(world);
-      // A last call without `await` may be the one that checks.
-      if (services.unarrivedCount > 0) await scene.until((done) => scene.later(ARRIVAL_MS, done));
+      await finishLastCalls(scene, limitMs);
       end = 'passed';
     } catch (error) {
       scene.fail(thrownFailure('CHECK_FAILED', 'the test throws', error));
@@ -92,4 +90,19 @@ export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate
   spendRandomPools();
   stopNarrating();
   return outcome;
+}
+
+const LAST_CALLS_MS_MAX = 120_000;
+const LAST_CALLS_POLL_MS = 10;
+
+/**
+ * Waits for the timers and the calls of services that the body has started just before it returned, and for those that
+ * follow. They lack an `await`, and may lead to a check. What it has started earlier may be a watchdog, and must not fire.
+ */
+async function finishLastCalls(scene: Scene, limitMs: number): Promise<void> {
+  const { body, world, eventCount } = scene;
+  const lastMs = Math.min(world.nowMs + LAST_CALLS_MS_MAX, limitMs) - LAST_CALLS_POLL_MS;
+  while (body.waitsSince(eventCount) && world.nowMs < lastMs) {
+    await scene.until((done) => scene.later(LAST_CALLS_POLL_MS, done));
+  }
 }

@@ -43,6 +43,7 @@ export class Scene implements Guard, Stage, ClientObserver {
   /** The test's body. */
   readonly body: Guest;
   running: Guest | undefined;
+  eventCount = 0;
   failure: Failure | undefined;
   readonly backgroundErrors = new BackgroundErrors();
   /** Signs that the run has checked less than its test seems to. A right test may have them, so they fail nothing. */
@@ -156,6 +157,7 @@ export class Scene implements Guard, Stage, ClientObserver {
     const guest = this.#guests.get(owner);
     if (guest === undefined) return code();
     this.running = guest;
+    this.eventCount++;
     this.#realExitCode = process.exitCode;
     this.#notedCount = notedFailures().length;
     try {

@@ -10,15 +10,11 @@ import { toText, withoutStack } from './story.ts';
 
 /** One way. */
 const DELAY_US: Range = [200, 5_000];
-/** A request that no fault delays has arrived by then. */
-export const ARRIVAL_MS = DELAY_US[1] / 1000 + 0.001;
 
 type Method = (...args: unknown[]) => unknown;
 
 export class Services {
   count = 0;
-  /** The body's calls that have not reached their service. */
-  unarrivedCount = 0;
   /** Called when a guest has sent a call. Returns how much longer the request takes, ms. */
   afterCall: ((caller: Guest) => number) | undefined;
   readonly #scene: Scene;
@@ -66,8 +62,7 @@ export class Services {
     const count = (this.#callCounts.get(caller.name) ?? 0) + 1;
     this.#callCounts.set(caller.name, count);
     const delayMs = (way: number) => this.#draws.between(DELAY_US, wordOf(caller.name), 2 * count + way) / 1000;
-    caller.handles.add(line);
-    if (caller === scene.body) this.unarrivedCount++;
+    caller.addOwnHandle(line);
     return new Promise((resolve, reject) => {
       const answer = (text: string, settle: () => void) => {
         line.text += text;
@@ -77,7 +72,6 @@ export class Services {
         });
       };
       const perform = async () => {
-        if (caller === scene.body) this.unarrivedCount--;
         if (extraMs > 0) scene.tell(owner.name, 'action', `gets ${caller.name}'s ${call}`);
         try {
           const result = copy(await method(...args));

@@ -26,7 +26,6 @@ const PROCESS_OPTIONS = optionNames<keyof SimulatedProcessOptions>({
 interface Parts {
   readonly world: SimulatedWorld;
   readonly faults: Faults;
-  readonly services: Services;
   /** Call it when the body has returned. It fails a run that has ended too early. */
   readonly onEnd: () => void;
 }
@@ -93,7 +92,7 @@ export function worldOf(scene: Scene, checks: Checks, plan: readonly PlannedFaul
     faults.onEnd();
     checkStarts(scene, supervisors);
   };
-  return { world, faults, services, onEnd };
+  return { world, faults, onEnd };
 }
 
 function checkStarts(scene: Scene, supervisors: readonly Supervisor[]): void {

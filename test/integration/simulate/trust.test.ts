@@ -144,6 +144,31 @@ describe('a body that ends too early', () => {
     expect(message).toMatch(/\n {2}at \S+trust\.test\.ts:\d+/);
   });
 
+  it.each([
+    ['a timer', () => void setTimeout(check, 5000)],
+    ['a sleep', () => void sleep(5000).then(check)],
+    ['an answer', (world) => void world.service('db', { get: ignore }).get().then(check)],
+    [
+      'several steps',
+      (world) =>
+        void sleep(5000)
+          .then(world.service('db', { get: ignore }).get)
+          .then(check),
+    ],
+  ])('fails by a last check without await, which follows %s', async (_what, last) => {
+    const { message } = await failureOf(once((world) => sleep(1000).then(() => last(world))));
+    expect(message).toMatch('AssertionError: the check');
+  });
+
+  it('passes with an earlier watchdog, and with a last loop that never ends', async () => {
+    await once(async () => {
+      setTimeout(check, 1001);
+      await sleep(1000);
+    });
+    await simulate({ seeds: 1, limitMs: 5000 }, ticking);
+    await once(ticking);
+  });
+
   it('fails if no process has started', async () => {
     const { message } = await failureOf(once((world) => void world.process('a', check)));
     expect(message).toMatch('the test ends before the process a has started');
