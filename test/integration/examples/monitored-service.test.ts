@@ -1,4 +1,5 @@
 /** `examples/monitored-service.ts` as a process: its log, its metrics page and its spans. */
+// @module-tag long
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { hostname } from 'node:os';

@@ -1,4 +1,5 @@
 /** The source maps of `curator-ts`, as `npm run build` made them. */
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `advance` with `waitForHandlers`. */
+// @module-tag long
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CuratorFramework, connect, RetryForever, recommended } from 'zookeeper-client-ts';

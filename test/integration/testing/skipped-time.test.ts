@@ -1,4 +1,5 @@
 /** A testing clock leaves out the pings of idle time, and nothing else. */
+// @module-tag long
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

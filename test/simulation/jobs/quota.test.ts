@@ -1,4 +1,5 @@
 /** A queue that has filled a hard quota refuses new jobs, and works off the old ones. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { JobOptions } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
