@@ -138,6 +138,7 @@ it.for(['vitest', 'jest'] as const)('%s fails for its assertions in a job, and f
   const cwd = await writeTests(`simulate-mistakes-${name}`, runner, { mistakes: mistakes(head, checks) });
   const { output } = await runTests([...runner.command, '--testTimeout=300000'], cwd);
   expect(output).toMatch(new RegExp(`Tests:? +${checks.length + 1} failed`));
-  expect(output.match(/seed 1 fails: an assertion fails in a\b/g), output).toHaveLength(checks.length);
+  // vitest 3 also prints each message in its list of the tests, without the error's name.
+  expect(output.match(/SimulationError: seed 1 fails: an assertion fails in a\b/g), output).toHaveLength(checks.length);
   expect(output).toContain('the test has ended before its simulation');
 });
