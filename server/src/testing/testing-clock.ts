@@ -1,5 +1,6 @@
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { TEST_TIME, type TestTime } from 'zookeeper-protocol-ts/internal';
+import { ConfigError } from '../config/config.ts';
 import { SystemClock } from '../node/time/system-clock.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 import { Timeline } from './time/timeline.ts';
@@ -50,10 +51,10 @@ export class TestingClock {
   readonly #timeline = new Timeline();
   readonly #wallOriginMs: number;
 
-  /** @throws RangeError unless `now` is a date from 1970 to 4999 */
+  /** @throws ConfigError unless `now` is a date from 1970 to 4999 */
   constructor(options: ClockOptions = {}) {
     if (typeof options !== 'object' || isDate(options)) {
-      throw new RangeError('new TestingClock(options) takes an object: pass a start date as { now: date }');
+      throw new ConfigError('new TestingClock(options) takes an object: pass a start date as { now: date }');
     }
     warnOfUnknownOptions('new TestingClock(options)', options, { names: CLOCK_OPTIONS, start: toStartMs });
     const now = options?.now;
@@ -93,7 +94,7 @@ export class TestingClock {
    * With `waitForHandlers`, a handler may do real I/O or use real timers. If it waits for a timer of this clock or for a call
    * of a recipe, such as a lock or a job's result, the time moves on. It may then still wait when the call resolves.
    * Leaders and shards are not awaited.
-   * @throws RangeError unless `ms` is a finite number, 0 or more, or for a wrong option
+   * @throws RangeError unless `ms` is a finite number, 0 or more; ConfigError for a wrong option
    * @throws Error that names a handler which takes longer than `handlerTimeoutMs`. The time stops short of its goal then.
    */
   async advance(ms: number, options: AdvanceOptions = {}): Promise<void> {
@@ -103,10 +104,10 @@ export class TestingClock {
     warnOfUnknownOptions('clock.advance(ms, options)', options, { names: ADVANCE_OPTIONS, start: this.advance });
     const { waitForHandlers = false, handlerTimeoutMs = HANDLER_TIMEOUT_MS } = options ?? {};
     if (typeof waitForHandlers !== 'boolean') {
-      throw new RangeError(`clock.advance: waitForHandlers takes a boolean, not a ${typeof waitForHandlers}`);
+      throw new ConfigError(`clock.advance: waitForHandlers takes a boolean, not a ${typeof waitForHandlers}`);
     }
     if (typeof handlerTimeoutMs !== 'number' || !(handlerTimeoutMs > 0)) {
-      throw new RangeError(`clock.advance: handlerTimeoutMs takes a number above 0, not ${String(handlerTimeoutMs)}`);
+      throw new ConfigError(`clock.advance: handlerTimeoutMs takes a number above 0, not ${String(handlerTimeoutMs)}`);
     }
     await this.#timeline.advance(ms, waitForHandlers ? handlerTimeoutMs : undefined);
   }
@@ -121,7 +122,7 @@ function toStartMs(now: unknown): number {
   const ms = isDate(now) ? Number(now) : now;
   if (typeof ms === 'number' && ms >= 0 && ms < START_MS_LIMIT) return ms;
   const given = typeof now === 'string' ? `the text ${JSON.stringify(now)}` : String(now);
-  throw new RangeError(
+  throw new ConfigError(
     `new TestingClock({ now }): ${given} is not a date from 1970 to 4999. Pass a Date, or ms since 1970`,
   );
 }

@@ -99,7 +99,7 @@ const SAMPLES: readonly (readonly [RegExp, (owner: string) => unknown])[] = [
   [/^values$/, () => [Buffer.from('1')]],
   [/^(count|priority|not|quantity|maxLeases|voters|member\w+)$/, () => 1],
   [/^dueAt$/, () => new Date()],
-  [/Ms$/, () => 60_000],
+  [/^ms$|Ms$/, () => 60_000],
   [/^(name|id|thisId|file)$/, () => 'a'],
   [/^(attempt|work|watcher|consumer|job)$/, () => nothing],
   [/^change$/, () => (value: unknown) => value],
