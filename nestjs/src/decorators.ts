@@ -2,25 +2,13 @@
 import { Inject, Injectable, type Scope } from '@nestjs/common';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkFlag, checkOptions, nameOfKind } from 'zookeeper-client-ts/internal';
-import type {
-  ActiveJob,
-  JobQueueEvents,
-  LeaderSelectorOptions,
-  Model,
-  ScheduleOptions,
-  WorkOptions,
-} from 'zookeeper-recipes-ts';
+import type { ActiveJob, JobQueueEvents, LeaderSelectorOptions, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
+import type { ProcessorOptions } from './options.ts';
 import { checkName } from './paths.ts';
-import { addRole, type Pauses } from './roles.ts';
+import { addRole } from './roles.ts';
 import { CURATOR_LOCKS, getModelToken, getQueueToken } from './tokens.ts';
 
 const QUEUE_OPTIONS = new Set(['name', 'scope']);
-
-/** The options of `JobQueue.work`. */
-export interface ProcessorOptions extends Omit<WorkOptions<Pauses>, 'deadLetters'> {
-  /** The name of another registered queue, which gets a letter for each job that fails for good. */
-  readonly deadLetters?: string | undefined;
-}
 
 /**
  * Lets the method `process` of a provider work on the jobs of a registered queue, as `JobQueue.work` does. A provider with

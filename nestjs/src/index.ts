@@ -8,9 +8,8 @@ export {
   Leader,
   OnWorkerEvent,
   Processor,
-  type ProcessorOptions,
   WorkerHost,
 } from './decorators.ts';
 export { CuratorHealthIndicator } from './health-indicator.ts';
-export type { CuratorModuleOptions, RegisterQueueOptions } from './options.ts';
+export type { CuratorModuleOptions, ProcessorOptions, RegisterQueueOptions } from './options.ts';
 export { CURATOR_LOCKS, CURATOR_OPTIONS, getModelToken, getQueueToken } from './tokens.ts';

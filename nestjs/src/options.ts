@@ -1,7 +1,7 @@
 /** The options of the module, and the providers that make them. */
 import type { FactoryProvider, InjectionToken, ModuleMetadata, Provider, Type } from '@nestjs/common';
 import { type ConnectOptions, InvalidArgumentError } from 'zookeeper-client-ts';
-import type { JobQueueOptions } from 'zookeeper-recipes-ts';
+import type { JobQueue, JobQueueOptions } from 'zookeeper-recipes-ts';
 
 /** The options of `connect`, and these. Those of `recommended` and Nest's logger are the defaults. */
 export type CuratorModuleOptions = ConnectOptions<unknown> & {
@@ -22,6 +22,12 @@ export type CuratorModuleOptions = ConnectOptions<unknown> & {
 export interface RegisterQueueOptions<T = unknown> extends JobQueueOptions<T> {
   /** The queue lies at `/jobs/<name>`. A name that begins with a slash is the whole path. */
   readonly name: string;
+}
+
+/** The options of `JobQueue.work`. */
+export interface ProcessorOptions extends Omit<NonNullable<Parameters<JobQueue['work']>[1]>, 'deadLetters'> {
+  /** The name of another registered queue, which gets a letter for each job that fails for good. */
+  readonly deadLetters?: string | undefined;
 }
 
 /**

@@ -5,21 +5,15 @@
  * and a test can spy on it.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import type { JobQueueEvents, LeaderSelectorOptions, ScheduleOptions, WorkOptions } from 'zookeeper-recipes-ts';
+import type { JobQueueEvents, LeaderSelectorOptions, ScheduleOptions } from 'zookeeper-recipes-ts';
+import type { ProcessorOptions } from './options.ts';
 
 export type Role = { readonly method: PropertyKey } & (
-  | {
-      readonly kind: 'processor';
-      readonly name: string;
-      readonly options: Omit<WorkOptions<Pauses>, 'deadLetters'> & { readonly deadLetters?: string | undefined };
-    }
+  | { readonly kind: 'processor'; readonly name: string; readonly options: ProcessorOptions }
   | { readonly kind: 'listener'; readonly event: keyof JobQueueEvents<unknown> | 'active' }
   | { readonly kind: 'cron'; readonly name: string; readonly options: ScheduleOptions; readonly disabled: boolean }
   | { readonly kind: 'leader'; readonly name: string; readonly options: LeaderSelectorOptions }
 );
-
-/** @inline */
-export type Pauses = number | readonly number[] | ((attempt: number, error: unknown) => number);
 
 /** The copies for `import` and `require` share it. */
 const ROLES = Symbol.for('curator-ts.nestjs.roles');

@@ -183,8 +183,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   nestjs: [
-    'health-indicator options paths roles',
-    'client tokens',
+    'health-indicator options paths',
+    'client roles tokens',
     'decorators discovery',
     'start-work',
     'lifecycle',
