@@ -1,10 +1,11 @@
 /** Bundles the console's page into four static files. */
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { build } from 'rolldown';
 import { toFile } from './files.js';
 
 const SOURCES = 'console/page';
+const FOLDER = 'console/dist/page';
 const STYLES = ['base', 'frame', 'recipes', 'contents', 'tree'];
 
 /** The module `page:kinds`. It finds the files in `kind/`, so a new kind of recipe needs no entry in a second table. */
@@ -22,19 +23,30 @@ const kinds = {
   },
 };
 
-export async function buildConsolePage(folder) {
-  mkdirSync(toFile(folder), { recursive: true });
+export async function buildConsolePage() {
+  rmSync(toFile(FOLDER), { recursive: true, force: true });
+  mkdirSync(toFile(FOLDER), { recursive: true });
   for (const file of ['index.html', 'icon.svg'])
-    copyFileSync(toFile(`${SOURCES}/${file}`), toFile(`${folder}/${file}`));
-  copyFileSync(toFile('node_modules/preact/LICENSE'), toFile(`${folder}/LICENSE-preact`));
+    copyFileSync(toFile(`${SOURCES}/${file}`), toFile(`${FOLDER}/${file}`));
   const styles = STYLES.map((name) => readFileSync(toFile(`${SOURCES}/style/${name}.css`), 'utf8'));
-  writeFileSync(toFile(`${folder}/style.css`), styles.join('\n'));
+  writeFileSync(toFile(`${FOLDER}/style.css`), styles.join('\n'));
   await build({
     input: toFile(`${SOURCES}/main.tsx`),
     plugins: [kinds],
     platform: 'browser',
     tsconfig: false,
     transform: { jsx: { runtime: 'automatic', importSource: 'preact' } },
-    output: { file: toFile(`${folder}/main.js`), format: 'esm', minify: true },
+    output: { file: toFile(`${FOLDER}/main.js`), format: 'esm', minify: true },
   });
 }
+
+/** Puts the built files into the module that would read them. A user's bundler copies no files that lie beside the code. */
+export const withPageFiles = {
+  name: 'with-page-files',
+  load(id) {
+    if (id !== toFile('console/dist/http/page-files.js')) return null;
+    const files = readdirSync(toFile(FOLDER)).map((name) => [name, readFileSync(toFile(`${FOLDER}/${name}`), 'utf8')]);
+    const code = `const files = new Map(${JSON.stringify(files)});\nexport const readPageFile = async (name) => files.get(name);`;
+    return { code, map: { mappings: '' } };
+  },
+};

@@ -2,12 +2,11 @@
  * Makes the package `curator-ts`, the folder `dist`, out of the ES modules that `tsc -b` has written.
  *
  * - `dist`: ES modules and commands, joined into few files.
- * - `dist/page`: the console's page.
  * - `dist/commonjs`: the same entry points for `require`, and all declarations. The declarations beside the ES modules
  *   pass these on, so a client has one type, also in a program that is compiled partly as CommonJS.
  */
-import { cpSync, existsSync, rmSync } from 'node:fs';
-import { buildConsolePage } from './console-page.js';
+import { copyFileSync, existsSync, rmSync } from 'node:fs';
+import { buildConsolePage, withPageFiles } from './console-page.js';
 import { copyDeclarations } from './declarations.js';
 import { read, toFile, write } from './files.js';
 import { join } from './join.js';
@@ -32,6 +31,7 @@ const entryPoints = ['node-version', ...stems].map((stem) => [stem, `package/dis
 const commands = Object.keys(bin).map((name) => [`commands/${name}`, commandOf(name)]);
 
 rmSync(toFile('dist'), { recursive: true, force: true });
+await buildConsolePage();
 await joinInto('dist', 'esm', [...entryPoints, ...commands]);
 await joinInto('dist/commonjs', 'cjs', entryPoints);
 write('dist/commonjs/package.json', '{ "type": "commonjs" }\n');
@@ -39,8 +39,7 @@ for (const [name, path] of Object.entries(bin)) {
   write(path, `#!/usr/bin/env node\nimport './node-version.js';\nimport './commands/${name}.js';\n`);
 }
 copyDeclarations(stems);
-await buildConsolePage('console/dist/page');
-cpSync(toFile('console/dist/page'), toFile('dist/page'), { recursive: true });
+copyFileSync(toFile('node_modules/preact/LICENSE'), toFile('dist/LICENSE-preact'));
 
 /** A command in `package/src` takes the place of a separate package's. */
 function commandOf(name) {
@@ -52,6 +51,7 @@ async function joinInto(dir, format, files) {
   await join({
     input: Object.fromEntries(files),
     external: [new RegExp(`^(${libraries.join('|')})(/|$)`), `./${PROMETHEUS_REQUIRES}`],
+    plugins: [withPageFiles],
     makeAbsoluteExternalsRelative: false,
     output: {
       dir,

@@ -16,12 +16,12 @@ const withSourceMaps = {
 };
 
 /** Takes rolldown's options. By default the maps only name the sources, which the package ships once. */
-export const join = ({ output, ...options }) =>
+export const join = ({ output, plugins = [], ...options }) =>
   build({
     cwd: toFile(''),
     platform: 'node',
     tsconfig: false,
-    plugins: [withSourceMaps],
+    plugins: [...plugins, withSourceMaps],
     // On a busy machine, it would advise those who install the package to tune the build.
     checks: { bundlerTimings: false },
     ...options,

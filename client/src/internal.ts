@@ -22,6 +22,7 @@ export {
 } from './channels/story-channels.ts';
 export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
+export { ACCESS } from './connection/access.ts';
 export {
   describeIssues,
   describeRejection,

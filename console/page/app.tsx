@@ -11,10 +11,9 @@ import { recipeView } from './view/recipe.tsx';
 import { recipesView } from './view/recipes.tsx';
 import { searchView } from './view/search.tsx';
 import { treeView } from './view/tree.tsx';
-import type { View, ViewState } from './view/view.ts';
+import type { ViewState } from './view/view.ts';
 
 const TABS = [recipesView, treeView, searchView, ensembleView, historyView];
-const VIEWS: readonly View[] = [...TABS, overviewView, recipeView];
 
 export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): void }) {
   const route = useRoute();
@@ -22,7 +21,8 @@ export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): v
   const [, setUpdates] = useState(0);
   const [state, setState] = useState<ViewState>({ rowsFrom: 0, revealed: undefined, refreshes: 0 });
   const { ensembles } = feed;
-  const view = VIEWS.find(({ name }) => name === route.view) ?? recipesView;
+  const tabs = TABS.filter((tab) => tab !== ensembleView || !hello.isMounted);
+  const view = [...tabs, overviewView, recipeView].find(({ name }) => name === route.view) ?? recipesView;
   const ensemble = route.ensemble === '' ? ensembles[0] : ensembles.find(({ name }) => name === route.ensemble);
   const report = ensemble?.report;
 
@@ -45,7 +45,7 @@ export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): v
     <>
       <Header
         {...{ hello, feed, ensemble, onLoginChange }}
-        tabs={ensembles.length > 1 ? [...TABS, overviewView] : TABS}
+        tabs={ensembles.length > 1 ? [...tabs, overviewView] : tabs}
         current={view === recipeView ? recipesView : view}
       />
       <main class={`view-${view.name}`}>

@@ -91,7 +91,7 @@ export class Feed {
         onUpdate();
       } catch (error) {
         if (this.#isStopped || this.#waiting?.signal.aborted) continue;
-        if (error instanceof CallError && error.status === 401) return onLoginChange();
+        if (error instanceof CallError && [401, 403].includes(error.status)) return onLoginChange();
         this.failure = messageOf(error);
         onUpdate();
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

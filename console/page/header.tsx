@@ -85,7 +85,7 @@ export function Header({ hello, feed, ensemble, tabs, current, onLoginChange }: 
       <button type="button" class="quiet wide-only" aria-label="Keys" title="Keys" onClick={() => setDialog('keys')}>
         <Icon name="keyboard" />
       </button>
-      {hello.user === undefined ? (
+      {hello.isMounted ? undefined : hello.user === undefined ? (
         <button type="button" onClick={() => setDialog('login')}>
           Sign in
         </button>

@@ -3,6 +3,8 @@
 /** The answer to `hello`. Before a required login it names no ensemble. */
 export interface Hello {
   readonly isAdmitted: boolean;
+  /** The console is part of an application. It has no login of its own, and no view of the servers. */
+  readonly isMounted?: boolean;
   readonly user: string | undefined;
   readonly needsPassword: boolean;
   /** What the login form offers as the identity in ZooKeeper. */
@@ -11,6 +13,9 @@ export interface Hello {
   readonly roots: readonly string[];
   readonly ensembles: readonly string[];
 }
+
+/** Names the process of a mounted console: in an answer the one that sends it, in a request the one that shall. */
+export const INSTANCE_HEADER = 'console-instance';
 
 export type Scheme = 'none' | 'sasl' | 'digest';
 

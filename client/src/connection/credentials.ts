@@ -27,6 +27,10 @@ export class Credentials {
     return this.#areAccepted;
   }
 
+  get all(): readonly Authorization[] {
+    return this.#all;
+  }
+
   has({ scheme, auth }: Authorization): boolean {
     return this.#all.some((known) => known.scheme === scheme && Buffer.from(known.auth).equals(Buffer.from(auth)));
   }

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import {
   type Acl,
-  type Authorization,
   type ClientTls,
   CuratorFramework,
+  type FrameworkOptions,
   hasCode,
   OPEN_ACL,
   RetryNTimes,
@@ -19,7 +19,10 @@ import { Monitor } from './monitor.ts';
 
 export interface EnsembleOptions {
   readonly name: string;
+  /** It is read again for each session, and while there is no connection. */
   readonly connectString: string;
+  /** The servers get no four-letter words, whose answers tell of other clients. */
+  readonly hidesServers?: boolean;
   readonly tls?: ClientTls | undefined;
   /** For logins that bring no SASL credentials. */
   readonly sasl?: SaslCredentials | undefined;
@@ -28,10 +31,7 @@ export interface EnsembleOptions {
 }
 
 /** What a login presents to ZooKeeper. */
-export interface Identity {
-  readonly sasl?: SaslCredentials;
-  readonly authorization?: readonly Authorization[];
-}
+export type Identity = Pick<FrameworkOptions<unknown>, 'sasl' | 'authorization'>;
 
 /** Room for the names of a million children. */
 const REPLY_BYTES_MAX = 128 * 1024 * 1024;
@@ -53,7 +53,11 @@ export class Link {
     const { sasl = ensemble.sasl, authorization = [] } = identity;
     const { hosts, chroot } = parseConnectString(connectString);
     const builder = CuratorFramework.builder()
-      .connectString(connectString)
+      .ensembleProvider({
+        getConnectionString: () => ensemble.connectString,
+        setConnectionString: () => undefined,
+        updateServerListEnabled: () => true,
+      })
       .ensembleTracker(false)
       .canBeReadOnly(true)
       .sessionTimeoutMs(SESSION_TIMEOUT_MS)
@@ -79,9 +83,10 @@ export class Link {
     this.client.start();
     setMaxListeners(0, this.#closing.signal);
     this.monitor = new Monitor(hosts, withTls(transport, tls), this.#closing.signal);
+    if (ensemble.hidesServers) return;
     void this.monitor.run(this.#notify);
     // Below a chroot, any client could write this path.
-    if (chroot === '') void this.#followMembers({ isSecure: Boolean(tls) });
+    if (chroot === '/') void this.#followMembers({ isSecure: Boolean(tls) });
   }
 
   /** Why there is no connection. Undefined while connected, and during the first attempt. */

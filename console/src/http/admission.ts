@@ -52,9 +52,14 @@ export function admit(
     throw new Refusal(403, `Other machines, host names and proxies need HTTPS and a login. ${advice}`);
   const isOwnOrigin =
     origin === undefined || origin === publicUrl?.origin || origin === `${encrypted ? 'https' : 'http'}://${host}`;
+  refuseOtherOrigins({ method, headers }, isOwnOrigin);
+  return { isLocal, mayUseToken: isLocal || allowsHttp, isSecure, address };
+}
+
+/** @param isOwnOrigin what the header `Origin` says @throws Refusal */
+export function refuseOtherOrigins({ method, headers }: Omit<Arrival, 'socket'>, isOwnOrigin: boolean): void {
   // A link from elsewhere may open the page. It gets only the static files, and no frame can show them.
   const isLink = method === 'GET' && headers['sec-fetch-dest'] === 'document';
   const isOwnSite = /^(same-origin|none)$/.test(String(headers['sec-fetch-site'] ?? 'none'));
   if (!isOwnOrigin || !(isOwnSite || isLink)) throw new Refusal(403, 'Requests from other origins are rejected.');
-  return { isLocal, mayUseToken: isLocal || allowsHttp, isSecure, address };
 }

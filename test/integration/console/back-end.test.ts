@@ -4,6 +4,8 @@ import { CREATOR_ALL_ACL, connect, READ_ACL, systemPorts } from 'zookeeper-clien
 import { startConsole } from 'zookeeper-console-ts';
 import { createCertificateAuthority } from 'zookeeper-server-ts/testing';
 import { Caller, createMany, kept, startAll } from '../../support/console/console.fixture.ts';
+import { writeList } from '../../support/ensemble/changing-ensemble.fixture.ts';
+import { EnsembleOfProcesses, ours } from '../../support/ensemble/ensemble-processes.fixture.ts';
 
 const sasl = { mechanism: 'DIGEST-MD5', users: { bob: 'b', eve: 'e' } } as const;
 const BOB = { scheme: 'sasl', username: 'bob', password: 'b' };
@@ -224,4 +226,19 @@ describe('an edit', () => {
       await expect(caller.call('write', { edit: { kind: 'delete', path, czxid: '0x0' } })).rejects.toThrow(status);
     }
   });
+});
+
+it('the view of the ensemble finds the members that the connect string does not name, but not below a chroot', async () => {
+  const ensemble = kept(await EnsembleOfProcesses.prepare({ runners: [ours, ours, ours] }));
+  for (const member of ensemble.members) await writeList(member, ensemble.members);
+  await ensemble.startAll();
+  const first = ensemble.member(1).connectString;
+  const client = kept(await connect(first));
+  const { data } = await client.getData('/zookeeper/config');
+  await client.create('/app/zookeeper/config', { data, parents: true });
+  const open = async (connectString: string) =>
+    new Caller(kept(await startConsole({ ensembles: [{ name: 'test', connectString }] })).url);
+  const [below, whole] = [await open(`${first}/app`), await open(first)];
+  const count = async (caller: Caller) => (await caller.poll())?.ensemble.servers.length;
+  await expect.poll(async () => [await count(below), await count(whole)]).toEqual([1, 3]);
 });

@@ -1,4 +1,4 @@
-/** Chromium from the PATH or from `CHROMIUM`. It can reach only the loopback. The page is the one that `npm run build` made. */
+/** Chromium from the PATH or from `CHROMIUM`. It can reach only the loopback, also as `shop.test`. The page is the one that `npm run build` made. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
@@ -23,7 +23,7 @@ const args = [
   '--disable-component-update',
   '--disable-sync',
   '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  '--host-resolver-rules=MAP shop.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
 let browser: Promise<Browser> | undefined;

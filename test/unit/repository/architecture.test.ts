@@ -171,7 +171,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'edit view',
     'http',
     'command',
-    'index',
+    'index handler',
   ],
   simulator: [
     'api arguments machine simulation-error test-runner',

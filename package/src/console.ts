@@ -1,0 +1,7 @@
+/**
+ * The web console, to mount in an application.
+ * @module
+ */
+import './node-version.ts';
+
+export * from 'zookeeper-console-ts/handler';
