@@ -3,9 +3,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
+import { blocksOf } from '../../support/manual/blocks.fixture.ts';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
 const installed = installExamples();
+const [program, addedLines] = blocksOf('ts', await readFile(new URL('../../../README.md', import.meta.url), 'utf8'));
 
 function start() {
   const child = spawn(process.execPath, ['main.mjs'], { cwd: installed('.'), env: { ...process.env, DEBUG: '' } });
@@ -27,9 +29,6 @@ function start() {
 it('the first program closes on Ctrl-C, and names the killed process that it waits for', {
   tags: ['long'],
 }, async () => {
-  const [, program] = /```ts\n([\s\S]*?)```/.exec(
-    await readFile(new URL('../../../README.md', import.meta.url), 'utf8'),
-  );
   await writeFile(installed('main.mjs'), program);
 
   const first = start();
@@ -49,4 +48,19 @@ it('the first program closes on Ctrl-C, and names the killed process that it wai
   const heir = start();
   await heir.prints(/^leading/m);
   await heir.end('SIGINT');
+});
+
+it('the added lines take a lock, run a job and watch a value, also in a second run', { tags: ['long'] }, async () => {
+  await writeFile(installed('main.mjs'), program + addedLines);
+  for (let run = 1; run <= 2; run++) {
+    const main = start();
+    for (const line of [
+      /^leading,/m,
+      /^importing with token \d+$/m,
+      /^sending to ann@example.org$/m,
+      /^greeting: hello$/m,
+    ])
+      await main.prints(line);
+    expect(await main.end('SIGINT')).toMatch(/^((leading|importing|sending|greeting).*\n)+$/);
+  }
 });
