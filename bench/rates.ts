@@ -193,9 +193,9 @@ export function hasPeer(system: keyof typeof PEER_COMMANDS): boolean {
   return false;
 }
 
-/** Redis syncs each write to disk, as our server does. */
+/** Redis syncs each write to disk, as our server does. With `REDIS_SYNC=no` it has its defaults, and only takes snapshots. */
 export const redisFlags = (port: number): string =>
-  `--bind 127.0.0.1 --port ${port} --appendonly yes --appendfsync always`;
+  `--bind 127.0.0.1 --port ${port}${process.env.REDIS_SYNC === 'no' ? '' : ' --appendonly yes --appendfsync always'}`;
 
 /** Undefined, with a printed reason, if the peer is not installed. */
 export async function startPeer(system: keyof typeof PEER_COMMANDS): Promise<Server | undefined> {
