@@ -185,7 +185,7 @@ export const QUEUE_MEMBERS = habits({
   'getDeduplicationJobId getDebounceJobId removeDeduplicationKey removeDebounceKey': JOIN,
   updateJobProgress: 'call job.progress(value) in the handler',
   'addJobLog getJobLogs': NO_LOGS,
-  'getWorkers getWorkersCount': "queue.getJobs('running') names the worker of each job",
+  getWorkersCount: 'count what queue.getWorkers() gives',
   'getMetrics exportPrometheusMetrics recordJobCountsMetric': METRICS,
   'getWaitingChildren getWaitingChildrenCount getDependencies': NO_FLOWS,
   'trimEvents removeOrphanedJobs': 'workers clean and repair the queue, so leave it out',

@@ -75,6 +75,12 @@ export const JOB_FEATURE_ROWS: readonly Row[] = [
         gives: LIMITS,
         isThin: true,
       },
+      'JobQueue.getWorkers': {
+        kind: call,
+        call: (queue, options) => queue.getWorkers(options),
+        gives: [],
+        isThin: true,
+      },
       'JobQueue.getSchedules': {
         kind: call,
         call: (queue, options) => queue.getSchedules(options),
