@@ -1,3 +1,7 @@
+import { duration } from '../src/wording.ts';
+
+export { duration };
+
 const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 const TIME = new Intl.DateTimeFormat('sv', { timeStyle: 'medium' });
 /** Swedish dates are ISO dates. */
@@ -9,14 +13,6 @@ export const time = (at: number): string => TIME.format(at);
 /** Stored times may lie beyond the range of `Date`. */
 export const date = (at: number): string =>
   Number.isNaN(new Date(at).getTime()) ? `${at} ms since 1970` : DATE.format(at);
-
-export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1000));
-  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3600)];
-  if (minutes === 0) return `${seconds} s`;
-  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
-  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
-}
 
 export const ago = (at: number | undefined, now: number): string =>
   at === undefined ? '–' : `${duration(now - at)} ago`;

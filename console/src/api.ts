@@ -95,6 +95,28 @@ export interface Recipe<Details = unknown> {
   readonly problem?: string | undefined;
 }
 
+/** Something that needs attention. */
+export interface Trouble {
+  /** Scripts may rely on it. */
+  readonly code:
+    | 'no-workers'
+    | 'failed-jobs'
+    | 'long-job'
+    | 'no-instances'
+    | 'failing-schedule'
+    | 'late-schedule'
+    | 'long-run'
+    | 'long-lock'
+    | 'unowned-keys';
+  /** `error`: work is not being done. `hint`: no alarm yet, because a deployment looks the same for a moment. */
+  readonly level: Problem['level'];
+  readonly text: string;
+  /** A healthy recipe may look like this for so long. Whoever sees it last longer has seen an error. */
+  readonly graceMs?: number;
+  /** The list of the recipe that shows it, such as `failed`. */
+  readonly state?: string;
+}
+
 export interface Member {
   readonly path: string;
   readonly label: string;

@@ -7,3 +7,15 @@ export const counted = (count: number, one: string, many = `${one}s`): string =>
 export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 export const messageOf = (error: unknown): string => String(Object(error).message ?? error);
+
+export function duration(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3600)];
+  if (minutes === 0) return `${seconds} s`;
+  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
+  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
+/** For a length that was measured or set: `250 ms`, `5 min`. */
+export const span = (ms: number): string =>
+  ms < 1000 || (ms < 10_000 && ms % 1000 !== 0) ? `${Math.round(ms)} ms` : duration(ms).replace(/ 0 \w+$/, '');

@@ -1,9 +1,10 @@
-import type { ScheduleDetails } from '../../src/kind/schedule.ts';
+import type { ScheduleFacts } from '../../src/trouble/schedule.ts';
+import { span } from '../../src/wording.ts';
 import { ago, date, duration, joined } from '../format.ts';
 import type { CardProps, Look } from '../look.ts';
 import { Facts, Notice } from '../part/controls.tsx';
 
-export const look: Look<ScheduleDetails> = {
+export const look: Look<ScheduleFacts> = {
   singular: 'schedule',
   plural: 'Schedules',
   icon: 'M12 3.5a8.5 8.5 0 1 0 0 17a8.5 8.5 0 0 0 0-17M12 7.5V12l3 2',
@@ -21,7 +22,7 @@ const LATE_MS = 5000;
 const REJOIN_MS = 35_000;
 const CATCH_UPS = { skip: 'Skipped', once: 'The latest one runs', all: 'All run' };
 
-function Body({ recipe: { details, members, waiting }, now }: CardProps<ScheduleDetails>) {
+function Body({ recipe: { details, members, waiting }, now }: CardProps<ScheduleFacts>) {
   const { cron, timeZone, everyMs, catchUp, lastRun, nextRunAt, runningSince, error, isPaused, retry } = details ?? {};
   const [lastText, lastAt] = details === undefined ? [ago(undefined, now)] : lastRunOf(details, now);
   const [leader] = members;
@@ -68,7 +69,7 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
 }
 
 /** An attempt that has failed is a run too. */
-function lastRunOf({ lastRun, runs: [latest], error }: ScheduleDetails, now: number): [text: string, at?: number] {
+function lastRunOf({ lastRun, runs: [latest], error }: ScheduleFacts, now: number): [text: string, at?: number] {
   if (latest !== undefined && latest.outcome !== 'done')
     return [`${latest.outcome} ${ago(latest.startedAt, now)}`, latest.startedAt];
   const tick = latest?.isManual ? latest.tick : lastRun?.tick;
@@ -77,7 +78,7 @@ function lastRunOf({ lastRun, runs: [latest], error }: ScheduleDetails, now: num
 
 const TONES = { done: 'good', skipped: '', interrupted: '', failed: 'error', crashed: 'error' };
 
-function History({ recipe: { details }, now }: CardProps<ScheduleDetails>) {
+function History({ recipe: { details }, now }: CardProps<ScheduleFacts>) {
   if (!details?.runs.length) return null;
   return (
     <table aria-label="Last runs">
@@ -116,9 +117,6 @@ function untilRun(at: number | undefined, now: number): string {
   if (at > now) return `in ${duration(at - now)}`;
   return now - at < LATE_MS ? 'now' : `${duration(now - at)} late`;
 }
-
-const span = (ms: number): string =>
-  ms < 1000 || (ms < 10_000 && ms % 1000 !== 0) ? `${Math.round(ms)} ms` : duration(ms).replace(/ 0 \w+$/, '');
 
 /** In the zone of the expression, so that the two can be compared. */
 function dateIn(timeZone: string | undefined, at: number): string {

@@ -7,6 +7,7 @@ import { Refusal } from '../refusal.ts';
 import type { Kind, Plan, Source } from '../site/kind.ts';
 import { unwrapTrace } from '../site/queue-item.ts';
 import { NOBODY, toLabel } from '../site/site.ts';
+import { factsOf, type QueueFacts } from '../trouble/queue.ts';
 import { counted, messageOf } from '../wording.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
@@ -14,10 +15,7 @@ import { inBatches } from '../znode/walk.ts';
 
 export type JobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done';
 
-export interface JobQueueDetails {
-  readonly counts: Readonly<Record<JobState, number>>;
-  readonly isPaused: boolean;
-}
+export type JobQueueDetails = QueueFacts;
 
 export interface JobQueueContents {
   readonly total: number;
@@ -58,8 +56,8 @@ export const jobQueue: Kind<JobQueueDetails, JobQueueContents> = {
   lossOf: () => 'Deleted jobs never run, and their results are lost.',
   readCard: ({ client, recipe, signal }) =>
     withQueue(client, recipe.path, async (queue) => {
-      const [counts, isPaused] = await Promise.all([queue.counts({ signal }), queue.isPaused({ signal })]);
-      return { value: { active: counts.running, waiting: counts.waiting, details: { counts, isPaused } } };
+      const details = await factsOf(queue, signal, recipe.details?.sample);
+      return { value: { active: details.counts.running, waiting: details.counts.waiting, details } };
     }),
   readContents,
   plan,

@@ -24,7 +24,7 @@ export class RecipeReader {
   complete(recipe: Recipe): Recipe {
     const { readCard } = kindOf(recipe);
     if (readCard === undefined) return recipe;
-    this.#cards.lookUp(keyOf(recipe), (signal) => readCard({ ...this.#from, recipe, signal }));
+    this.#cards.lookUp(keyOf(recipe), (signal) => readCard({ ...this.#from, recipe: this.peek(recipe), signal }));
     return this.peek(recipe);
   }
 

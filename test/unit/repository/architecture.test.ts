@@ -166,6 +166,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'fields',
     'ensemble znode',
     'site',
+    'trouble',
     'kind',
     'recipe',
     'edit view',
