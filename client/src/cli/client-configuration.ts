@@ -3,7 +3,8 @@ import { pathToFileURL } from 'node:url';
 import { type GssProvider, jaasCredentials, parseJaas, type SaslCredentials, toError } from 'zookeeper-protocol-ts';
 import { type TlsOptions, toConnectionOptions } from '../tls/tls-options.ts';
 import { type ClientProperties, readText } from './client-properties.ts';
-import { type ShellOptions, toFrameBytes } from './invocation.ts';
+import type { ShellOptions } from './commands/shell-options.ts';
+import { toFrameBytes } from './invocation.ts';
 
 const SECURE = 'zookeeper.client.secure';
 const SSL = 'zookeeper.ssl.';

@@ -13,6 +13,13 @@ describe('the command line', () => {
     expect(parseInvocation([])).toEqual({ kind: 'shell', options: DEFAULTS, form: 'text', command: [] });
   });
 
+  it('has the session timeout of a command that brings one, unless -timeout is given', () => {
+    const extra = { hold: { kind: 'program', usage: '', timeoutMs: 10_000, run: async () => 0 } } as const;
+    expect(parseInvocation(['hold'], {}, extra)).toMatchObject({ options: { timeoutMs: 10_000 } });
+    expect(parseInvocation(['-timeout', '30000', 'hold'], {}, extra)).toMatchObject({ options: DEFAULTS });
+    expect(parseInvocation(['ls'], {}, extra)).toMatchObject({ options: DEFAULTS });
+  });
+
   it('may have two dashes before the command', () => {
     expect(parseInvocation(['-r', '--', 'ls', '-s', '/'])).toEqual(parseInvocation(['-r', 'ls', '-s', '/']));
   });

@@ -2,23 +2,10 @@
  * Parses the arguments of `zkcli` (Apache ZooKeeper's `MyCommandOptions`): options, then an optional command. An
  * unknown option is rejected, whereas Apache ZooKeeper silently ignores it.
  */
-import type { SaslCredentials } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import { parseConnectString } from '../session/connect-string.ts';
-import type { TlsOptions } from '../tls/tls-options.ts';
-
-export interface ShellOptions {
-  readonly connectString: string;
-  /** The session timeout to request, and how long `-waitforconnection` waits, ms. */
-  readonly timeoutMs: number;
-  readonly canBeReadOnly: boolean;
-  /** A command is not begun before there is a connection. */
-  readonly waitsForConnection: boolean;
-  /** The largest request, bytes: the client's default without it. */
-  readonly frameBytesMax?: number | undefined;
-  readonly tls?: TlsOptions | undefined;
-  readonly sasl?: SaslCredentials | undefined;
-}
+import type { Commands } from './commands/command.ts';
+import type { ShellOptions } from './commands/shell-options.ts';
 
 /** The output format: Apache ZooKeeper's text, one JSON object per line, or bare results. */
 export type OutputForm = 'text' | 'json' | 'raw';
@@ -38,9 +25,13 @@ export type Invocation =
   | { readonly kind: 'refused'; readonly problem: string };
 
 /** @param env where Apache ZooKeeper's shell script finds Java's options: `-Djute.maxbuffer=…` counts here, too */
-export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv = {}): Invocation {
+export function parseInvocation(
+  words: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+  extra: Commands = {},
+): Invocation {
   let connectString = 'localhost:2181';
-  let timeoutMs = 30_000;
+  let timeoutMs: number | undefined;
   let canBeReadOnly = false;
   let waitsForConnection = false;
   let form: OutputForm = 'text';
@@ -111,6 +102,8 @@ export function parseInvocation(words: readonly string[], env: NodeJS.ProcessEnv
       problem: `${frameBytes.from}: ${frameBytes.value} is not a number of bytes from 1024 on`,
     };
   }
+  const command = extra[words[at] ?? ''];
+  timeoutMs ??= command?.kind === 'program' ? command.timeoutMs : 30_000;
   const options = { connectString, timeoutMs, canBeReadOnly, waitsForConnection, frameBytesMax };
   return { kind: 'shell', options, configurationFile, form, command: words.slice(at) };
 }

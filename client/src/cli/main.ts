@@ -4,24 +4,32 @@
  * (`zkCli.sh` leaves the session to time out, unless the user types `quit`.)
  */
 import { constants } from 'node:os';
+import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { toError } from 'zookeeper-protocol-ts';
 import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';
-import { ExitCode } from './commands/command-error.ts';
-import { helpLines, PROGRAM_USAGE } from './commands/commands.ts';
+import type { Command, Commands } from './commands/command.ts';
+import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
+import { argumentsOf, commandTable, helpLines, PROGRAM_USAGE } from './commands/commands.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
+import { Interruption } from './interruption.ts';
 import { type Invocation, parseInvocation } from './invocation.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
 import { type ProcessTerminal, processTerminal } from './process-terminal.ts';
 import { Shell } from './shell.ts';
 import { readCommands, runLines } from './typing.ts';
 
-/** Runs the command. @returns the exit code */
-export async function main(words: readonly string[]): Promise<number> {
+/**
+ * Runs the command.
+ * @param extra commands beside those of this package
+ * @returns the exit code
+ */
+export async function main(words: readonly string[], extra: Commands = {}): Promise<number> {
   const terminal = processTerminal();
-  const exitCode = await run(await withProperties(parseInvocation(words, process.env), terminal), terminal);
+  const invocation = await withProperties(parseInvocation(words, process.env, extra), terminal);
+  const exitCode = await run(invocation, terminal, extra);
   // On exit Node resets the terminal, and crashes if it is gone. Ending by signal skips the reset.
   const isHungUp = terminal.isGone || (terminal.isThere && exitCode === 128 + constants.signals.SIGHUP);
   if (isHungUp && process.platform !== 'win32') process.kill(process.pid, 'SIGHUP');
@@ -39,10 +47,10 @@ async function withProperties(invocation: Invocation, terminal: ProcessTerminal)
   }
 }
 
-async function run(invocation: Invocation, terminal: ProcessTerminal): Promise<number> {
+async function run(invocation: Invocation, terminal: ProcessTerminal, extra: Commands): Promise<number> {
   switch (invocation.kind) {
     case 'help':
-      terminal.output.write(`${helpLines().join('\n')}\n`);
+      terminal.output.write(`${helpLines(commandTable(extra)).join('\n')}\n`);
       return ExitCode.OK;
     case 'version':
       terminal.output.write(`zkcli ${OWN_VERSION}\n`);
@@ -50,52 +58,82 @@ async function run(invocation: Invocation, terminal: ProcessTerminal): Promise<n
     case 'refused':
       terminal.error.write(`${invocation.problem}\nusage: ${PROGRAM_USAGE}\n`);
       return ExitCode.BAD_INVOCATION;
-    case 'shell':
-      return runShell(invocation, terminal);
+    case 'shell': {
+      const command = extra[invocation.command[0] ?? ''];
+      if (command?.kind === 'program') return runProgram(invocation, terminal, command);
+      if (command?.kind === 'client') return runAlone(invocation, terminal, command);
+      return runShell(invocation, terminal, extra);
+    }
   }
 }
 
 type ShellInvocation = Extract<Invocation, { kind: 'shell' }>;
 
-async function runShell(invocation: ShellInvocation, terminal: ProcessTerminal): Promise<number> {
+async function runShell(invocation: ShellInvocation, terminal: ProcessTerminal, extra: Commands): Promise<number> {
   const { options, command } = invocation;
-  const interruption = new AbortController();
+  using interruption = new Interruption();
   const { signal } = interruption;
   const printer = toPrinter(invocation, terminal, signal);
   const readInput = command.length > 0 ? () => buffer(terminal.input) : undefined;
-  await using shell = new Shell(options, printer, { readInput });
-  let interruptedBy = 0;
-  const interrupt = (name: NodeJS.Signals) => {
-    interruptedBy ||= constants.signals[name];
-    interruption.abort();
-    void shell.close();
-  };
-  for (const name of ENDING_SIGNALS) process.once(name, interrupt);
-  try {
-    if (await shell.isReady()) {
-      if (command.length > 0) {
-        await shell.run(command);
+  await using shell = new Shell(options, printer, { readInput, extra });
+  signal.addEventListener('abort', () => void shell.close());
+  if (await shell.isReady()) {
+    if (command.length > 0) {
+      await shell.run(command);
+    } else {
+      printer.greet('Welcome to ZooKeeper!');
+      if (terminal.isInteractive) {
+        const history = new HistoryFile(historyPath());
+        await readCommands(shell, terminal, { signal, history, onInterrupt: () => interruption.interrupt('SIGINT') });
       } else {
-        printer.greet('Welcome to ZooKeeper!');
-        if (terminal.isInteractive) {
-          const history = new HistoryFile(historyPath());
-          await readCommands(shell, terminal, { signal, history, onInterrupt: () => interrupt('SIGINT') });
-        } else {
-          await runLines(shell, terminal.input, signal);
-        }
+        await runLines(shell, terminal.input, signal);
       }
     }
-    await shell.close();
-    return interruptedBy === 0 ? shell.exitCode : 128 + interruptedBy;
-  } finally {
-    for (const name of ENDING_SIGNALS) process.off(name, interrupt);
+  }
+  await shell.close();
+  return interruption.exitCode ?? shell.exitCode;
+}
+
+/** A command with a client of its own needs no shell, which would open a second session. */
+async function runAlone(
+  invocation: ShellInvocation,
+  terminal: ProcessTerminal,
+  command: Extract<Command, { kind: 'client' }>,
+): Promise<number> {
+  const { options } = invocation;
+  const [name = '', ...words] = invocation.command;
+  using interruption = new Interruption();
+  const { signal } = interruption;
+  const printer = toPrinter(invocation, terminal, signal);
+  const readInput = () =>
+    buffer(addAbortSignal(signal, terminal.input)).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw new CommandError(`standard input can't be read: ${toError(error).message}`);
+    });
+  try {
+    const typed = argumentsOf(name, command, words);
+    await printer.answer(await command.run(typed, { options, identities: [], signal, readInput }));
+    return interruption.exitCode ?? ExitCode.OK;
+  } catch (error) {
+    const failure = toFailure(error);
+    printer.failure(failure, []);
+    return interruption.exitCode ?? failure.exitCode;
   }
 }
 
-/** SIGHUP: the terminal was closed. */
-const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+function runProgram(
+  invocation: ShellInvocation,
+  terminal: ProcessTerminal,
+  command: Extract<Command, { kind: 'program' }>,
+): Promise<number> {
+  const { answer } = toPrinter(invocation, terminal);
+  // Stdout may belong to another program.
+  const { failure } = toPrinter(invocation, { ...terminal, output: terminal.error });
+  const report = (error: unknown) => failure(toFailure(error), []);
+  return command.run(invocation.command.slice(1), { options: invocation.options, answer, report });
+}
 
-function toPrinter({ form, command }: ShellInvocation, terminal: ProcessTerminal, signal: AbortSignal): Printer {
+function toPrinter({ form, command }: ShellInvocation, terminal: ProcessTerminal, signal?: AbortSignal): Printer {
   switch (form) {
     case 'json':
       return jsonPrinter(terminal, signal);

@@ -1,6 +1,6 @@
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';
-import type { ShellOptions } from './invocation.ts';
+import type { ShellOptions } from './commands/shell-options.ts';
 
 /** Reads the Java client's properties from the file and from `CLIENT_JVMFLAGS`. */
 export const readClientConfiguration = (

@@ -12,11 +12,11 @@ import type { SessionState } from '../session/session.ts';
 import type { Ports } from '../session/transport.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 import { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import type { Answer, ShellAccess } from './commands/command.ts';
+import type { Answer, Commands, Identity, ShellAccess } from './commands/command.ts';
 import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
-import { parseArguments, splitLine } from './commands/command-line.ts';
-import { commands, helpLines, usageLines, usageOf } from './commands/commands.ts';
-import type { ShellOptions } from './invocation.ts';
+import { splitLine } from './commands/command-line.ts';
+import { argumentsOf, type CommandTable, commandTable, helpLines, usageLines, usageOf } from './commands/commands.ts';
+import type { ShellOptions } from './commands/shell-options.ts';
 import { permissionHint } from './permission-hint.ts';
 import type { Printer } from './printer.ts';
 
@@ -26,16 +26,19 @@ const CLOSE_PATIENCE_MS = 2000;
 /** The largest answer, bytes. A list of children may be much longer than any request. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 
-/** The shell's access to the network, the clock and standard input. */
+/** The shell's access to the network, the clock, standard input and other packages. */
 export interface ShellMachine {
   /** TCP and the system's clock by default. */
   readonly ports?: Ports | undefined;
   /** Reads standard input to its end, where it has data and not the commands. */
   readonly readInput?: (() => Promise<Buffer>) | undefined;
+  /** Commands beside those of this package. */
+  readonly extra?: Commands | undefined;
 }
 
 export class Shell implements ShellAccess, AsyncDisposable {
   printsWatches = true;
+  readonly commands: CommandTable;
   readonly #options: ShellOptions;
   readonly #printer: Printer;
   readonly #machine: ShellMachine;
@@ -48,8 +51,10 @@ export class Shell implements ShellAccess, AsyncDisposable {
   };
   #connectString: string;
   #zookeeper: ZooKeeper;
+  /** Those of the present session. */
+  #identities: readonly Identity[] = [];
   #exitCode: ExitCode = ExitCode.OK;
-  #isOver = false;
+  readonly #end = new AbortController();
 
   /**
    * Starts connecting.
@@ -59,6 +64,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     this.#options = options;
     this.#printer = printer;
     this.#machine = machine;
+    this.commands = commandTable(machine.extra);
     this.#connectString = options.connectString;
     printer.greet(`Connecting to ${options.connectString}`);
     this.#zookeeper = this.#open();
@@ -71,7 +77,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
 
   /** Whether the shell has been closed. */
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#end.signal.aborted;
   }
 
   get history(): readonly string[] {
@@ -79,7 +85,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
   }
 
   get usage(): readonly string[] {
-    return helpLines();
+    return helpLines(this.commands);
   }
 
   /** The present session, which may be over. */
@@ -121,7 +127,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     try {
       await this.#printer.answer(await this.#perform(typed));
       // `quit` keeps the exit code of the previous command.
-      if (!this.#isOver) this.#exitCode = ExitCode.OK;
+      if (!this.isOver) this.#exitCode = ExitCode.OK;
     } catch (error) {
       this.fail(error, await this.#hintFor(error, typed[0]));
     }
@@ -155,8 +161,9 @@ export class Shell implements ShellAccess, AsyncDisposable {
   async connect(connectString = this.#connectString): Promise<void> {
     parseConnectString(connectString);
     await this.#zookeeper.close();
-    if (this.#isOver) throw notConnected();
+    if (this.isOver) throw notConnected();
     this.#connectString = connectString;
+    this.#identities = [];
     this.#zookeeper = this.#open();
     if (this.#options.waitsForConnection) await this.#untilConnected();
   }
@@ -167,7 +174,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
   }
 
   async quit(): Promise<void> {
-    this.#isOver = true;
+    this.#end.abort(notConnected());
     await this.#zookeeper.close();
   }
 
@@ -184,18 +191,27 @@ export class Shell implements ShellAccess, AsyncDisposable {
   // Internals.
 
   async #perform([name = '', ...rest]: readonly string[]): Promise<Answer> {
-    const command = commands.get(name);
+    const command = this.commands.get(name);
     if (command === undefined) {
       throw new CommandError(`Command not found: ${name}`, { exitCode: ExitCode.COMMAND_NOT_FOUND });
     }
-    const typed = parseArguments(rest, command.flags ?? {});
-    const { min, max } = command.words;
-    if (typed.words.length < min || typed.words.length > max) throw new CommandError(usageOf(name, command));
+    if (command.kind === 'program') {
+      throw new CommandError(`${name} does not run inside this shell. Quit, and run: zkcli ${usageOf(name, command)}`);
+    }
+    const typed = argumentsOf(name, command, rest);
     if (command.kind === 'shell') return command.run(typed, this);
     const zookeeper = this.#zookeeper;
     if (zookeeper.state === 'CLOSED' || zookeeper.state === 'AUTH_FAILED') throw notConnected();
+    const { readInput } = this.#machine;
+    if (command.kind === 'client') {
+      const options = { ...this.#options, connectString: this.#connectString };
+      return command.run(typed, { options, identities: this.#identities, signal: this.#end.signal, readInput });
+    }
     await this.#reachServer();
-    return command.run(typed, { zookeeper, watcher: this.#watcher, readInput: this.#machine.readInput });
+    const onIdentity = (identity: Identity) => {
+      this.#identities = [...this.#identities, identity];
+    };
+    return command.run(typed, { zookeeper, watcher: this.#watcher, readInput, onIdentity });
   }
 
   /** A request fails with the next failed connection attempt, so give each untried host a turn first. */
@@ -219,7 +235,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     const detail = hint ?? this.#zookeeper.authFailure?.message;
     const failure = detail === undefined ? plain : { ...plain, message: `${plain.message}\n${detail}` };
     this.#exitCode = failure.exitCode;
-    this.#printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines() : []);
+    this.#printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines(this.commands) : []);
   }
 
   #open(): ZooKeeper {

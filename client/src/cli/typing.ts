@@ -3,7 +3,6 @@
  * is printed while the user types, the prompt is redrawn below it.
  */
 import type { Readable } from 'node:stream';
-import { commands } from './commands/commands.ts';
 import { complete } from './completion.ts';
 import type { HistoryFile } from './history-file.ts';
 import { LineEditor, type Terminal } from './line-editor.ts';
@@ -40,7 +39,7 @@ export async function readCommands(
 ): Promise<void> {
   const editor = new LineEditor(terminal, {
     history: history.lines,
-    complete: (line) => complete(line, { names: commands.keys(), zookeeper: shell.zookeeper }),
+    complete: (line) => complete(line, { names: shell.commands.keys(), zookeeper: shell.zookeeper }),
     onInterrupt,
   });
   const stop = () => editor.close();

@@ -40,10 +40,11 @@ export const aclCommands: Commands = {
     kind: 'session',
     usage: 'scheme auth',
     words: { min: 1, max: 2 },
-    async run(typed, { zookeeper }) {
+    async run(typed, { zookeeper, onIdentity }) {
       const scheme = firstWord(typed);
       const [, auth = ''] = typed.words;
       await zookeeper.addAuth(scheme, auth);
+      onIdentity({ scheme, auth });
       return { json: { scheme } };
     },
   },

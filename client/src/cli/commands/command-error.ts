@@ -11,11 +11,17 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 /** A command that can't be done as it was typed. Its message is what the user sees. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
-  readonly code = 'COMMAND';
+  readonly code: string;
+  readonly path: string | undefined;
   readonly exitCode: ExitCode;
 
-  constructor(message: string, { exitCode = ExitCode.FAILED }: { exitCode?: ExitCode } = {}) {
+  constructor(
+    message: string,
+    { exitCode = ExitCode.FAILED, code = 'COMMAND', path }: Partial<Omit<Failure, 'message'>> = {},
+  ) {
     super(message);
+    this.code = code;
+    this.path = path;
     this.exitCode = exitCode;
   }
 }
@@ -31,7 +37,10 @@ export interface Failure {
 
 /** Converts a command's error for printing. Rethrows unexpected errors. */
 export function toFailure(error: unknown): Failure {
-  if (error instanceof CommandError) return { code: error.code, message: error.message, exitCode: error.exitCode };
+  if (error instanceof CommandError) {
+    const { code, message, path, exitCode } = error;
+    return { code, message, ...(path !== undefined && { path }), exitCode };
+  }
   if (!isZooKeeperError(error)) throw error;
   const { code, path } = error;
   return { code, message: lineOf(error), ...(path !== undefined && { path }), exitCode: ExitCode.FAILED };

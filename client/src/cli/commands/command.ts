@@ -7,6 +7,7 @@ import type { Watcher } from '../../session/watch-registry.ts';
 import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 import { CommandError } from './command-error.ts';
 import type { Arguments, Flags } from './command-line.ts';
+import type { ShellOptions } from './shell-options.ts';
 
 /** The output of a successful command. */
 export interface Answer {
@@ -20,6 +21,12 @@ export interface Answer {
   readonly json: object;
 }
 
+/** What `addauth` has presented. */
+export interface Identity {
+  readonly scheme: string;
+  readonly auth: string;
+}
+
 /** What commands of a session work with. */
 export interface SessionAccess {
   readonly zookeeper: ZooKeeper;
@@ -27,6 +34,25 @@ export interface SessionAccess {
   readonly watcher: Watcher;
   /** Reads standard input to its end. Undefined where the commands come from there. */
   readonly readInput: (() => Promise<Buffer>) | undefined;
+  /** Tells the shell that the servers have accepted an identity for its session. */
+  readonly onIdentity: (identity: Identity) => void;
+}
+
+/** What commands work with that open a client of their own. */
+export interface ClientAccess extends Pick<SessionAccess, 'readInput'> {
+  /** With the servers that the shell uses now. */
+  readonly options: ShellOptions;
+  readonly identities: readonly Identity[];
+  /** Fires when the shell ends. Its reason is the error to throw. */
+  readonly signal: AbortSignal;
+}
+
+/** What a command works with that has the process to itself. */
+export interface ProgramAccess {
+  readonly options: ShellOptions;
+  readonly answer: (answer: Answer) => Promise<void>;
+  /** Prints a failure on stderr, also with `--json`. @throws the error itself if it is unexpected */
+  readonly report: (error: unknown) => void;
 }
 
 /** What commands about the shell itself work with. */
@@ -51,6 +77,9 @@ interface CommandForm {
   readonly usage: string;
   /** Flags that `help` explains in lines of their own: those that Apache ZooKeeper's usage doesn't have. */
   readonly notes?: readonly string[];
+}
+
+interface ParsedForm extends CommandForm {
   readonly flags?: Flags;
   /** How many arguments there may be. */
   readonly words: { readonly min: number; readonly max: number };
@@ -58,14 +87,27 @@ interface CommandForm {
 
 export type Command =
   /** Asks the servers: refused without a session. */
-  | (CommandForm & {
+  | (ParsedForm & {
       readonly kind: 'session';
       readonly run: (typed: Arguments, access: SessionAccess) => Promise<Answer>;
     })
   /** Concerns the shell itself. */
-  | (CommandForm & {
+  | (ParsedForm & {
       readonly kind: 'shell';
       readonly run: (typed: Arguments, access: ShellAccess) => Promise<Answer>;
+    })
+  /** Opens a client of its own, with the shell's settings. */
+  | (ParsedForm & {
+      readonly kind: 'client';
+      readonly run: (typed: Arguments, access: ClientAccess) => Promise<Answer>;
+    })
+  /** Takes over the process, with its signals and streams. So it runs only from the arguments of `zkcli`. */
+  | (CommandForm & {
+      readonly kind: 'program';
+      /** The session timeout without `-timeout`, ms. */
+      readonly timeoutMs: number;
+      /** Gets its words as they were typed, and resolves to the exit code. */
+      readonly run: (words: readonly string[], access: ProgramAccess) => Promise<number>;
     });
 
 /** By the names that are typed. */

@@ -3,7 +3,9 @@
  * does itself.)
  */
 import { aclCommands } from './acl.ts';
-import type { Command } from './command.ts';
+import type { Command, Commands } from './command.ts';
+import { CommandError } from './command-error.ts';
+import { type Arguments, parseArguments } from './command-line.ts';
 import { ensembleCommands } from './ensemble.ts';
 import { quotaCommands } from './quota.ts';
 import { readCommands } from './read.ts';
@@ -11,20 +13,37 @@ import { shellCommands } from './shell.ts';
 import { watchCommands } from './watch.ts';
 import { writeCommands } from './write.ts';
 
-export const commands: ReadonlyMap<string, Command> = new Map(
-  Object.entries({
-    ...aclCommands,
-    ...ensembleCommands,
-    ...quotaCommands,
-    ...readCommands,
-    ...shellCommands,
-    ...watchCommands,
-    ...writeCommands,
-  }).sort(([one], [other]) => (one < other ? -1 : 1)),
-);
+export type CommandTable = ReadonlyMap<string, Command>;
+
+/** @param extra commands that need more than the client, such as recipes */
+export const commandTable = (extra: Commands = {}): CommandTable =>
+  new Map(
+    Object.entries({
+      ...aclCommands,
+      ...ensembleCommands,
+      ...quotaCommands,
+      ...readCommands,
+      ...shellCommands,
+      ...watchCommands,
+      ...writeCommands,
+      ...extra,
+    }).sort(([one], [other]) => (one < other ? -1 : 1)),
+  );
 
 /** `get [-s] [-w] path` */
 export const usageOf = (name: string, { usage }: Command): string => `${name} ${usage}`.trimEnd();
+
+/** @throws CommandError unless the words suit the command */
+export function argumentsOf(
+  name: string,
+  command: Exclude<Command, { kind: 'program' }>,
+  words: readonly string[],
+): Arguments {
+  const typed = parseArguments(words, command.flags ?? {});
+  const { min, max } = command.words;
+  if (typed.words.length < min || typed.words.length > max) throw new CommandError(usageOf(name, command));
+  return typed;
+}
 
 export const PROGRAM_USAGE =
   'zkcli [-server host:port[,host:port...][/chroot]] [-timeout ms] [-r] [-waitforconnection] [--raw|--json] [cmd args]';
@@ -37,7 +56,7 @@ const PROGRAM_NOTES = [
 ];
 
 /** The usage, including the flags that Apache ZooKeeper's usage lacks. */
-export const helpLines = (): string[] => [
+export const helpLines = (commands: CommandTable): string[] => [
   PROGRAM_USAGE,
   ...PROGRAM_NOTES.map((note) => `\t${note}`),
   ...[...commands].flatMap(([name, command]) => [
@@ -47,7 +66,7 @@ export const helpLines = (): string[] => [
 ];
 
 /** The program's line, and a line for each command. */
-export const usageLines = (): string[] => [
+export const usageLines = (commands: CommandTable): string[] => [
   PROGRAM_USAGE,
   ...[...commands].map(([name, command]) => `\t${usageOf(name, command)}`),
 ];

@@ -78,7 +78,7 @@ export const writeCommands: Commands = {
 };
 
 /** Reads the exact bytes of a file, or of standard input for `-`. */
-async function readData(file: string, readInput: SessionAccess['readInput']): Promise<Buffer> {
+export async function readData(file: string, readInput: SessionAccess['readInput']): Promise<Buffer> {
   if (file === '-') {
     if (readInput === undefined) throw new CommandError('-file -: standard input has the commands');
     return readInput();
