@@ -52,6 +52,7 @@ const packages = {
       'zookeeper-client-ts',
       'zookeeper-client-ts/internal',
       'zookeeper-client-ts/tools',
+      'zookeeper-client-ts/zkcli/internal',
       'zookeeper-recipes-ts',
     ],
     commands: ['index.ts'],
@@ -171,7 +172,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'recipe',
     'edit view',
     'http',
-    'command',
+    'command shell',
     'index handler',
   ],
   simulator: [

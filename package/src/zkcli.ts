@@ -1,0 +1,5 @@
+/** `zkcli` with the commands that need recipes. Each of them is loaded when it is used, so the others start no later. */
+import { main } from 'zookeeper-client-ts/zkcli/internal';
+import { recipeCommands } from 'zookeeper-console-ts/shell';
+
+process.exitCode = await main(process.argv.slice(2), recipeCommands);
