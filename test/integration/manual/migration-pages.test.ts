@@ -34,7 +34,9 @@ function toModule(code: string): string {
 
 const promised = (code: string): string[] => [...code.matchAll(/\/\/ → (.*)/g)].map(([, text = '']) => text);
 
-describe.each(['docs/migrate/from-curator.md', 'docs/migrate/from-node-clients.md'])('%s', async (page) => {
+const PAGES = ['from-bullmq', 'from-curator', 'from-node-clients'].map((name) => `docs/migrate/${name}.md`);
+
+describe.each(PAGES)('%s', async (page) => {
   const blocks = blocksOf(await readFile(new URL(`../../../${page}`, import.meta.url), 'utf8'));
   let folder: string;
 
