@@ -106,7 +106,7 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     expect(await metric(leader, 'synced_followers')).toBe(1);
     expect(await ready(leader)).toBe('200 ready: leader');
   },
-  'The leader changes': async () => {
+  "The servers' leader changes": async () => {
     const { leader, follower } = await startEnsemble();
     const elections = await metric(follower, 'election_time_count');
     await leader.close();

@@ -2,7 +2,15 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, type Logger } from 'zookeeper-client-ts';
-import { DistributedQueue, InterProcessMutex, LeaderLatch, LeaderSelector, string } from 'zookeeper-recipes-ts';
+import {
+  DistributedQueue,
+  InterProcessMutex,
+  JobQueue,
+  LeaderLatch,
+  LeaderSelector,
+  schedule,
+  string,
+} from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
 
@@ -98,11 +106,21 @@ const incidents: Record<string, (scene: Scene) => Promise<void>> = {
     server.dropConnections();
     await server.clock.advance(3000);
   },
-  async 'A queue grows, or an item keeps failing'(scene) {
+  async 'Jobs pile up, or keep failing'(scene) {
     const { client } = await scene.real();
-    const queue = new DistributedQueue(client, '/jobs', { serializer: string });
-    await queue.put('job');
-    queue.onMessage(() => Promise.reject(new TypeError('the job has no customer')));
+    const queue = new JobQueue(client, '/jobs/invoices');
+    await queue.add('order', { id: 'order-17' });
+    queue.work(() => Promise.reject(new TypeError('the order has no customer')));
+  },
+  async 'A schedule fails, or is late'(scene) {
+    const { client } = await scene.real();
+    schedule(client, '/schedules/report', { everyMs: 50 }, () => Promise.reject(new Error('no database')));
+  },
+  async 'An item of a DistributedQueue keeps failing'(scene) {
+    const { client } = await scene.real();
+    const queue = new DistributedQueue(client, '/orders', { serializer: string });
+    await queue.put('order');
+    queue.onMessage(() => Promise.reject(new TypeError('the order has no customer')));
   },
 };
 
