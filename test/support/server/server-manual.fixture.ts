@@ -19,8 +19,7 @@ export const rows: Partial<Record<string, string>>[] = (page.match(/(^\|.*\n)+/g
   return body.map((cells) => Object.fromEntries(headings.map((heading, index) => [heading, cells[index]])));
 });
 
-const ticks = completeConfig({ dataDir: '/data', clientPort: 0 }).tickTimeMs;
-const UNITS: Record<string, number> = { '': 1, s: 1000, ticks, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 };
+const UNITS: Record<string, number> = { '': 1, s: 1000, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 };
 
 /** Converts `10 s` to milliseconds and `4 MiB` to bytes. zoo.cfg writes `none` as 0. */
 export function amountOf(text: string | undefined): number {
