@@ -1,5 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Hello } from '../src/api.ts';
+import { shownPath } from '../src/wording.ts';
 import { Feed } from './feed.ts';
 import { Header } from './header.tsx';
 import { Empty, Notice } from './part/controls.tsx';
@@ -14,6 +15,8 @@ import { treeView } from './view/tree.tsx';
 import type { ViewState } from './view/view.ts';
 
 const TABS = [recipesView, treeView, searchView, ensembleView, historyView];
+/** The first page lists the troubles of all ensembles, and has the cards of one. */
+const ONLY_ATTENTION = { recipes: { filter: '', kind: '', from: 0, count: 0 } };
 
 export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): void }) {
   const route = useRoute();
@@ -29,10 +32,11 @@ export function App({ hello, onLoginChange }: { hello: Hello; onLoginChange(): v
   useLayoutEffect(() => {
     if (ensemble !== undefined) ensemble.open = route.open;
     const query = view.query?.(route, state);
-    feed.ask(
-      ensembles.map((each) => ({ open: each.open, ...((each === ensemble || view === overviewView) && query) })),
-    );
-    document.title = [route.path, view.title, ensemble?.name, 'zkconsole'].filter(Boolean).join(' · ');
+    const ofOthers = view === overviewView ? query : view === recipesView && ONLY_ATTENTION;
+    feed.ask(ensembles.map((each) => ({ open: each.open, ...(each === ensemble ? query : ofOthers) })));
+    document.title = [view === recipeView ? shownPath(route.path) : route.path, view.title, ensemble?.name, 'zkconsole']
+      .filter(Boolean)
+      .join(' · ');
   }, [route, state]);
   useLayoutEffect(() => {
     void feed.run({ onUpdate: () => setUpdates((count) => count + 1), onLoginChange });

@@ -1,5 +1,5 @@
 import type { FunctionComponent } from 'preact';
-import type { Recipe } from '../src/api.ts';
+import type { Recipe, Trouble } from '../src/api.ts';
 import type { ViewProps } from './view/view.ts';
 
 /** How the page draws one kind of recipe. `kind/NAME.tsx` exports it as `look`, and the build finds that file. */
@@ -20,8 +20,8 @@ export interface Look<Details = unknown> {
   readonly Body: FunctionComponent<CardProps<Details>>;
   /** The recipe's page below its card. Without it, the page has the table of members. */
   readonly Contents?: FunctionComponent<ViewProps & CardProps<Details>>;
-  /** The recipe's page below the members or the contents. */
-  readonly History?: FunctionComponent<CardProps<Details>>;
+  /** Above the table of members. With it, the page leaves out the changes of single znodes. */
+  readonly History?: FunctionComponent<ViewProps & CardProps<Details>>;
 }
 
 export interface CardProps<Details = unknown> {
@@ -29,3 +29,6 @@ export interface CardProps<Details = unknown> {
   readonly now: number;
   readonly look: Look<Details>;
 }
+
+export const hasTrouble = (troubles: Recipe['troubles'], code: Trouble['code']): boolean =>
+  troubles?.some((trouble) => trouble.code === code && trouble.level !== 'hint') ?? false;

@@ -59,6 +59,8 @@ export interface Report {
   readonly outage: string | undefined;
   readonly ensemble: EnsembleStatus;
   readonly recipes: RecipeList;
+  /** Of all known recipes. Only for a query with `recipes`. */
+  readonly attention?: Attention | undefined;
   readonly tree: TreeWindow | undefined;
   readonly selected: Selected | undefined;
   readonly search: SearchStatus | undefined;
@@ -83,6 +85,7 @@ export interface Recipe<Details = unknown> {
   readonly members: readonly Member[];
   /** A counter's value, a barrier's state, or a semaphore's limit. */
   readonly value?: string;
+  /** The latest change that the znodes date. */
   readonly changedAt?: number;
   /** When a queue's oldest item was put. */
   readonly oldestAt?: number | undefined;
@@ -93,6 +96,7 @@ export interface Recipe<Details = unknown> {
   readonly details?: Details;
   /** Why the details can't be read. */
   readonly problem?: string | undefined;
+  readonly troubles?: readonly Trouble[];
 }
 
 /** Something that needs attention. */
@@ -115,6 +119,18 @@ export interface Trouble {
   readonly graceMs?: number;
   /** The list of the recipe that shows it, such as `failed`. */
   readonly state?: string;
+}
+
+export interface Attention {
+  /** The first ones, errors first. It has no hints. */
+  readonly troubles: readonly (Trouble & Pick<Recipe, 'path' | 'kind'>)[];
+  readonly total: number;
+  /** The number of recipes that could not be judged. */
+  readonly unreadable: number;
+  /** The first look at all recipes is not over. */
+  readonly isChecking: boolean;
+  /** How far the console's clock is ahead of the servers', as far as it knows. */
+  readonly clockAheadMs: number;
 }
 
 export interface Member {
@@ -298,7 +314,7 @@ export interface Action {
   /** Of the recipe. */
   readonly path: string;
   readonly name: string;
-  /** The entry, and its state as the user saw it. Both are empty for an action on the whole recipe. */
+  /** The entry, and its state as the user saw it. An action on the whole recipe may use them as arguments. */
   readonly id: string;
   readonly state: string;
 }

@@ -19,3 +19,18 @@ export function duration(ms: number): string {
 /** For a length that was measured or set: `250 ms`, `5 min`. */
 export const span = (ms: number): string =>
   ms < 1000 || (ms < 10_000 && ms % 1000 !== 0) ? `${Math.round(ms)} ms` : duration(ms).replace(/ 0 \w+$/, '');
+
+/** The key or id that a znode's name stands for. */
+export const unescaped = (name: string): string =>
+  name === '%'
+    ? ''
+    : name.replace(/%(?:u([0-9A-F]{4})|([0-9A-F]{2}))/g, (_all, long?: string, short?: string) =>
+        String.fromCharCode(Number.parseInt(long ?? short ?? '', 16)),
+      );
+
+/** Any other `%` is not ours, or stands for a control character, which would show as nothing. */
+const READABLE_NAME = /^(?:[^%]|%2[5EF]|%u[D-F][0-9A-F]{3})+$/;
+
+/** With the names that programs gave: the lock `import/users` has the znode `import%2Fusers`. */
+export const shownPath = (path: string): string =>
+  path.replace(/[^/]+/g, (name) => (name.includes('%') && READABLE_NAME.test(name) ? unescaped(name) : name));

@@ -1,8 +1,8 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { Job, JobQueueContents, JobQueueDetails, JobState } from '../../src/kind/job-queue.ts';
-import { capitalized } from '../../src/wording.ts';
-import { number } from '../format.ts';
-import type { CardProps, Look } from '../look.ts';
+import type { Job, JobQueueContents, JobQueueDetails, JobState, StoredSchedule } from '../../src/kind/job-queue.ts';
+import { capitalized, counted, span } from '../../src/wording.ts';
+import { date, duration, joined, number } from '../format.ts';
+import { type CardProps, hasTrouble, type Look } from '../look.ts';
 import { ActionDialog, type Offer } from '../part/action-dialog.tsx';
 import { Trend } from '../part/chart.tsx';
 import { Contents, Marks, Moment, PayloadText, Trace } from '../part/contents.tsx';
@@ -22,44 +22,77 @@ export const look: Look<JobQueueDetails> = {
   tone: 'blue',
   summaryOf: ({ details }) => (details?.isPaused ? 'paused' : ''),
   summaryTone: 'warning',
-  Body: ({ recipe: { details, trend } }) => (
+  Body: ({ recipe: { details, trend, troubles } }) => (
     <>
       <Facts
         layout="figures"
         facts={STATES.map((state) => [
           capitalized(state),
-          <span key={state} class={state === 'failed' && details?.counts.failed ? 'alarming' : ''}>
+          <span key={state} class={state === 'failed' && hasTrouble(troubles, 'failed-jobs') ? 'alarming' : ''}>
             {number(details?.counts[state])}
           </span>,
         ])}
       />
       <Trend of="Waiting jobs" values={trend?.values} />
+      {details && (
+        <Facts
+          facts={[
+            ['Workers', details.workerCount > 0 ? number(details.workerCount) : 'none'],
+            ['Limits', textOf(details.limits)],
+            ['Limits per key', textOf(details.limits.perKey)],
+          ]}
+        />
+      )}
     </>
   ),
   Contents: Jobs,
 };
 
-type OnOffer = (name: string, words: Omit<Offer, 'action'>, job?: Job) => void;
+type Limits = NonNullable<JobQueueDetails['limits']['perKey']>;
+
+const textOf = ({ concurrency, rate, fair }: Limits = {}): string | undefined =>
+  joined(
+    concurrency !== undefined && `${number(concurrency)} at once`,
+    rate && `${number(rate.max)} ${rate.max === 1 ? 'start' : 'starts'} in ${span(rate.perMs)}`,
+    fair && 'keys take turns',
+  ) || undefined;
+
+const HOUR_MS = 3_600_000;
+const AGES = [
+  ['', 'All'],
+  [String(HOUR_MS), 'Older than an hour'],
+  [String(24 * HOUR_MS), 'Older than a day'],
+  [String(7 * 24 * HOUR_MS), 'Older than a week'],
+] as const;
+
+/** The lists beside those of jobs. */
+const LISTS = new Map([
+  ['workers', { noun: 'worker', nothing: 'No worker is up', columns: ['Worker', 'Runs', 'Time'] }],
+  ['schedules', { noun: 'schedule', nothing: 'No stored schedules', columns: ['Schedule', 'Data', 'Time'] }],
+]);
+
+type OnOffer = (name: string, words: Omit<Offer, 'action'>, target?: { id: string; state: string }) => void;
 
 function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
   const { hello, route, ensemble, recipe, now } = props;
-  const { counts, isPaused } = recipe.details ?? {};
+  const { counts, isPaused, workerCount = 0 } = recipe.details ?? {};
   const [offer, setOffer] = useState<Offer>();
   const isAlone = route.id !== '';
-  const hasState = STATES.some((state) => state === route.state);
+  const hasState = STATES.some((state) => state === route.state) || LISTS.has(route.state);
   useLayoutEffect(() => {
     if (counts && !hasState)
       go({ state: BY_INTEREST.find((state) => counts[state] > 0) ?? 'waiting' }, { replaces: true });
   }, [counts, hasState]);
   const onOffer: OnOffer | undefined = hello.allowsWrites
-    ? (name, words, job) =>
+    ? (name, words, target) =>
         setOffer({
           ...words,
-          action: { kind: 'action', path: recipe.path, name, id: job?.id ?? '', state: job?.state ?? '' },
+          action: { kind: 'action', path: recipe.path, name, id: target?.id ?? '', state: target?.state ?? '' },
         })
     : undefined;
   const toggle = isPaused ? 'Resume' : 'Pause';
   if (counts === undefined) return null;
+  const ended = route.state === 'done' || route.state === 'failed' ? route.state : undefined;
   return (
     <>
       <Contents<JobQueueContents>
@@ -68,12 +101,22 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
         findBy="id"
         nothing={`No ${route.state} jobs`}
         columns={['Job', 'Data', 'Time', ...(onOffer ? ['Actions'] : [])]}
-        rowsOf={({ jobs }) => jobs.map((job) => <Row key={job.id} {...{ job, now, isAlone, onOffer }} />)}
+        {...(isAlone ? undefined : LISTS.get(route.state))}
+        findLabel="Find a job by id"
+        rowsOf={({ jobs, workers, schedules }) =>
+          workers?.map((worker) => <WorkerRow key={worker.id} {...{ worker, now }} />) ??
+          schedules?.map((schedule) => <ScheduleRow key={schedule.jobId} {...{ schedule, now }} />) ??
+          jobs.map((job) => <Row key={job.id} {...{ job, now, isAlone, onOffer }} />)
+        }
       >
         <Choices
           parameter="state"
           chosen={isAlone ? '' : route.state}
-          choices={STATES.map((state) => [state, capitalized(state), counts[state]])}
+          choices={[
+            ...STATES.map((state) => [state, capitalized(state), counts[state]] as const),
+            ['workers', 'Workers', workerCount],
+            ['schedules', 'Schedules'],
+          ]}
         />
         {onOffer && (
           <button
@@ -91,9 +134,61 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
             Retry all
           </button>
         )}
+        {onOffer && ended && !isAlone && counts[ended] > 0 && (
+          <button
+            type="button"
+            onClick={() => {
+              const words = { title: `Clean up the ${ended} jobs`, verb: 'Clean up', isDangerous: true };
+              onOffer('clean-up', { ...words, choice: { label: 'Which jobs', ids: AGES } }, { id: '', state: ended });
+            }}
+          >
+            Clean up
+          </button>
+        )}
       </Contents>
       {offer && <ActionDialog offer={offer} ensemble={ensemble} onClose={() => setOffer(undefined)} />}
     </>
+  );
+}
+
+const WorkerRow = ({ worker, now }: { worker: NonNullable<JobQueueContents['workers']>[number]; now: number }) => (
+  <tr>
+    <td>
+      <bdi class="path">{worker.name || 'unnamed'}</bdi> <Marks marks={[['Id', worker.id]]} />
+    </td>
+    <td>{capitalized(counted(worker.running, 'running job'))}</td>
+    <td class="moments">
+      <Moment label="Started" at={worker.startedAt} now={now} />
+    </td>
+  </tr>
+);
+
+function ScheduleRow({
+  schedule: { name, timing, data, jobId, dueAt },
+  now,
+}: {
+  schedule: StoredSchedule;
+  now: number;
+}) {
+  const href = hrefTo({ id: jobId, page: '' });
+  return (
+    <tr>
+      <td>
+        <bdi class="path">{name}</bdi>{' '}
+        <Marks
+          marks={[
+            ['Cron', timing.cron],
+            ['Time zone', timing.timeZone],
+            ['Every', timing.everyMs && span(timing.everyMs)],
+          ]}
+        />
+      </td>
+      <td class="payloads">{data && <PayloadText payload={data} more={href} />}</td>
+      <td class="moments">
+        <Moment label="Due" at={dueAt} now={now} isPlanned />
+        <a href={href}>Show its job</a>
+      </td>
+    </tr>
   );
 }
 
@@ -117,7 +212,11 @@ function Row({
     key,
     addedAt,
     dueAt,
+    startedAt,
     finishedAt,
+    durationMs,
+    progress,
+    schedule,
     attempts,
     crashes,
     worker,
@@ -127,11 +226,8 @@ function Row({
   } = job;
   const href = hrefTo({ id, page: '' });
   const more = isAlone ? undefined : href;
-  const button = (name: string, verb: string) => (
-    <button
-      type="button"
-      onClick={() => onOffer?.(name, { title: `${verb}: ${id}`, verb, isDangerous: name === 'remove' }, job)}
-    >
+  const button = (name: string, verb: string, words?: Partial<Offer>) => (
+    <button type="button" onClick={() => onOffer?.(name, { title: `${verb}: ${id}`, verb, ...words }, job)}>
       {verb}
     </button>
   );
@@ -149,12 +245,14 @@ function Row({
             ['Worker', worker],
             ['Priority', priority || undefined],
             ['Key', key],
+            ['Schedule', schedule],
           ]}
         />
       </td>
       <td class="payloads">
         {data ? <PayloadText payload={data} more={more} /> : <small>The queue has not kept the data.</small>}
         <Trace trace={trace} />
+        {progress && <PayloadText label="Progress" payload={progress} more={more} />}
         {result && <PayloadText label="Result" payload={result} more={more} />}
         {error && (
           <PayloadText label={finishedAt === undefined ? 'Last error' : 'Error'} payload={error} more={more} isFault />
@@ -174,15 +272,27 @@ function Row({
           now={now}
           isPlanned={state === 'delayed'}
         />
+        {state === 'running' && startedAt !== undefined && (
+          <Time label="Running for" text={duration(now - startedAt)} />
+        )}
+        {durationMs !== undefined && <Time label="Took" text={span(durationMs)} />}
+        {startedAt !== undefined && <Time label="Started" text={date(startedAt)} />}
         <Moment label="Added" at={addedAt} now={now} />
       </td>
       {onOffer && (
         <td class="actions">
           {state === 'failed' && button('retry', 'Retry')}
           {state === 'delayed' && button('promote', 'Run now')}
-          {state !== 'running' && button('remove', 'Remove')}
+          {finishedAt === undefined && button('cancel', 'Cancel job', { back: 'Keep it' })}
+          {state !== 'running' && button('remove', 'Remove', { isDangerous: true })}
         </td>
       )}
     </tr>
   );
 }
+
+const Time = ({ label, text }: { label: string; text: string }) => (
+  <p>
+    <span class="muted">{label}</span> {text}
+  </p>
+);

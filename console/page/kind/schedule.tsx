@@ -1,8 +1,11 @@
+import { useState } from 'preact/hooks';
 import type { ScheduleFacts } from '../../src/trouble/schedule.ts';
 import { span } from '../../src/wording.ts';
 import { ago, date, duration, joined } from '../format.ts';
 import type { CardProps, Look } from '../look.ts';
-import { Facts, Notice } from '../part/controls.tsx';
+import { ActionDialog, type Offer } from '../part/action-dialog.tsx';
+import { Empty, Facts, Notice } from '../part/controls.tsx';
+import type { ViewProps } from '../view/view.ts';
 
 export const look: Look<ScheduleFacts> = {
   singular: 'schedule',
@@ -18,14 +21,15 @@ export const look: Look<ScheduleFacts> = {
 
 /** The leader needs a moment to start a run, and the console to see that. */
 const LATE_MS = 5000;
-/** After a failure, an instance leaves the line and joins it again. Earlier versions stay away for up to 30 s. */
-const REJOIN_MS = 35_000;
 const CATCH_UPS = { skip: 'Skipped', once: 'The latest one runs', all: 'All run' };
 
-function Body({ recipe: { details, members, waiting }, now }: CardProps<ScheduleFacts>) {
-  const { cron, timeZone, everyMs, catchUp, lastRun, nextRunAt, runningSince, error, isPaused, retry } = details ?? {};
+function Body({ recipe: { details, members, waiting, troubles }, now }: CardProps<ScheduleFacts>) {
+  const { cron, timeZone, everyMs, catchUp, lastRun, nextRunAt, runningSince, isPaused, retry } = details ?? {};
   const [lastText, lastAt] = details === undefined ? [ago(undefined, now)] : lastRunOf(details, now);
   const [leader] = members;
+  // After a failure, an instance leaves the line for a moment.
+  const isAbandoned = troubles?.some(({ code }) => code === 'no-instances');
+  const runner = leader ? leader.label || '…' : details?.error && !isAbandoned ? details.runs[0]?.by : undefined;
   const period = everyMs === undefined ? undefined : `Every ${span(everyMs)}`;
   const figure = (text: string, at: number | undefined) => (
     <>
@@ -41,20 +45,12 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
           ['Last run', figure(lastText, lastAt)],
         ]}
       />
-      {isPaused && <Notice level="warning">The schedule is paused, so no tick begins.</Notice>}
-      {leader === undefined && !(error && now - error.at < REJOIN_MS) && (
-        <Notice level="warning">No instance is up, so nothing runs.</Notice>
-      )}
-      {error && (
-        <Notice level="error">
-          Failed {ago(error.at, now)}: <bdi>{error.message}</bdi>
-        </Notice>
-      )}
+      {isPaused && <Notice level="warning">The schedule is paused, so no run starts.</Notice>}
       <Facts
         facts={[
           ['When', cron === undefined ? period : <code key="cron">{String(cron)}</code>],
           ['Time zone', timeZone],
-          ['Run by', joined(leader ? leader.label || '…' : 'Nobody just now', waiting > 0 && `${waiting} standing by`)],
+          ['Run by', runner && joined(runner, waiting > 0 && `${waiting} standing by`)],
           ['Running for', runningSince === undefined ? undefined : duration(now - runningSince)],
           [`Attempt ${retry?.attempt}`, retry && !isPaused ? untilRun(retry.at, now) : undefined],
           [
@@ -69,22 +65,50 @@ function Body({ recipe: { details, members, waiting }, now }: CardProps<Schedule
 }
 
 /** An attempt that has failed is a run too. */
-function lastRunOf({ lastRun, runs: [latest], error }: ScheduleFacts, now: number): [text: string, at?: number] {
+function lastRunOf(
+  { lastRun, runs: [latest], error, runningSince }: ScheduleFacts,
+  now: number,
+): [text: string, at?: number] {
   if (latest !== undefined && latest.outcome !== 'done')
     return [`${latest.outcome} ${ago(latest.startedAt, now)}`, latest.startedAt];
   const tick = latest?.isManual ? latest.tick : lastRun?.tick;
-  return tick === undefined ? [error ? 'none finished' : 'never'] : [ago(tick, now), tick];
+  return tick === undefined
+    ? [error || runningSince !== undefined ? 'none finished' : 'never']
+    : [ago(tick, now), tick];
 }
 
 const TONES = { done: 'good', skipped: '', interrupted: '', failed: 'error', crashed: 'error' };
 
-function History({ recipe: { details }, now }: CardProps<ScheduleFacts>) {
-  if (!details?.runs.length) return null;
+function History({ hello, ensemble, recipe: { path, details }, now }: ViewProps & CardProps<ScheduleFacts>) {
+  const [offer, setOffer] = useState<Offer>();
+  if (details === undefined) return null;
+  const button = (name: string, verb: string) => {
+    const action = { kind: 'action', path, name, id: '', state: '' } as const;
+    return (
+      <button type="button" onClick={() => setOffer({ action, title: `${verb}: ${path}`, verb })}>
+        {verb}
+      </button>
+    );
+  };
   return (
-    <table aria-label="Last runs">
+    <>
+      <div class="bar">
+        <h2 class="grow">Last runs</h2>
+        {hello.allowsWrites && button('run-now', 'Run now')}
+        {hello.allowsWrites && (details.isPaused ? button('resume', 'Resume') : button('pause', 'Pause'))}
+      </div>
+      {details.runs.length > 0 ? <Runs details={details} now={now} /> : <Empty title="No run is recorded yet" />}
+      {offer && <ActionDialog offer={offer} ensemble={ensemble} onClose={() => setOffer(undefined)} />}
+    </>
+  );
+}
+
+function Runs({ details, now }: { details: ScheduleFacts; now: number }) {
+  return (
+    <table class="runs" aria-label="Last runs">
       <thead>
         <tr>
-          <th>Tick</th>
+          <th>Planned for</th>
           <th>Attempt</th>
           <th>Outcome</th>
           <th>Started</th>
@@ -98,13 +122,17 @@ function History({ recipe: { details }, now }: CardProps<ScheduleFacts>) {
             <td>
               {dateIn(details.timeZone, run.tick)} {run.isManual && <span class="badge">by hand</span>}
             </td>
-            <td>{run.attempt}</td>
+            <td data-label="attempt">{run.attempt}</td>
             <td>
               <span class={`badge ${TONES[run.outcome] ?? ''}`}>{run.outcome}</span> <bdi>{run.error}</bdi>
             </td>
             <td class="muted">{ago(run.startedAt, now)}</td>
-            <td class="muted">{run.durationMs === undefined ? '–' : span(run.durationMs)}</td>
-            <td class="muted">{run.by}</td>
+            <td class="muted" data-label="took">
+              {run.durationMs === undefined ? '–' : span(run.durationMs)}
+            </td>
+            <td class="muted" data-label="on">
+              {run.by}
+            </td>
           </tr>
         ))}
       </tbody>

@@ -1,7 +1,7 @@
 import type { ShardKey, ShardsContents, ShardsDetails } from '../../src/kind/shards.ts';
 import { counted } from '../../src/wording.ts';
 import { ago, duration, number } from '../format.ts';
-import type { CardProps, Look } from '../look.ts';
+import { type CardProps, hasTrouble, type Look } from '../look.ts';
 import { Contents, Marks } from '../part/contents.tsx';
 import { Choices, Facts, Notice } from '../part/controls.tsx';
 import { hrefTo } from '../route.ts';
@@ -19,8 +19,8 @@ export const look: Look<ShardsDetails> = {
 /** From this age on, the card says how old its figures are. */
 const OLD_MS = 3000;
 
-function Body({ recipe: { active, details }, now }: CardProps<ShardsDetails>) {
-  const unowned = details && Math.max(details.keys - details.owned - details.unreadable, 0);
+function Body({ recipe: { active, details, troubles }, now }: CardProps<ShardsDetails>) {
+  const isAlarming = hasTrouble(troubles, 'unowned-keys');
   const sizes = details?.shares.filter(({ knownKeys }) => knownKeys !== undefined).map(({ owned }) => owned) ?? [];
   sizes.sort((a, b) => a - b);
   const range = [...new Set([sizes[0], sizes.at(-1)])].map(number).join(' to ');
@@ -33,14 +33,13 @@ function Body({ recipe: { active, details }, now }: CardProps<ShardsDetails>) {
           ['Keys', number(details?.keys)],
           [
             'No owner',
-            <span key="unowned" class={unowned ? 'alarming' : ''}>
-              {number(unowned)}
+            <span key="unowned" class={isAlarming ? 'alarming' : ''}>
+              {number(details?.unowned)}
             </span>,
           ],
           ['Changing hands', number(details?.awaited)],
         ]}
       />
-      {details && active === 0 && <Notice level="warning">No instance is up, so no key gets an owner.</Notice>}
       {details && details.unreadable > 0 && (
         <Notice level="warning">The console can't read {counted(details.unreadable, 'key')}.</Notice>
       )}

@@ -9,11 +9,15 @@ export interface Offer {
   readonly title: string;
   readonly verb: string;
   readonly isDangerous?: boolean;
+  /** The button that closes the dialog, if “Cancel” would be ambiguous. */
+  readonly back?: string;
+  /** Lets the user choose the action's `id`. */
+  readonly choice?: { readonly label: string; readonly ids: readonly (readonly [id: string, label: string])[] };
 }
 
 /** Asks the back end what an action would do, and has the user confirm that. */
 export function ActionDialog({
-  offer: { action: edit, title, verb, isDangerous = false },
+  offer: { action, title, verb, isDangerous = false, back = 'Cancel', choice },
   ensemble,
   onClose,
 }: {
@@ -23,16 +27,32 @@ export function ActionDialog({
 }) {
   const { run, isBusy, failure } = useAction();
   const [effects, setEffects] = useState<string[]>();
-  const body = { ensemble: ensemble.index, edit };
-  useLayoutEffect(() => void run(() => call<string[]>('plan', body).then(setEffects)), []);
+  const [id, setId] = useState(action.id);
+  const body = { ensemble: ensemble.index, edit: { ...action, id } };
+  useLayoutEffect(() => {
+    // The user must never confirm the effects of another choice.
+    setEffects(undefined);
+    void run(() => call<string[]>('plan', body).then(setEffects));
+  }, [id]);
   return (
     <Dialog title={title} onClose={onClose}>
+      {choice && (
+        <label>
+          {choice.label}
+          <select value={id} disabled={isBusy} onChange={(event) => setId(event.currentTarget.value)}>
+            {choice.ids.map(([value, label]) => (
+              <option key={value} value={value}>
+                {label}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
       {isBusy && <progress aria-label="Working" />}
       {effects && (
         <Confirmation
-          {...{ effects, verb, isDangerous, isBusy }}
+          {...{ effects, verb, isDangerous, isBusy, back }}
           note={`On ${ensemble.name}.${isDangerous ? ' There is no undo.' : ''}`}
-          back="Cancel"
           onBack={onClose}
           onConfirm={() => run(() => call('write', body).then(onClose))}
         />

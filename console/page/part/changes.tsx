@@ -1,4 +1,5 @@
 import type { Change } from '../../src/api.ts';
+import { shownPath } from '../../src/wording.ts';
 import type { Ensemble } from '../feed.ts';
 import { shortened, time } from '../format.ts';
 import { PathLink } from './controls.tsx';
@@ -25,7 +26,7 @@ export const Changes = ({ changes }: { changes: ReturnType<typeof changesOf> }) 
         <tr key={id}>
           <td class="muted">{time(at)}</td>
           <td>{topic === 'znode' ? text : <strong>{text}</strong>}</td>
-          <td>{path && <PathLink path={path}>{shortened(path)}</PathLink>}</td>
+          <td>{path && <PathLink path={path}>{shownPath(shortened(path))}</PathLink>}</td>
           <td class="muted">{by}</td>
         </tr>
       ))}

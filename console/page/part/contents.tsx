@@ -20,6 +20,8 @@ export const contentsQueryOf = (route: Route): ContentsQuery => ({
 interface Props<Value> extends ViewProps {
   readonly noun: string;
   readonly findBy: string;
+  /** Of the search field, if that finds something else than the list shows. */
+  readonly findLabel?: string;
   /** The title for an empty list. */
   readonly nothing: string;
   readonly columns: readonly string[];
@@ -55,7 +57,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
             {secrets === 'hidden' ? 'Show secrets' : 'Hide secrets'}
           </button>
         )}
-        <Find key={route.id} id={route.id} label={`Find by ${findBy}`} />
+        <Find key={route.id} id={route.id} label={props.findLabel ?? `Find by ${findBy}`} />
       </div>
       {problem && <Notice level="warning">{problem}</Notice>}
       {contents && contents.pauseMs >= SLOW_MS && (

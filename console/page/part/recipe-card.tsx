@@ -1,5 +1,6 @@
 import { lookOf } from 'page:kinds';
 import type { Recipe } from '../../src/api.ts';
+import { shownPath } from '../../src/wording.ts';
 import { hrefTo, type Route } from '../route.ts';
 import { Notice } from './controls.tsx';
 import { Icon } from './icon.tsx';
@@ -18,7 +19,7 @@ export function RecipeCard({ recipe, now, place }: Props & { place?: Partial<Rou
   const summary = look.summaryOf?.(recipe);
   const Heading = place ? 'h3' : 'h2';
   return (
-    <article class={`card recipe ${look.tone}`} aria-label={path}>
+    <article class={`card recipe ${look.tone}`} aria-label={shownPath(path)}>
       <header>
         <span class="emblem">
           <Icon path={look.icon} />
@@ -26,7 +27,7 @@ export function RecipeCard({ recipe, now, place }: Props & { place?: Partial<Rou
         <div>
           <Heading>
             <a class="path" href={hrefTo({ view: 'recipe', path, ...place })}>
-              {path}
+              {shownPath(path)}
             </a>
           </Heading>
           <small>
@@ -38,6 +39,11 @@ export function RecipeCard({ recipe, now, place }: Props & { place?: Partial<Rou
       </header>
       {recipe.problem && <Notice level="warning">{recipe.problem}</Notice>}
       <look.Body {...{ recipe, now, look }} />
+      {recipe.troubles?.map(({ code, level, text }) => (
+        <Notice key={code} level={level}>
+          <bdi>{text}</bdi>
+        </Notice>
+      ))}
     </article>
   );
 }

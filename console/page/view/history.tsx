@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { capitalized, shownPath } from '../../src/wording.ts';
 import type { Sample } from '../feed.ts';
 import { number, time } from '../format.ts';
 import { Changes, changesOf } from '../part/changes.tsx';
@@ -24,7 +25,7 @@ function History({ route, ensemble, report }: ViewProps) {
     ({ at, topic, path, text, by }) =>
       at <= (pausedAt ?? at) &&
       topic === (route.kind || topic) &&
-      [path, text, by].join(' ').toLowerCase().includes(filter),
+      [path, path && shownPath(path), text, by].join(' ').toLowerCase().includes(filter),
   );
   const from = pageOf(route) * PAGE_SIZE;
   const { samples } = ensemble;
@@ -67,7 +68,6 @@ function Rate({
   rate: Exclude<keyof Sample, 'at'>;
 }) {
   const points = samples.map((sample): Point => [sample.at, sample[rate]]);
-  const top = points.reduce((most, [, value = 0]) => Math.max(most, value), 0);
   const [first, last] = [samples[0], samples.at(-1)];
   return (
     <section class={`card rate ${tone}`} aria-label={title}>
@@ -77,12 +77,11 @@ function Rate({
           <strong>{number(last?.[rate])}</strong> <small>/ s</small>
         </p>
       </div>
-      <Chart points={points} top={top} label={`${title} per second, at most ${number(top)}`} />
-      <div class="bar spread">
-        <small>{first && time(first.at)}</small>
-        <small>peak {number(top)} / s</small>
-        <small>{last && time(last.at)}</small>
-      </div>
+      <Chart
+        points={points}
+        label={`${capitalized(rate)} a second`}
+        ends={first && last ? [time(first.at), time(last.at)] : ['', '']}
+      />
     </section>
   );
 }

@@ -1,4 +1,5 @@
 import { lookOf } from 'page:kinds';
+import { shownPath } from '../../src/wording.ts';
 import { number } from '../format.ts';
 import type { CardProps } from '../look.ts';
 import { Changes, changesOf } from '../part/changes.tsx';
@@ -30,7 +31,11 @@ function OneRecipe(props: ViewProps) {
     report: { selected },
   } = props;
   const { recipe, problem, stat } = selected?.path === path ? selected : {};
-  const changes = changesOf(ensemble, (change) => `${change.path}/`.startsWith(`${path}/`));
+  const showsZnodes = !(recipe && lookOf(recipe.kind).History);
+  const changes = changesOf(
+    ensemble,
+    (change) => `${change.path}/`.startsWith(`${path}/`) && (showsZnodes || change.topic !== 'znode'),
+  );
   return (
     <>
       <div class="bar spread">
@@ -44,7 +49,9 @@ function OneRecipe(props: ViewProps) {
       {recipe ? (
         <CardAndMore key={path} {...props} recipe={recipe} now={props.report.now} look={lookOf(recipe.kind)} />
       ) : (
-        <Empty title={path || 'No path'}>{problem ?? (stat ? 'No recipe is in use at this path.' : 'Loading…')}</Empty>
+        <Empty title={shownPath(path) || 'No path'}>
+          {problem ?? (stat ? 'No recipe is in use at this path.' : 'Loading…')}
+        </Empty>
       )}
       {changes.length > 0 && <Changes changes={changes.slice(0, CHANGES_MAX)} />}
     </>
@@ -54,13 +61,17 @@ function OneRecipe(props: ViewProps) {
 function CardAndMore(props: ViewProps & CardProps) {
   const { recipe, now, look } = props;
   return (
-    <>
-      <div class={look.Contents ? 'stack with-contents' : 'split'}>
-        <RecipeCard recipe={recipe} now={now} />
-        {look.Contents ? <look.Contents {...props} /> : recipe.members.length > 0 && <Members {...props} />}
-      </div>
-      {look.History && <look.History {...props} />}
-    </>
+    <div class={look.Contents ? 'stack with-contents' : 'split'}>
+      <RecipeCard recipe={recipe} now={now} />
+      {look.Contents ? (
+        <look.Contents {...props} />
+      ) : (
+        <div class="stack">
+          {look.History && <look.History {...props} />}
+          {recipe.members.length > 0 && <Members {...props} />}
+        </div>
+      )}
+    </div>
   );
 }
 

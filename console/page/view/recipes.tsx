@@ -1,5 +1,6 @@
 import { lookOf } from 'page:kinds';
 import { call } from '../call.ts';
+import { Attention } from '../part/attention.tsx';
 import { Choices, Empty, Filter, Notice, Pager, pageOf, useAction } from '../part/controls.tsx';
 import { Icon } from '../part/icon.tsx';
 import { RecipeCard } from '../part/recipe-card.tsx';
@@ -26,6 +27,7 @@ function Recipes(props: ViewProps) {
   const kinds = [...counts].filter(([kind, count]) => count > 0 || kind === route.kind);
   return (
     <>
+      <Attention ensembles={props.ensembles} />
       <div class="bar">
         <Choices
           parameter="kind"

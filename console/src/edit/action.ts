@@ -18,8 +18,9 @@ export async function planAction(link: Link, action: Action, signal: AbortSignal
   const plan =
     recipe && (await kindOf(recipe).plan?.({ client, recipe, lookUp: (each) => known.get(each), signal }, action));
   if (plan === undefined) throw new Refusal(409, `${path} is no recipe with actions. Nothing was written.`);
-  const { acl } = await session.getACL(path);
-  refuseMaskedAcl(path, acl);
+  const { aclPath = path } = plan;
+  const { acl } = await session.getACL(aclPath);
+  refuseMaskedAcl(aclPath, acl);
   return {
     ...plan,
     carryOut() {

@@ -1,25 +1,40 @@
 /** Only `recognize` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
-import { bytes, type JobInfo, JobQueue } from 'zookeeper-recipes-ts';
+import { bytes, type JobInfo, type JobLimits, JobQueue, type ScheduleInfo } from 'zookeeper-recipes-ts';
 import { type Action, CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../api.ts';
 import { Refusal } from '../refusal.ts';
-import type { Kind, Plan, Source } from '../site/kind.ts';
+import { type Kind, type Plan, type Source, WRITE_LIMIT } from '../site/kind.ts';
 import { unwrapTrace } from '../site/queue-item.ts';
 import { NOBODY, toLabel } from '../site/site.ts';
-import { factsOf, type QueueFacts } from '../trouble/queue.ts';
-import { counted, messageOf } from '../wording.ts';
+import { factsOf, isCancelled, type QueueFacts, troublesOfQueue } from '../trouble/queue.ts';
+import { counted, messageOf, span } from '../wording.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
-import { inBatches } from '../znode/walk.ts';
 
 export type JobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done';
 
-export type JobQueueDetails = QueueFacts;
+export interface JobQueueDetails {
+  readonly counts: Readonly<Record<JobState, number>>;
+  readonly isPaused: boolean;
+  readonly workerCount: number;
+  readonly limits: JobLimits;
+}
 
+/** The query's `state` chooses the list: a state of jobs, `workers` or `schedules`. */
 export interface JobQueueContents {
   readonly total: number;
   readonly jobs: readonly Job[];
+  readonly workers?: QueueFacts['workers'];
+  readonly schedules?: readonly StoredSchedule[];
+}
+
+export interface StoredSchedule {
+  readonly name: string;
+  readonly timing: ScheduleInfo<unknown>['timing'];
+  readonly data: Payload | undefined;
+  readonly jobId: string;
+  readonly dueAt: number;
 }
 
 export interface Job {
@@ -32,7 +47,12 @@ export interface Job {
   readonly key: string | undefined;
   readonly addedAt: number;
   readonly dueAt: number;
+  readonly startedAt: number | undefined;
   readonly finishedAt: number | undefined;
+  readonly durationMs: number | undefined;
+  readonly progress: Payload | undefined;
+  /** The name of the stored schedule that has added it. */
+  readonly schedule: string | undefined;
   /** Those that have ended. */
   readonly attempts: number;
   readonly crashes: number;
@@ -54,34 +74,78 @@ export const jobQueue: Kind<JobQueueDetails, JobQueueContents> = {
   headlineOf: () => 'It is a job queue now',
   stateOf: () => "this is a job queue, and a change to its znodes can lose jobs. The queue's page has safe actions",
   lossOf: () => 'Deleted jobs never run, and their results are lost.',
+  troublesOf({ details }, { now }) {
+    const facts = details && allFacts.get(details);
+    return facts ? troublesOfQueue(facts, now) : [];
+  },
   readCard: ({ client, recipe, signal }) =>
     withQueue(client, recipe.path, async (queue) => {
-      const details = await factsOf(queue, signal, recipe.details?.sample);
-      return { value: { active: details.counts.running, waiting: details.counts.waiting, details } };
+      const earlier = recipe.details && allFacts.get(recipe.details)?.sample;
+      const [facts, limits] = await Promise.all([factsOf(queue, signal, earlier), queue.getLimits({ signal })]);
+      const { counts, isPaused, workers, sample } = facts;
+      const details = { counts, isPaused, limits, workerCount: workers.length };
+      allFacts.set(details, facts);
+      const changed = sample.lastStartedAt === undefined ? {} : { changedAt: sample.lastStartedAt };
+      return { value: { active: counts.running, waiting: counts.waiting, details, ...changed } };
     }),
   readContents,
   plan,
 };
+
+/** What the page does not get with each card. */
+const allFacts = new WeakMap<JobQueueDetails, QueueFacts>();
 
 async function withQueue<T>(client: CuratorFramework, path: string, use: (queue: Queue) => Promise<T>): Promise<T> {
   const queue: Queue = new JobQueue(client, path, { serializer: bytes });
   try {
     return await use(queue);
   } finally {
-    await queue.close({ timeoutMs: CALL_MS_MAX });
+    await queue.close(WRITE_LIMIT);
   }
 }
 
-/** A confirmed write does not end when the browser hangs up, so it needs a limit of its own. */
-const CALL_MS_MAX = 30_000;
 const STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
 /** With one partition, a page of jobs costs all names in that state. A million of them are listed every 50 seconds. */
 const PER_MS = { names: 20, bytes: 1000 };
 
 /** The highest offset that `getJobs` takes. */
 const OFFSET_MAX = 100_000;
+const SCHEDULES_PAUSE_MS = 5000;
 
-function readContents(
+async function readContents(
+  source: Source<JobQueueDetails>,
+  query: ContentsQuery,
+  display: Display,
+): Promise<Reading<JobQueueContents>> {
+  if (query.id === '' && query.state === 'workers') return { value: workersOf(source, query) };
+  return await (query.id === '' && query.state === 'schedules' ? readSchedules : readJobs)(source, query, display);
+}
+
+function workersOf({ recipe: { details } }: Source<JobQueueDetails>, { from }: ContentsQuery): JobQueueContents {
+  const all = (details && allFacts.get(details)?.workers) ?? [];
+  const workers = all.slice(from, from + CONTENTS_PAGE_SIZE).map((each) => ({ ...each, name: toLabel(each.name) }));
+  return { total: all.length, jobs: [], workers };
+}
+
+/** A page costs the names of all schedules, and nothing counts them. One more than a page shows that the list goes on. */
+async function readSchedules(
+  { client, recipe, signal }: Source<JobQueueDetails>,
+  { from }: ContentsQuery,
+  display: Display,
+): Promise<Reading<JobQueueContents>> {
+  const page = { offset: Math.min(from, OFFSET_MAX), limit: CONTENTS_PAGE_SIZE + 1, signal };
+  const found = await withQueue(client, recipe.path, (queue) => queue.getSchedules(page));
+  const schedules = found.slice(0, CONTENTS_PAGE_SIZE).map(({ name, timing, data, jobId, tick }) => ({
+    ...{ timing, jobId },
+    name: toLabel(name),
+    data: data && display.bytes(unwrapTrace(data).payload),
+    dueAt: tick.getTime(),
+  }));
+  const total = found.length > 0 ? from + found.length : 0;
+  return { value: { total, jobs: [], schedules }, pauseMs: total > CONTENTS_PAGE_SIZE ? SCHEDULES_PAUSE_MS : 0 };
+}
+
+function readJobs(
   { client, recipe, signal }: Source<JobQueueDetails>,
   query: ContentsQuery,
   display: Display,
@@ -101,26 +165,29 @@ function readContents(
 }
 
 function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
-  const { id, state, priority, key, attempts, crashes, worker, error, result } = job;
+  const { id, state, priority, key, attempts, crashes, worker, error, result, progress, durationMs } = job;
+  const toJson = (value: unknown) =>
+    value === undefined ? undefined : display.bytes(Buffer.from(JSON.stringify(value)));
   const { payload, trace } = job.data === undefined ? {} : unwrapTrace(job.data);
   // Any client may have written the record.
   const failure = error && readFailure(error);
   return {
-    ...{ id, state, priority, attempts, crashes },
+    ...{ id, state, priority, attempts, crashes, durationMs },
     data: payload && display.bytes(payload),
     trace: trace && display.text(JSON.stringify(trace)),
     key: key && toLabel(key),
     addedAt: job.addedAt.getTime(),
     dueAt: job.dueAt.getTime(),
+    startedAt: job.startedAt?.getTime(),
+    progress: toJson(progress),
+    schedule: job.schedule && toLabel(job.schedule.name),
     finishedAt: job.finishedAt?.getTime(),
     worker: worker && toLabel(worker),
     error: failure && display.text(describeFailure(failure)),
     stack: failure?.stack ? display.text(describeFailure(failure, { stack: true })) : undefined,
-    result: result === undefined ? undefined : display.bytes(Buffer.from(JSON.stringify(result))),
+    result: toJson(result),
   };
 }
-
-const LIMIT = { timeoutMs: CALL_MS_MAX };
 
 interface JobAction {
   readonly from: readonly JobState[];
@@ -137,7 +204,7 @@ const JOB_ACTIONS = new Map<string, JobAction>([
       from: ['failed'],
       outcome: 'retried',
       effectOn: ({ id }) => `The failed job “${id}” runs again, with all its attempts. Its error is forgotten.`,
-      run: (queue, id) => queue.retry(id, LIMIT),
+      run: (queue, id) => queue.retry(id, WRITE_LIMIT),
     },
   ],
   [
@@ -146,7 +213,19 @@ const JOB_ACTIONS = new Map<string, JobAction>([
       from: ['delayed'],
       outcome: 'made due',
       effectOn: ({ id, dueAt }) => `The job “${id}” may run now, and not only from ${dueAt.toISOString()} on.`,
-      run: (queue, id) => queue.promote(id, LIMIT),
+      run: (queue, id) => queue.promote(id, WRITE_LIMIT),
+    },
+  ],
+  [
+    'cancel',
+    {
+      from: ['waiting', 'delayed', 'running'],
+      outcome: 'cancelled',
+      effectOn: ({ id, state }) =>
+        state === 'running'
+          ? `The signal of the job “${id}” fires. When its handler has ended, it counts as failed, and is not tried again.`
+          : `The job “${id}” does not run, and counts as failed. You can retry it later.`,
+      run: (queue, id) => queue.cancel(id, WRITE_LIMIT),
     },
   ],
   [
@@ -156,7 +235,7 @@ const JOB_ACTIONS = new Map<string, JobAction>([
       outcome: 'removed',
       effectOn: ({ id, state, finishedAt }) =>
         `This removes the ${state} job “${id}”. ${finishedAt ? 'Its outcome is lost, and its id can be added again.' : 'It never runs.'}`,
-      run: (queue, id) => queue.remove(id, LIMIT),
+      run: (queue, id) => queue.remove(id, WRITE_LIMIT),
     },
   ],
 ]);
@@ -173,14 +252,15 @@ async function plan({ client, recipe: { path }, signal }: Source, { name, id, st
     if (job?.state !== state) throw changedMeanwhile(id, job?.state ?? 'gone');
     if (!action.from.includes(job.state)) throw new Refusal(409, `A ${state} job can't be ${action.outcome}.`);
     return {
-      effects: [action.effectOn(job), ...(name === 'remove' ? [] : await pausedNote())],
+      effects: [action.effectOn(job), ...(name === 'remove' || name === 'cancel' ? [] : await pausedNote())],
       outcome: `Job “${id}” ${action.outcome}`,
       async carryOut() {
         if (!(await use((queue) => action.run(queue, id)))) throw changedMeanwhile(id, `no longer ${state}`);
       },
     };
   }
-  const { waiting, running, failed } = await use((queue) => queue.counts({ signal }));
+  const counts = await use((queue) => queue.counts({ signal }));
+  const { waiting, running, failed } = counts;
   switch (name) {
     case 'pause':
       return {
@@ -189,57 +269,62 @@ async function plan({ client, recipe: { path }, signal }: Source, { name, id, st
           `Jobs can still be added, and running ones finish: ${counted(running, 'job')} now.`,
         ],
         outcome: 'Paused',
-        carryOut: () => use((queue) => queue.pause(LIMIT)),
+        carryOut: () => use((queue) => queue.pause(WRITE_LIMIT)),
       };
     case 'resume':
       return {
         effects: [`Workers start the jobs of ${path} again. It has ${counted(waiting, 'waiting job')}.`],
         outcome: 'Resumed',
-        carryOut: () => use((queue) => queue.resume(LIMIT)),
+        carryOut: () => use((queue) => queue.resume(WRITE_LIMIT)),
       };
     case 'retry-all': {
-      if (failed === 0) throw new Refusal(409, `${path} has no failed jobs.`);
-      const latest = failed > RETRIES_MAX && failed <= SORTED_MAX ? 'the latest ' : '';
-      const which = latest + counted(Math.min(failed, RETRIES_MAX), 'failed job');
+      const latest = await use((queue) => queue.getJobs('failed', { signal }));
+      const count = failed - latest.filter(isCancelled).length;
+      if (count <= 0) throw new Refusal(409, `${path} has no failed jobs${failed > 0 ? ' but cancelled ones' : ''}.`);
+      const which = `${failed > latest.length ? 'up to ' : ''}${counted(count, 'failed job')}`;
       return {
         effects: [
-          `This runs ${which} of ${path} again, with all attempts. The errors are forgotten.`,
+          `This runs ${which} of ${path} again, with all attempts. The errors are forgotten. Cancelled jobs stay.`,
           ...(await pausedNote()),
         ],
         outcome: `Retried ${which}`,
-        carryOut: () => use((queue) => retryFailed(queue, Math.min(failed, RETRIES_MAX))),
+        carryOut: () => use((queue) => editAll(queue, () => queue.retryAll('failed', BULK_LIMIT))),
+      };
+    }
+    case 'clean-up': {
+      if (state !== 'done' && state !== 'failed')
+        throw new Refusal(400, 'Only done and failed jobs can be cleaned up.');
+      if (!/^\d{0,12}$/.test(id)) throw new Refusal(400, 'The id of a clean-up is the least age in ms, or empty.');
+      const olderThanMs = Number(id);
+      const which = `${state} jobs${olderThanMs > 0 ? ` that ended over ${span(olderThanMs)} ago` : ''}`;
+      return {
+        effects: [
+          `This removes all ${which} from ${path}. It has ${counted(counts[state], `${state} job`)} now.`,
+          'Their outcomes are lost, and their ids can be added again.',
+        ],
+        outcome: `Removed the ${which}`,
+        carryOut: () => use((queue) => editAll(queue, () => queue.removeAll(state, { olderThanMs, ...BULK_LIMIT }))),
       };
     }
     default:
-      throw new Refusal(400, 'The actions of a job queue are retry, retry-all, promote, remove, pause and resume.');
+      throw new Refusal(
+        400,
+        'The actions of a job queue are retry, retry-all, promote, cancel, remove, clean-up, pause and resume.',
+      );
   }
 }
 
-const RETRIES_MAX = 10_000;
-/** Among more jobs, the first pages of `getJobs` are not the latest. */
-const SORTED_MAX = 25_000;
-/** A list comes with the jobs' data, of up to a megabyte each. */
-const RETRY_PAGE_SIZE = 100;
+const BULK_LIMIT = { timeoutMs: 600_000 };
 
-/** Collects the ids first. A job that fails again at once would otherwise be retried without end. */
-async function retryFailed(queue: Queue, count: number): Promise<void> {
-  const failedAt = new Map<string, number>();
-  for (let offset = 0; offset < count; offset += RETRY_PAGE_SIZE) {
-    const limit = Math.min(RETRY_PAGE_SIZE, count - offset);
-    for (const { id, finishedAt } of await queue.getJobs('failed', { offset, limit, ...LIMIT }))
-      failedAt.set(id, Number(finishedAt));
-  }
-  // The list has the latest first, at least in each folder. Jobs of one key keep their order if the oldest goes first.
-  const ids = [...failedAt]
-    .reverse()
-    .sort(([, a], [, b]) => a - b)
-    .map(([id]) => id);
-  let done = 0;
-  try {
-    await inBatches(ids, (id) => queue.retry(id, LIMIT).then(() => done++));
-  } catch (error) {
-    throw new Refusal(409, `Stopped after ${done} of ${ids.length} jobs: ${messageOf(error)}`);
-  }
+/** A bulk call goes past the jobs that it may not change, and reports them as events. The user must hear of those. */
+async function editAll(queue: Queue, call: () => Promise<number>): Promise<void> {
+  let refused: unknown;
+  queue.on('error', (error) => (refused ??= error));
+  const count = await call().catch((error: unknown) => {
+    throw new Refusal(409, `Stopped, perhaps after some of the jobs: ${messageOf(error)}`);
+  });
+  if (refused !== undefined)
+    throw new Refusal(409, `Changed ${counted(count, 'job')}, but not all: ${messageOf(refused)}`);
 }
 
 const changedMeanwhile = (id: string, state: string): Refusal =>

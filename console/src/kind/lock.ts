@@ -1,6 +1,9 @@
-import type { Member, Recipe } from '../api.ts';
-import type { Kind } from '../site/kind.ts';
+import { joinPath } from 'zookeeper-client-ts';
+import type { Member, Recipe, Trouble } from '../api.ts';
+import { groupNames } from '../site/child-names.ts';
+import type { Circumstances, Kind } from '../site/kind.ts';
 import { isKazoo, isReader, isReadWrite, lineAt, lossInLine, stateOfLine } from '../site/line.ts';
+import { LOCK_WAIT_MS_MAX, troublesOfLock } from '../trouble/lock.ts';
 import { capitalized, counted } from '../wording.ts';
 
 /** Readers share a lock, so the first of them has not taken it over when the reader before it leaves. */
@@ -26,4 +29,24 @@ export const lock: Kind = {
   },
   stateOf: stateOfLine,
   lossOf: lossInLine,
+  troublesOf,
 };
+
+function troublesOf(recipe: Recipe, { now, steadySince, lookUp }: Circumstances): Trouble[] {
+  const { active, waiting, members } = recipe;
+  const awaitedSince = members.find(({ isActive }) => !isActive)?.joinedAt;
+  // This spares the other locks a look at their last waiter.
+  if (now - (awaitedSince ?? now) <= LOCK_WAIT_MS_MAX) return [];
+  const heldSince = Math.min(steadySince, nobodyLeftSince(recipe, lookUp) ?? now);
+  const holder = active > 1 ? counted(active, 'reader') : members[0]?.label || 'the holder';
+  return troublesOfLock({ holder, waiting, awaitedSince, heldSince }, now);
+}
+
+/** ZooKeeper dates no take-over. But it counts those who have left, and tells if the last change was a newcomer. */
+function nobodyLeftSince({ path, totals }: Recipe, lookUp: Circumstances['lookUp']): number | undefined {
+  const folder = lookUp(path);
+  if (totals?.removed === 0) return folder?.stat?.ctime;
+  const name = groupNames(folder?.children).contenders.at(-1);
+  const last = name === undefined ? undefined : lookUp(joinPath(path, name))?.stat;
+  return last?.czxid === folder?.stat?.pzxid ? last?.ctime : undefined;
+}

@@ -2,15 +2,17 @@
 import { joinPath } from 'zookeeper-client-ts';
 import { CONTENTS_PAGE_SIZE, type ContentsQuery } from '../api.ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
-import { Census, type Contender, type Identity, type KeyLine, toMember, unescaped } from '../site/shards-census.ts';
+import { Census, type Contender, type Identity, type KeyLine, toMember } from '../site/shards-census.ts';
 import { hasChild, type Site, toLabel } from '../site/site.ts';
-import { capitalized, counted } from '../wording.ts';
+import { troublesOfShards } from '../trouble/shards.ts';
+import { capitalized, counted, unescaped } from '../wording.ts';
 import type { Reading } from '../znode/readings.ts';
 
 export interface ShardsDetails {
   /** Those that any instance knows. */
   readonly keys: number;
   readonly owned: number;
+  readonly unowned: number;
   /** Keys for which an instance waits behind the owner. */
   readonly awaited: number;
   readonly unreadable: number;
@@ -53,6 +55,8 @@ export const shards: Kind<ShardsDetails, ShardsContents> = {
   headlineOf: ({ active }) => `${capitalized(counted(active, 'instance shares', 'instances share'))} the keys`,
   stateOf: ({ active }) => `these shards have ${counted(active, 'instance')}`,
   lossOf: () => "A key whose lock is deleted can have two owners, until the first one's work has returned.",
+  troublesOf: ({ active, details }) =>
+    details ? troublesOfShards({ instances: active, unowned: details.unowned }) : [],
   readCard,
   readContents,
 };
@@ -101,8 +105,10 @@ async function readCard(source: Source<ShardsDetails>): Promise<Reading<Partial<
   for (const { contenders } of lines)
     for (const [place, contender] of contenders.entries()) shareOf(contender)[place === 0 ? 'owned' : 'awaited']++;
   const unreadable = lines.filter(({ problem }) => problem !== undefined).length;
+  const keys = await census.countKeys(members);
   const details: ShardsDetails = {
-    keys: await census.countKeys(members),
+    keys,
+    unowned: Math.max(keys - lines.length, 0),
     owned: lines.length - unreadable,
     awaited: lines.filter(isAwaited).length,
     unreadable,

@@ -1,5 +1,5 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import type { Action, ContentsQuery, Member, Recipe } from '../api.ts';
+import type { Action, ContentsQuery, Member, Recipe, Trouble } from '../api.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
 import type { LookUp } from '../znode/summary.ts';
@@ -33,7 +33,13 @@ export interface Kind<Details = unknown, Contents = unknown> {
   /** A sentence for the confirmation of a deletion. `member` is the first of the members that it deletes. */
   lossOf?(member: Member | undefined): string | undefined;
 
-  /** Reads what a card shows and the summaries don't tell. It is repeated while the card is on the screen. */
+  /** What needs attention, for the first page and the card. `recipe` has what `readCard` has read. It sends no requests. */
+  troublesOf?(recipe: Recipe<Details>, circumstances: Circumstances): Trouble[];
+
+  /**
+   * Reads what a card shows and the summaries don't tell. It is repeated while the card is on the screen, and for a kind
+   * with troubles also while the first page is open. The source's recipe has what the last read gave.
+   */
   readCard?(source: Source<Details>): Promise<Reading<Partial<Found<Details>>>>;
   /** Reads the list on the recipe's own page. It is repeated while that page is open. */
   readContents?(source: Source<Details>, query: ContentsQuery, display: Display): Promise<Reading<Contents>>;
@@ -42,6 +48,14 @@ export interface Kind<Details = unknown, Contents = unknown> {
 }
 
 export type Found<Details = unknown> = Omit<Recipe<Details>, 'path' | 'kind'>;
+
+/** Its times are by the servers' clock. */
+export interface Circumstances {
+  readonly now: number;
+  /** Since when the page has seen the same holder. */
+  readonly steadySince: number;
+  readonly lookUp: LookUp;
+}
 
 /** Where a kind reads from. */
 export interface Source<Details = unknown> {
@@ -57,5 +71,10 @@ export interface Plan {
   readonly effects: readonly string[];
   /** For the history. */
   readonly outcome: string;
+  /** The znode whose ACL new znodes get, if it is not the recipe's own. */
+  readonly aclPath?: string;
   carryOut(): Promise<unknown>;
 }
+
+/** A confirmed write does not end when the browser hangs up, so it needs a limit of its own. */
+export const WRITE_LIMIT = { timeoutMs: 30_000 };

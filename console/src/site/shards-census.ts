@@ -1,5 +1,6 @@
 /** Reads who owns the keys of `shards`. `docs/internals/znodes.md` describes the znodes. */
 import { hasCode, isRetryable, joinPath, toHex, toSessionId, type ZooKeeper } from 'zookeeper-client-ts';
+import { unescaped } from '../wording.ts';
 import { ownerOf, readProblemOf } from '../znode/summary.ts';
 import { inBatches } from '../znode/walk.ts';
 import { groupNames } from './child-names.ts';
@@ -47,14 +48,6 @@ const toIdentity = (id: Buffer, session: string): Identity => ({
   label: toLabel(id.toString()) || `session ${session}`,
   session,
 });
-
-/** The key or id that a znode's name stands for. */
-export const unescaped = (name: string): string =>
-  name === '%'
-    ? ''
-    : name.replace(/%(?:u([0-9A-F]{4})|([0-9A-F]{2}))/g, (_all, long?: string, short?: string) =>
-        String.fromCharCode(Number.parseInt(long ?? short ?? '', 16)),
-      );
 
 /** Repeated counts of one path. Contenders and key lists never change, so each is read once. */
 export class Census {

@@ -21,6 +21,8 @@ export interface QueueFacts {
 export interface JobSample {
   /** The oldest first. */
   readonly running: readonly { readonly id: string; readonly startedAt: number }[];
+  /** Known only if `running` has all that run. */
+  readonly lastStartedAt?: number | undefined;
   /** Of the latest jobs that are done. */
   readonly durationsMs: readonly number[];
   /** Of the latest failed jobs, those that somebody has cancelled. */
@@ -71,6 +73,8 @@ type Queue = Pick<JobQueue<unknown>, 'counts' | 'isPaused' | 'getWorkers' | 'get
 
 const isUnattended = ({ counts, isPaused, workers }: Figures): boolean =>
   workers.length === 0 && !isPaused && counts.waiting + counts.running > 0;
+
+export const isCancelled = ({ error }: JobInfo<unknown>): boolean => error?.name === 'JobCancelledError';
 
 /** A path without a queue reads as an empty queue. */
 export async function readQueueFacts(client: CuratorFramework, path: string, signal: AbortSignal): Promise<QueueFacts> {
@@ -127,7 +131,7 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
   // Half the least limit, so that the durations are at hand when a job reaches it.
   const mayBeSlow = running.some(({ startedAt }) => Math.abs(Date.now() - startedAt) > LONG_MS_MIN / 2);
   const done = await list('done', mayBeSlow ? SAMPLED.done : Number(isStalled));
-  const faults = failed.filter(({ error }) => error?.name !== 'JobCancelledError');
+  const faults = failed.filter((job) => !isCancelled(job));
   const signsOfLife = [
     ...[...done, ...faults].flatMap(({ finishedAt }) => finishedAt?.getTime() ?? []),
     ...running.map(({ startedAt }) => startedAt),
@@ -138,6 +142,7 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
   ];
   return {
     running,
+    lastStartedAt: counts.running < SAMPLED.running ? running.at(-1)?.startedAt : undefined,
     durationsMs: mayBeSlow ? done.flatMap(({ durationMs }) => durationMs ?? []) : [],
     cancelled: failed.length - faults.length,
     lastFailedAt: faults[0]?.finishedAt?.getTime(),

@@ -49,7 +49,10 @@ function noInstances({ hasLeader, error, nextRunAt }: ScheduleFacts, now: number
   return { code: 'no-instances', level, text: 'No instance is up, so nothing runs.', graceMs: GRACE_MS };
 }
 
-function failing({ error, runs, runningSince }: ScheduleFacts, now: number): Trouble | undefined {
+function failing({ error: stored, runs, runningSince }: ScheduleFacts, now: number): Trouble | undefined {
+  // The leader stores an error too when a run holds up the next ones. `longRun` judges whether that is unusual.
+  const interruptedSince = runs[0]?.outcome === 'interrupted' ? runs[0].startedAt : undefined;
+  const error = stored && stored.at > (interruptedSince ?? runningSince ?? stored.at) ? undefined : stored;
   const ended = runs.filter(({ outcome }) => outcome !== 'interrupted');
   const good = ended.findIndex(({ outcome }) => outcome === 'done' || outcome === 'skipped');
   const bad = good < 0 ? ended : ended.slice(0, good);

@@ -1,10 +1,11 @@
 import { toHex } from 'zookeeper-client-ts';
-import type { Query, Recipe, RecipeList, Report, Selected } from '../api.ts';
+import type { Attention, Query, Recipe, RecipeList, Report, Selected, Trouble } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
 import { problemOfPath } from '../fields.ts';
 import { KINDS, kindOf } from '../kind/table.ts';
 import { recognize } from '../recipe/recognize.ts';
 import { type Survey, survey, ZNODES_MAX } from '../recipe/survey.ts';
+import { shownPath } from '../wording.ts';
 import { Mirror } from '../znode/mirror.ts';
 import { ownerOf } from '../znode/summary.ts';
 import { FollowedValue } from './followed-value.ts';
@@ -13,7 +14,9 @@ import { RecipeReader } from './recipe-reader.ts';
 import { RecipeTracker } from './recipe-tracker.ts';
 import { Scout } from './scout.ts';
 import { Search, type SearchRequest } from './search.ts';
+import { ServersClock } from './servers-clock.ts';
 import { treeWindow } from './tree-window.ts';
+import { TroubleWatch } from './trouble-watch.ts';
 
 const MEMBERS_MAX = { unseen: 1, filtered: 10, card: 3, selected: 100 };
 const UNOPENED_MAX = 12;
@@ -31,6 +34,10 @@ export class EnsembleView {
   readonly #tracker: RecipeTracker;
   readonly #reader: RecipeReader;
   readonly #scout: Scout;
+  readonly #clock = new ServersClock();
+  readonly #troubles: TroubleWatch;
+  /** Whether the recipes of the first search have been read. */
+  #hasLoaded = false;
   readonly #found = new Set<string>();
   #recipes: ReadonlyMap<string, Recipe> = new Map();
   #value: FollowedValue | undefined;
@@ -43,11 +50,14 @@ export class EnsembleView {
     this.#onChange = onChange;
     this.history = new History(link, onChange);
     this.#tracker = new RecipeTracker(link, this.history);
-    this.#mirror = new Mirror(link.client, (path, old, now) => {
+    this.#mirror = new Mirror(link.client, (path, old, now, ageMs) => {
+      if (old?.stat && now.stat && now.stat.mzxid > old.stat.mzxid)
+        this.#clock.note(now.stat.mtime, { from: Date.now() - ageMs, to: Date.now() });
       if (old !== undefined) this.history.onRead(path, old, now, (other) => this.#mirror.lastOwnerOf(other));
       onChange();
     });
     this.#reader = new RecipeReader(link.client, (path) => this.#mirror.peek(path), onChange);
+    this.#troubles = new TroubleWatch(this.#clock, this.#mirror.lookUp);
     this.#scout = new Scout(link.client, roots, onChange);
     link.listeners.add(this.#onLinkChange);
   }
@@ -80,12 +90,15 @@ export class EnsembleView {
           ? undefined
           : treeWindow({ open, rowsFrom, selected }, this.#mirror.lookUpUrgently, this.#recipes),
       selected: wanted === undefined ? undefined : this.#describe(wanted, query),
+      // After the cards, whose recipes need no second read.
+      attention: query.recipes && this.#attention(),
       search: search && (query.wantsMatches ? search : { ...search, matches: [] }),
       changes: this.history.since(query.cursor),
       changesPerSecond: this.#changes.perSecond,
     };
     this.#mirror.sweep();
     this.#reader.sweep();
+    this.#troubles.sweep();
     return report;
   }
 
@@ -141,7 +154,7 @@ export class EnsembleView {
     const counts = new Map(KINDS.map(({ name }) => [name, 0]));
     for (const recipe of recipes.values()) counts.set(recipe.kind, (counts.get(recipe.kind) ?? 0) + 1);
     const isWanted = ({ path, members }: Recipe): boolean =>
-      [path, ...members.flatMap(({ label, session }) => [label, session])].some((text) =>
+      [path, shownPath(path), ...members.flatMap(({ label, session }) => [label, session])].some((text) =>
         text?.toLowerCase().includes(filter.toLowerCase()),
       );
     const matching = (count === 0 ? [] : [...recipes.values()])
@@ -165,7 +178,23 @@ export class EnsembleView {
 
   #detail(path: string, membersMax: number): Recipe | undefined {
     const recipe = recognize(path, this.#mirror.lookUpUrgently, { membersMax, before: this.#recipes.get(path) });
-    return recipe && this.#tracker.describe(this.#reader.complete(recipe));
+    const completed = recipe && this.#reader.complete(recipe);
+    return completed && { ...this.#tracker.describe(completed), troubles: this.#judge(completed) };
+  }
+
+  #attention(): Attention {
+    for (const recipe of this.#recipes.values())
+      if (kindOf(recipe).troublesOf) this.#judge(this.#reader.follow(recipe));
+    this.#hasLoaded ||= !this.#scout.isLoading && this.#scout.paths.every((path) => this.#mirror.peek(path));
+    const list = this.#troubles.list();
+    return { ...list, isChecking: list.isChecking || !this.#hasLoaded, clockAheadMs: -this.#clock.offsetMs };
+  }
+
+  #judge(recipe: Recipe): readonly Trouble[] {
+    // What the mirror has is current while there is a connection.
+    const mirroredAt = this.link.client.connected ? Date.now() : undefined;
+    const at = kindOf(recipe).readCard ? this.#reader.readAtOf(recipe) : mirroredAt;
+    return this.#troubles.judge({ recipe, at, steadySince: this.#tracker.steadySince(recipe) });
   }
 
   #followValue(path: string | undefined): void {

@@ -11,6 +11,8 @@ const RATE_SAMPLES = 10;
 interface Track {
   /** The holder's path, or the headline. A new one is a line in the history. */
   state?: string;
+  /** When the page first saw that state. */
+  seenAt?: number;
   /** Undefined until the state has changed. */
   changedAt?: number;
   readonly samples: { at: number; value: number; added: number; removed: number }[];
@@ -45,7 +47,15 @@ export class RecipeTracker {
         this.#history.add(change);
       } else if ((holder?.joinedAt ?? 0) > this.#startedAt) this.#history.add(change);
       track.state = state;
+      track.seenAt = Date.now();
     }
+  }
+
+  /** Since when the page has seen the recipe's present holder. */
+  steadySince(recipe: Recipe): number | undefined {
+    const { state, seenAt } = this.#tracks.get(recipe.path) ?? {};
+    const kind = kindOf(recipe);
+    return state === (kind.holderOf?.(recipe)?.path ?? kind.headlineOf(recipe)) ? seenAt : undefined;
   }
 
   sample(recipes: Iterable<Recipe>): void {

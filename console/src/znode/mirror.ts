@@ -38,7 +38,8 @@ interface Entry {
   pauseMs: number;
 }
 
-type Listener = (path: string, old: Summary | undefined, now: Summary) => void;
+/** @param ageMs how long ago `old` was read */
+type Listener = (path: string, old: Summary | undefined, now: Summary, ageMs: number) => void;
 
 export class Mirror {
   readonly #client: CuratorFramework;
@@ -175,12 +176,13 @@ export class Mirror {
     this.#readNext();
     if (this.#entries.get(path) !== entry) return this.#unwatch(path);
     const mustRepeat = now === undefined || entry.state === 'overtaken';
+    const ageMs = performance.now() - entry.readAt;
     entry.state = 'current';
     entry.readAt = performance.now();
     if (now !== undefined) {
       entry.summary = now;
       if (now.stat !== undefined) entry.owner = ownerOf(now.stat);
-      this.#onRead(path, old, now);
+      this.#onRead(path, old, now, ageMs);
     }
     if (mustRepeat) this.#invalidate(entry, this.#urgent);
   }

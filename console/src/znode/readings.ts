@@ -39,10 +39,17 @@ interface Entry<T> {
 export class Readings<T> {
   readonly #client: Pick<CuratorFramework, 'connected'>;
   readonly #onRead: () => void;
+  readonly #pauseMsMin: (keys: number) => number;
   readonly #entries = new Map<string, Entry<T>>();
   #isReading = false;
 
-  constructor(client: Pick<CuratorFramework, 'connected'>, onRead: () => void) {
+  /** @param pauseMsMin the least pause of each key, by the number of keys */
+  constructor(
+    client: Pick<CuratorFramework, 'connected'>,
+    onRead: () => void,
+    pauseMsMin: (keys: number) => number = () => PAUSE.msMin,
+  ) {
+    this.#pauseMsMin = pauseMsMin;
     this.#client = client;
     this.#onRead = onRead;
   }
@@ -108,7 +115,7 @@ export class Readings<T> {
     this.#isReading = false;
     entry.costMs = performance.now() - startedAt;
     const costMs = [...this.#entries.values()].reduce((sum, each) => sum + each.costMs, 0);
-    const waitMs = Math.max(PAUSE.msMin, PAUSE.timesCost * costMs, pauseMs);
+    const waitMs = Math.max(this.#pauseMsMin(this.#entries.size), PAUSE.timesCost * costMs, pauseMs);
     entry.outcome = { value, problem, readAt: Date.now(), pauseMs: waitMs };
     entry.dueAt = Math.min(entry.dueAt, performance.now() + waitMs);
     this.#onRead();

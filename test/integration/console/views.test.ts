@@ -39,6 +39,11 @@ async function startShop(connectString: string) {
   await thumbnails.addBulk(Array.from({ length: 120 }, (_, data) => ({ data, delayMs: data < 14 ? 3_600_000 : 0 })));
   const nightly = { cron: '30 2 * * *', timeZone: 'Europe/Berlin', id: 'web-1' };
   kept({ [Symbol.asyncDispose]: recipes.schedule(client, '/shop/report', nightly, () => undefined) });
+  const webhooks = kept(new recipes.JobQueue(client, '/shop/jobs/webhooks'));
+  webhooks.on('error', () => undefined);
+  await webhooks.configure({ rate: { max: 50, perMs: 1000 } });
+  webhooks.work(({ data }) => (Number(data) % 20 === 0 ? Promise.reject(new Error('502')) : 200), { attempts: 1 });
+  await webhooks.addBulk(Array.from({ length: 40 }, (_, data) => ({ data })));
   const orders = new recipes.DistributedAtomicLong(client, '/shop/order-number');
   await orders.add(48_210n);
   await Promise.all(Array.from({ length: 40 }, (_, index) => mail.put(index)));
@@ -93,7 +98,7 @@ describe.skipIf(hasNoBrowser)('the console', () => {
     await shows(card(page, '/shop/services/billing'), /3 registered.*192.0.2.12:8080/);
     await shows(card(page, '/shop/jobs/thumbnails'), 'Waiting 106 Delayed 14');
     await shows(card(page, '/shop/report'), 'Run by web-1');
-    await shows(main, 'All 11 ');
+    await shows(main, /^Recipes Needs attention .*Two jobs failed.* All 12 /);
     await work(folder ? 30 : 0);
     await latches[0].close();
     await shows(card(page, '/shop/scheduler'), /Leader scheduler-b/);
