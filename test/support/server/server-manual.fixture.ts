@@ -1,6 +1,5 @@
 /** Reads the defaults and limits that the manual states, so that tests compare the server with the pages themselves. */
 import { readFileSync } from 'node:fs';
-import { completeConfig } from '../../../server/src/config/config.ts';
 
 /** The text of all pages about the server's settings, limits and commands. */
 export const page = ['reference/server', 'operate/server', 'migrate/from-apache', 'internals/server']
