@@ -17,7 +17,7 @@ const TOPICS = [
 
 export const historyView: View = { name: 'history', title: 'History', Content: History };
 
-function History({ route, ensemble, report }: ViewProps) {
+function History({ hello, route, ensemble, report }: ViewProps) {
   const [pausedAt, setPausedAt] = useState<number>();
   const filter = route.filter.toLowerCase();
   const changes = changesOf(
@@ -32,8 +32,8 @@ function History({ route, ensemble, report }: ViewProps) {
   return (
     <>
       <div class="cards fitted">
-        <Rate title="Requests" tone="blue" samples={samples} rate="requests" />
-        <Rate title="Writes" tone="violet" samples={samples} rate="writes" />
+        {!hello.isMounted && <Rate title="Requests" tone="blue" samples={samples} rate="requests" />}
+        {!hello.isMounted && <Rate title="Writes" tone="violet" samples={samples} rate="writes" />}
         <Rate title="Changes in followed folders" tone="green" samples={samples} rate="changes" />
       </div>
       <div class="bar">
