@@ -4,4 +4,4 @@
  */
 import './node-version.ts';
 
-export * from 'zookeeper-console-ts/handler';
+export { type ConsoleHandlerOptions, consoleHandler } from 'zookeeper-console-ts/handler';

@@ -8,8 +8,8 @@ import { hasNoBrowser, openPage, press, shows } from '../support/console/browser
 import { STATUSES, walk } from '../support/console/mounted.fixture.ts';
 import { blocksOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
+import { startService } from '../support/process/service.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import { startService } from './service.fixture.ts';
 
 const [USE, ALL] = blocksOf('js', await readFile(join(root, 'docs/reference/console.md'), 'utf8')).map((line) =>
   line.replace(': false', ': rightOf(request)'),

@@ -7,8 +7,8 @@ import { expect, inject, it } from 'vitest';
 import type * as Testing from 'zookeeper-server-ts/testing';
 import { programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
+import { startService } from '../support/process/service.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import { startService } from './service.fixture.ts';
 
 const page = await readFile(join(root, 'docs/guides/monitoring.md'), 'utf8');
 const folder = inject('folder');

@@ -11,8 +11,8 @@ import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
 import { READERS_FILES } from '../support/manual/service-page.fixture.ts';
 import { eventually, type Program } from '../support/process/program.fixture.ts';
+import * as processes from '../support/process/service.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import * as processes from './service.fixture.ts';
 
 const page = await readFile(join(root, 'docs/guides/in-a-service.md'), 'utf8');
 const folder = inject('folder');

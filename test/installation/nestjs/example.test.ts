@@ -8,8 +8,8 @@ import type * as Recipes from 'zookeeper-recipes-ts';
 import type * as Testing from 'zookeeper-server-ts/testing';
 import { programsOf } from '../../support/manual/blocks.fixture.ts';
 import { eventually, type Program } from '../../support/process/program.fixture.ts';
+import { startNode, startService } from '../../support/process/service.fixture.ts';
 import { root, run, write } from '../../support/process/user.fixture.ts';
-import { startNode, startService } from '../service.fixture.ts';
 import { runJest } from './jest.fixture.ts';
 
 const EACH_SECOND = { INVOICES_CRON: '* * * * * *' };

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
-import { commands } from '../../../client/src/cli/commands/commands.ts';
+import { commandTable } from '../../../client/src/cli/commands/commands.ts';
 import { BACKUP_COMMANDS, commandLinks, runCommand } from '../../../server/src/admin/commands.ts';
 import { fourLetterWordIn } from '../../../server/src/admin/four-letter-words.ts';
 import { viewWith } from '../../../server/src/admin/server-view.fixture.ts';
@@ -148,6 +148,6 @@ describe('the page lists, the server knows, and other tests use', () => {
     }
     const isListed = (name: string) => page.includes(`zkserver ${name}`) || page.includes(`| \`${name}\``);
     expect(apache.SERVER_COMMANDS.filter((name) => !isListed(name) || !isTested(name))).toEqual([]);
-    expect(apache.SHELL_COMMANDS.filter((name) => !commands.has(name) || !isTested(name))).toEqual([]);
+    expect(apache.SHELL_COMMANDS.filter((name) => !commandTable().has(name) || !isTested(name))).toEqual([]);
   });
 });

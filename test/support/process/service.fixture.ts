@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { eventually, type Program, startProgram } from '../support/process/program.fixture.ts';
+import { eventually, type Program, startProgram } from './program.fixture.ts';
 
 interface Place {
   readonly cwd: string;
