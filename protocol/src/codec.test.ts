@@ -2,6 +2,7 @@
  * Every codec of the client protocol and of transactions, under the same three demands: what is written is read back; what
  * ends too early is refused; what was damaged is read or refused, with a MarshallingError and nothing else.
  */
+// @module-tag long
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

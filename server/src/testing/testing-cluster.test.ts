@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { TestingCluster, TestingClusterStateError } from './testing-cluster.ts';
 import type { TestingSnapshot } from './testing-tree.ts';

@@ -1,4 +1,5 @@
 /** The client's TLS, against a TLS proxy of Node's in front of a plain server: the proxy can show any certificate and send alerts. */
+// @module-tag long
 import { once } from 'node:events';
 import { type AddressInfo, createServer as createTcpServer, connect as dial, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';

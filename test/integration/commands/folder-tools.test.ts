@@ -1,4 +1,5 @@
 /** `zkserver initialize` with `db.autocreate=false`, and `zkserver cleanup`. */
+// @module-tag long
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,5 @@
 /** Plays each symptom of a server in docs/operate/on-call.md, and compares the lines of the page with the real ones. */
+// @module-tag long
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Sockets, folders and commands have the defaults and limits that the manual states. Runs what `npm run build` made. */
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, Socket } from 'node:net';

@@ -1,4 +1,5 @@
 /** Walks all types that `curator-ts` publishes: callbacks, events and signals. Reads what `npm run build` made. */
+// @module-tag long
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -2,6 +2,7 @@
  * Two copies of every package in one process, as bundlers, test runners and mixed versions make them. What one copy has made works in the
  * other: a client in its recipes, an error in its comparisons.
  */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';

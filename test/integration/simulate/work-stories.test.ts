@@ -1,4 +1,5 @@
 /** Stories name jobs, messages, ticks and the keys of shards. */
+// @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { connect } from 'zookeeper-client-ts';

@@ -1,4 +1,5 @@
 /** The server's core has the defaults and limits that the manual states. */
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { AddWatchMode, ErrorCode, OPEN_ACL, OpCode, operations, toServerId } from 'zookeeper-protocol-ts';
 import { ServerMetrics } from '../../../server/src/admin/metrics.ts';
