@@ -1,4 +1,4 @@
-/** Only `recognize` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
+/** Only `marksJobQueue` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
 import { bytes, type JobInfo, type JobLimits, JobQueue, type ScheduleInfo } from 'zookeeper-recipes-ts';
@@ -65,10 +65,11 @@ export interface Job {
 
 type Queue = JobQueue<Uint8Array>;
 
+export const marksJobQueue = (data: Buffer | undefined): boolean => data?.toString('latin1', 0, 12) === '{"jobQueue":';
+
 export const jobQueue: Kind<JobQueueDetails, JobQueueContents> = {
   name: 'job-queue',
-  recognize: ({ znode: { data } }) =>
-    data?.toString('latin1', 0, 12) === '{"jobQueue":' ? { ...NOBODY, variant: 'Job queue' } : undefined,
+  recognize: ({ znode: { data } }) => (marksJobQueue(data) ? { ...NOBODY, variant: 'Job queue' } : undefined),
   isSealed: true,
   isNeverDeserted: true,
   headlineOf: () => 'It is a job queue now',

@@ -10,7 +10,7 @@ import { largest } from '../trouble/trouble.ts';
 import { counted } from '../wording.ts';
 
 /** The suffixes of a schedule's two siblings. Earlier versions of `oncePerPeriod` wrote only the second. */
-const STATE = '-schedule-state';
+export const STATE = '-schedule-state';
 const LAST_RUN = '-last-run';
 const SUFFIX = /-(schedule-state|last-run)$/;
 

@@ -10,6 +10,7 @@ import {
   readData,
 } from 'zookeeper-client-ts/zkcli/internal';
 import { bytes, JobQueue, type JobState } from 'zookeeper-recipes-ts';
+import { marksJobQueue } from '../kind/job-queue.ts';
 import { factsOf } from '../trouble/queue.ts';
 import { counted, messageOf } from '../wording.ts';
 import { jobAnswer, listAnswer, schedulesAnswer, statusAnswer } from './job-text.ts';
@@ -41,8 +42,7 @@ export async function runJobs(typed: Arguments, access: ClientAccess): Promise<A
 
 async function isQueue({ client, signal }: Scope, path: string): Promise<boolean> {
   try {
-    const { data } = await client.getData(path, { signal });
-    return data.toString('latin1', 0, 12) === '{"jobQueue":';
+    return marksJobQueue((await client.getData(path, { signal })).data);
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return false;
     throw error;

@@ -1,6 +1,7 @@
 /** `zkcli schedule`: shows and controls a `schedule` or a `oncePerPeriod`. */
 import type { Answer, Arguments, ClientAccess } from 'zookeeper-client-ts/zkcli/internal';
 import { controlSchedule } from 'zookeeper-recipes-ts';
+import { STATE } from '../kind/schedule.ts';
 import { readScheduleFacts, type ScheduleFacts, troublesOfSchedule } from '../trouble/schedule.ts';
 import { answerWith, notThere, toCall } from './subcommand.ts';
 import { fields, paragraphs, spanText, table, timeText, timingText, troubleLines } from './text.ts';
@@ -13,7 +14,7 @@ export async function runSchedule(typed: Arguments, access: ClientAccess): Promi
     if (facts === undefined) throw notThere('schedule', path);
     if (name === 'status') return statusOf(path, facts);
     // The controls are children of this znode. `path` itself is gone while no instance is up.
-    if (name !== 'resume') await copyAclOf(`${path}-schedule-state`);
+    if (name !== 'resume') await copyAclOf(path + STATE);
     await controlSchedule(client, path)[name === 'run' ? 'runNow' : name]({ signal });
     if (name !== 'run') {
       const isPaused = name === 'pause';

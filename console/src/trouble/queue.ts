@@ -1,6 +1,5 @@
 /** What needs attention in a job queue. The console and `zkcli jobs` both say it in these words. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import { bytes, type JobCounts, type JobInfo, JobQueue, type JobState } from 'zookeeper-recipes-ts';
+import type { JobCounts, JobInfo, JobQueue, JobState } from 'zookeeper-recipes-ts';
 import type { Trouble } from '../api.ts';
 import { capitalized, counted, duration, span } from '../wording.ts';
 import { GRACE_MS, LONG_MS_MIN, largest, showsWhatIsUsual, usualMsMax } from './trouble.ts';
@@ -75,16 +74,6 @@ const isUnattended = ({ counts, isPaused, workers }: Figures): boolean =>
   workers.length === 0 && !isPaused && counts.waiting + counts.running > 0;
 
 export const isCancelled = ({ error }: JobInfo<unknown>): boolean => error?.name === 'JobCancelledError';
-
-/** A path without a queue reads as an empty queue. */
-export async function readQueueFacts(client: CuratorFramework, path: string, signal: AbortSignal): Promise<QueueFacts> {
-  const queue = new JobQueue(client, path, { serializer: bytes });
-  try {
-    return await factsOf(queue, signal);
-  } finally {
-    await queue.close();
-  }
-}
 
 /** @param earlier lets a reader that repeats the call leave out the lists for a while */
 export async function factsOf(queue: Queue, signal: AbortSignal, earlier?: JobSample): Promise<QueueFacts> {
