@@ -34,6 +34,8 @@ const TOOLS = {
   bun: '1',
   compression: '1',
   cors: '2',
+  // Otherwise npm puts the old one of `compression` at the top, and ours inside our package.
+  debug: '4.4',
   deno: '2',
   esbuild: '0',
   express: '5',
