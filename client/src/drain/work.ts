@@ -12,6 +12,8 @@ export type WorkKind = 'job' | 'tick' | 'callback' | 'handle';
 /** Something that a drain waits for. */
 export interface Work {
   readonly kind: WorkKind;
+  /** The path of the lock that it holds. */
+  readonly lock?: string;
   /** For the log, such as `the lock /locks/a`. */
   describe(): string;
   /** The drain waits from now on. What only idles can end. */
@@ -26,10 +28,23 @@ export interface Work {
 export interface Taker {
   /** For the log, such as `a consumer of /jobs/mail`. */
   readonly name?: string;
-  /** Takes no more work, for good. Calls that wait for work keep waiting: the code after them may end the process. */
+  /** The path of a consumer's queue. Any other taker stops for good. */
+  readonly queue?: string;
+  /** Takes no more work. Calls that wait for work keep waiting: the code after them may end the process. */
   stopTaking(): void;
+  /** The shutdown needs the work of its queue. Another {@link stopTaking} follows. */
+  resumeTaking?(): void;
+  /** For the log: the work that it has handed out, if there is any. */
+  describeRunning?(): string | undefined;
   /** The drain is over, or the client is closed. Those calls can end. */
   close?(): void;
+}
+
+/** A call that waits for a job. */
+export interface Demand {
+  readonly queue: string;
+  /** Whether the job still needs a worker. Never rejects. */
+  readonly isUnmet: () => Promise<boolean>;
 }
 
 /** Whether an error only says that a holder was asked to stop: it is the reason of its signal, or was caused by that. */

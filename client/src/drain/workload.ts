@@ -1,23 +1,31 @@
 /**
- * The work that runs on a client and its views, and the drain that ends it.
+ * The work that runs on a client and its views, and the times of the drain that ends it.
  *
- *     taking → stopped → finishing → interrupted → givingUp → drained
+ *     taking → stopped → finishing → cleaningUp → lastCall → drained
  *
  * What must always hold:
- * - Once the taking has stopped, it never begins again.
+ * - Once the drain waits for the work, no taker takes any again.
  * - What a work holds passes on only when that work has ended, or when the time is up for all work. A lock may serve a
  *   job, so it must not go while the drain still waits for that job.
  * - Without a deadline, the signals of locks and leaderships fire as soon as the drain waits for them.
+ * - The drain starts no work that it is about to interrupt: see {@link Workload.askForLock}.
  */
 import { ListenerList } from '../listener-list.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
-import type { Taker, Work, WorkKind } from './work.ts';
+import { Stop, type StopStep, type StopTimes } from './stop.ts';
+import { Takers } from './takers.ts';
+import type { Demand, Taker, Work, WorkKind } from './work.ts';
 
 /** The member of a client that holds its {@link Workload}. */
 export const WORKLOAD: unique symbol = Symbol.for('curator-ts.workload');
 
-/** Undefined for a client of an earlier version, in another copy of the package. */
-export const workloadOf = (client: object): Workload | undefined => (client as { [WORKLOAD]?: Workload })[WORKLOAD];
+type Newer = 'addDemand' | 'askForLock' | 'serveResource' | 'describeRunning';
+/** The client may be of another copy of the package. One of 0.2.0 lacks some members. */
+export type SharedWorkload = Omit<Workload, Newer> & Partial<Pick<Workload, Newer>>;
+
+/** Undefined for a client of 0.1.0. */
+export const workloadOf = (client: object): SharedWorkload | undefined =>
+  (client as { [WORKLOAD]?: SharedWorkload })[WORKLOAD];
 
 /** Without a deadline, the signals of jobs fire after this time. Kubernetes kills a process 30 s after SIGTERM. */
 export const JOBS_MS = 25_000;
@@ -25,16 +33,16 @@ export const JOBS_MS = 25_000;
 export const CLEAN_UP_MS = { job: 2000, callback: 4000, handle: 1000 } as const;
 /** With a deadline, this share of the time is for cleaning up, but no more than a job has without one. */
 const CLEAN_UP_SHARE = 1 / 4;
-/** How long the servers have to confirm what was given up. */
-const GIVE_UP_MS = 750;
+/** A resource that takes this long, with no job running, may wait for one. HTTP keeps an idle connection for 6 s. */
+const STALLED_MS = 8000;
 /** pm2 kills a process after 1.6 s. So a line comes before that, but as no warning. Each later one comes four times as late. */
 const FIRST_NOTICE_MS = 1000;
 const NAMES_MAX = 10;
 
 type Phase =
-  | { readonly kind: 'taking' | 'stopped' | 'finishing' | 'givingUp' | 'drained' | 'closed' }
-  /** All signals have fired. */
-  | { readonly kind: 'interrupted'; readonly at: number };
+  | { readonly kind: 'taking' | 'stopped' | 'finishing' | 'drained' | 'closed' }
+  /** The time to clean up began `at`. Locks that are taken for that get their signals with the last call. */
+  | { readonly kind: 'cleaningUp' | 'lastCall'; readonly at: number };
 
 /** Times on the client's clock. */
 interface Deadline {
@@ -47,15 +55,22 @@ export class Workload {
   alsoWaitsFor: string | undefined;
   readonly #clock: Clock;
   readonly #log: (level: 'info' | 'warn', line: string) => void;
-  readonly #takers = new ListenerList<Taker>();
+  readonly #takers: Takers;
+  readonly #stop: Stop;
   readonly #work = new ListenerList<Work>();
   readonly #counts: Record<WorkKind, number> = { job: 0, tick: 0, callback: 0, handle: 0 };
   #phase: Phase = { kind: 'taking' };
   #stoppedAt = 0;
   #deadline: Deadline | undefined;
-  #timer: Timer | undefined;
   #noticeTimer: Timer | undefined;
-  #isReviewDue = false;
+  /** Whether {@link drain} was called. Before that, the program closes other resources. */
+  #isAwaited = false;
+  /** The work that is older than the time to clean up, and still runs. */
+  #cleaning = new Set<Work>();
+  /** When the first lock was taken while the drain waited. */
+  #lateLockAt = Number.POSITIVE_INFINITY;
+  /** For each lock: how often the drain has interrupted a holder. */
+  readonly #interruptions = new Map<string, number>();
   readonly #drained: Promise<void>;
   #onDrained: (() => void) | undefined;
   readonly #awaitingJobs: (() => void)[] = [];
@@ -63,6 +78,14 @@ export class Workload {
   constructor(clock: Clock, log: (level: 'info' | 'warn', line: string) => void) {
     this.#clock = clock;
     this.#log = log;
+    this.#takers = new Takers(clock);
+    const steps = {
+      nextStep: () => this.#nextStep(),
+      interrupt: () => this.#advance(),
+      giveUp: () => this.#giveUp(),
+      onEnd: () => this.#end(),
+    };
+    this.#stop = new Stop(clock, steps, startLimit);
     this.#drained = new Promise((resolve) => (this.#onDrained = resolve));
   }
 
@@ -80,7 +103,7 @@ export class Workload {
   }
 
   /** In a drain: the time until the signals of jobs fire, and the time that they have afterwards. */
-  get timeForJobs(): { readonly runMs: number; readonly cleanUpMs: number } {
+  get timeForJobs(): StopTimes {
     const now = this.#clock.now();
     const signalAt = Math.max(this.#signalAt, now);
     const cleanUpMs = this.#deadline === undefined ? CLEAN_UP_MS.job : Math.max(this.#deadline.endAt - signalAt, 0);
@@ -89,26 +112,46 @@ export class Workload {
 
   /** Returns a function that removes it. In a drain, it is stopped before that. */
   addTaker(taker: Taker): () => void {
-    const entry = this.#takers.add(taker);
     if (this.#phase.kind === 'drained' && taker.name !== undefined)
       this.#log('warn', `${taker.name} takes no work: its client was drained`);
-    if (this.isStopped) taker.stopTaking();
-    return () => void entry.remove();
+    return this.#phase.kind === 'closed' ? () => undefined : this.#takers.add(taker);
+  }
+
+  /** Returns a function that removes it. */
+  addDemand(demand: Demand): () => void {
+    return this.#takers.addDemand(demand);
   }
 
   /** Returns a function that says that the work has ended. Calling it twice is harmless. */
   add(work: Work): () => void {
     const entry = this.#work.add(work);
     this.#counts[work.kind]++;
-    if (this.#phase.kind === 'finishing' || this.#phase.kind === 'interrupted') {
+    if (this.isDraining && this.#phase.kind !== 'stopped') {
+      if (work.lock !== undefined) this.#lateLockAt = Math.min(this.#lateLockAt, this.#clock.now());
       // Later, because its holder has not got it yet.
-      this.#clock.soon(() => {
-        if (entry.listener !== undefined) work.finish?.();
-        if (entry.listener !== undefined && this.#phase.kind === 'interrupted') work.interrupt?.();
-      });
+      this.#clock.soon(() => entry.listener?.finish?.());
+      this.#review();
     }
     return () => {
-      if (entry.remove() && --this.#counts[work.kind] === 0 && this.isDraining) this.#reviewSoon();
+      if (!entry.remove()) return;
+      if (this.isStopped) this.#cleaning.delete(work);
+      if (--this.#counts[work.kind] === 0) this.#review();
+    };
+  }
+
+  /**
+   * A call begins to wait for a lock. The result says, when its turn has come, whether it may have the lock.
+   *
+   * Nobody can see which code a call belongs to. So in the time to clean up, calls get their locks while any code runs
+   * that may need one for that. Those that waited behind an interrupted holder get none: they would use up the time.
+   */
+  askForLock(path: string): () => boolean {
+    const interruptions = this.#interruptions.get(path);
+    return () => {
+      const { kind } = this.#phase;
+      if (kind === 'taking' || kind === 'stopped' || kind === 'closed') return true;
+      if ((kind === 'finishing' && this.#isPatient) || (kind === 'drained' && this.#isAwaited)) return true;
+      return this.#interruptions.get(path) === interruptions && (this.#cleaning.size > 0 || !this.#isAwaited);
     };
   }
 
@@ -123,13 +166,30 @@ export class Workload {
       this.#phase = { kind: 'stopped' };
       this.#stoppedAt = now;
       this.#noticeAt(FIRST_NOTICE_MS);
-      for (const taker of this.#takers) taker.stopTaking();
+      this.#takers.stop();
     }
-    this.#reviewSoon();
+    this.#review();
+  }
+
+  /**
+   * Between {@link stopTaking} and {@link drain}, a resource closes until the returned function is called. Consumers go
+   * on if it may need them. A wait that is no {@link Demand} shows only as a stall. A deadline ends that by itself.
+   */
+  serveResource(name: string): () => void {
+    if (this.#phase.kind !== 'stopped') return () => undefined;
+    let busyAt = this.#clock.now();
+    this.#takers.serve(() => {
+      if (this.#isPatient) busyAt = this.#clock.now();
+      if (this.#clock.now() < busyAt + STALLED_MS) return false;
+      this.#log('warn', `${name} may wait for a job or a message, so the consumers go on until it is closed`);
+      return true;
+    });
+    return () => this.#takers.stop();
   }
 
   /** Resolves when all work has ended or was given up, or when the client is closed. */
   drain(timeoutMs?: number): Promise<void> {
+    this.#isAwaited = true;
     this.stopTaking(timeoutMs);
     if (this.#phase.kind === 'stopped') this.#finish();
     return this.#drained;
@@ -138,67 +198,36 @@ export class Workload {
   /** Once the taking has stopped: resolves when no job, message or tick runs, or when the drain is over. */
   async whenJobsEnded(): Promise<void> {
     const ended = new Promise<void>((resolve) => this.#awaitingJobs.push(resolve));
-    this.#reviewSoon();
+    this.#review();
     await Promise.race([ended, this.#drained]);
+  }
+
+  /** Names the work of the program that runs now. */
+  describeRunning(): string[] {
+    if (this.#phase.kind === 'drained' || this.#phase.kind === 'closed') return [];
+    return [...[...this.#work].filter(isOfProgram).map((work) => work.describe()), ...this.#takers.describeRunning()];
   }
 
   /** The client is closed. */
   close(): void {
-    if (this.#phase.kind !== 'closed') this.#end('closed');
+    const { kind } = this.#phase;
+    this.#phase = { kind: 'closed' };
+    // Takers may have come since the drain.
+    if (kind === 'drained') this.#takers.close();
+    else this.#stop.end();
   }
 
   get #hasJobs(): boolean {
     return this.#counts.job + this.#counts.tick > 0;
   }
 
+  /** Locks that are taken during the drain may serve a job or a tick, so they last as long as one runs. */
+  get #isPatient(): boolean {
+    return this.#deadline !== undefined || this.#hasJobs;
+  }
+
   get #signalAt(): number {
-    return this.#deadline?.signalAt ?? this.#stoppedAt + JOBS_MS;
-  }
-
-  #finish(): void {
-    this.#phase = { kind: 'finishing' };
-    for (const work of this.#work) work.finish?.();
-    if (this.#deadline === undefined) for (const work of this.#work) if (work.kind !== 'job') work.interrupt?.();
-  }
-
-  /** One step of a program often follows another at once, as a lock follows the lock before it. */
-  #reviewSoon(): void {
-    if (this.#isReviewDue || !this.isDraining) return;
-    this.#isReviewDue = true;
-    this.#clock.soon(() => {
-      this.#isReviewDue = false;
-      this.#review();
-    });
-  }
-
-  /** Takes the step that is due, or waits for its time. */
-  #review(): void {
-    const phase = this.#phase;
-    if (!this.isDraining || phase.kind === 'givingUp') return;
-    if (!this.#hasJobs) for (const resolve of this.#awaitingJobs.splice(0)) resolve();
-    if (phase.kind === 'stopped') {
-      // Without a deadline, whoever has stopped the taking decides when the drain goes on.
-      if (this.#deadline !== undefined) this.#at(this.#signalAt, () => this.#finish());
-    } else if (this.#work.isEmpty) {
-      this.#end('drained');
-    } else if (phase.kind === 'interrupted') {
-      this.#at(this.#deadline?.endAt ?? phase.at + this.#cleanUpMs, () => this.#giveUp());
-    } else {
-      // Locks that were taken during the drain may serve a job or a tick, so they last as long as one runs.
-      const isPatient = this.#deadline !== undefined || this.#hasJobs;
-      this.#at(isPatient ? this.#signalAt : 0, () => this.#interrupt());
-    }
-  }
-
-  #at(time: number, step: () => void): void {
-    this.#timer?.cancel();
-    const run = (): void => {
-      step();
-      this.#reviewSoon();
-    };
-    const leftMs = time - this.#clock.now();
-    if (leftMs > 0) this.#timer = startLimit(this.#clock, leftMs, run);
-    else run();
+    return this.#deadline?.signalAt ?? Math.max(this.#stoppedAt, this.#takers.stoppedAt) + JOBS_MS;
   }
 
   get #cleanUpMs(): number {
@@ -207,39 +236,70 @@ export class Workload {
     return this.#counts.callback > 0 ? CLEAN_UP_MS.callback : CLEAN_UP_MS.handle;
   }
 
-  #interrupt(): void {
-    this.#phase = { kind: 'interrupted', at: this.#clock.now() };
-    for (const work of this.#work) work.interrupt?.();
+  #review(): void {
+    if (this.isDraining) this.#stop.review();
   }
 
-  #giveUp(): void {
-    let left = [...this.#work];
-    this.#phase = { kind: 'givingUp' };
+  #nextStep(): StopStep | undefined {
+    const phase = this.#phase;
+    if (!this.#hasJobs) for (const resolve of this.#awaitingJobs.splice(0)) resolve();
+    // Without a deadline, whoever has stopped the taking decides when the drain goes on.
+    if (phase.kind === 'stopped')
+      return { kind: 'interrupt', at: this.#deadline?.signalAt ?? Number.POSITIVE_INFINITY };
+    if (this.#work.isEmpty) return undefined;
+    if (!('at' in phase)) return { kind: 'interrupt', at: this.#isPatient ? this.#signalAt : 0 };
+    const endAt = this.#deadline?.endAt ?? phase.at + this.#cleanUpMs;
+    const lastCallAt = endAt - (endAt - phase.at) * CLEAN_UP_SHARE;
+    const needsLastCall = phase.kind === 'cleaningUp' && this.#lateLockAt < lastCallAt;
+    return needsLastCall ? { kind: 'interrupt', at: lastCallAt } : { kind: 'giveUp', at: endAt };
+  }
+
+  #advance(): void {
+    const phase = this.#phase;
+    if (phase.kind === 'stopped') this.#finish();
+    else if (phase.kind === 'cleaningUp') {
+      this.#phase = { kind: 'lastCall', at: phase.at };
+      this.#interrupt([...this.#work].filter((work) => work.lock !== undefined));
+    } else {
+      this.#phase = { kind: 'cleaningUp', at: this.#clock.now() };
+      this.#cleaning = new Set([...this.#work].filter(isOfProgram));
+      // Otherwise, only those locks have had no signal that the drain itself has let begin.
+      if (this.#isPatient) this.#interrupt(this.#work);
+    }
+  }
+
+  #finish(): void {
+    this.#takers.stop();
+    this.#phase = { kind: 'finishing' };
+    this.#cleaning = new Set([...this.#work].filter(isOfProgram));
+    for (const work of this.#work) work.finish?.();
+    if (this.#deadline === undefined) this.#interrupt([...this.#work].filter(({ kind }) => kind !== 'job'));
+  }
+
+  #interrupt(works: Iterable<Work>): void {
+    // First, because a listener of a signal may ask for a lock.
+    for (const { lock } of works)
+      if (lock !== undefined) this.#interruptions.set(lock, (this.#interruptions.get(lock) ?? 0) + 1);
+    for (const work of works) work.interrupt?.();
+  }
+
+  async #giveUp(): Promise<void> {
+    const left = [...this.#work];
     this.#noticeTimer?.cancel();
+    this.#cleaning.clear();
     // A program may hold a lock for as long as it lives, so that alone is not worth a line.
     if (left.some(({ kind }) => kind !== 'handle'))
       this.#log('warn', `the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
-    const giveUp = (isTurn: (work: Work) => boolean) => {
-      const chosen = left.filter(isTurn);
-      left = left.filter((work) => !isTurn(work));
-      return Promise.allSettled(chosen.map((work) => work.giveUp?.()));
-    };
-    const end = (): void => {
-      void giveUp(() => true);
-      if (this.#phase.kind === 'givingUp') this.#end('drained');
-    };
-    this.#timer = this.#clock.after(GIVE_UP_MS, end);
+    const giveUp = (works: Work[]) => Promise.allSettled(works.map((work) => work.giveUp?.()));
     // A tick needs its leadership to store that it has not crashed.
-    void giveUp(({ kind }) => kind === 'tick')
-      .then(() => giveUp(() => true))
-      .then(end);
+    await Promise.race([giveUp(left.filter(({ kind }) => kind === 'tick')), this.#drained]);
+    await giveUp(left.filter(({ kind }) => kind !== 'tick'));
   }
 
-  #end(kind: 'drained' | 'closed'): void {
-    this.#phase = { kind };
-    this.#timer?.cancel();
+  #end(): void {
+    if (this.#phase.kind !== 'closed') this.#phase = { kind: 'drained' };
     this.#noticeTimer?.cancel();
-    for (const taker of this.#takers) taker.close?.();
+    this.#takers.close();
     this.#onDrained?.();
   }
 
@@ -256,10 +316,16 @@ export class Workload {
   }
 
   #describe(): string {
-    const names = new Set([...this.#work].map((work) => work.describe()));
-    const all = this.alsoWaitsFor === undefined ? [...names] : [this.alsoWaitsFor, ...names];
-    return [...all.slice(0, NAMES_MAX), ...(all.length > NAMES_MAX ? [`${all.length - NAMES_MAX} more`] : [])].join(
-      '; ',
-    );
+    const names = [...this.#work].map((work) => work.describe());
+    return toList(this.alsoWaitsFor === undefined ? names : [this.alsoWaitsFor, ...names]);
   }
+}
+
+/** A handle without a signal is a recipe's own bookkeeping. */
+const isOfProgram = (work: Work): boolean => work.kind !== 'handle' || work.interrupt !== undefined;
+
+/** For the log: `a; b; 3 more`. */
+export function toList(names: readonly string[]): string {
+  const all = [...new Set(names)];
+  return [...all.slice(0, NAMES_MAX), ...(all.length > NAMES_MAX ? [`${all.length - NAMES_MAX} more`] : [])].join('; ');
 }

@@ -7,7 +7,7 @@
 import { printable } from 'zookeeper-protocol-ts';
 import { publishCaught } from '../channels/story-channels.ts';
 import { isAskedToStop } from '../drain/work.ts';
-import { type Workload, workloadOf } from '../drain/workload.ts';
+import { type SharedWorkload, toList, workloadOf } from '../drain/workload.ts';
 import { hasCode, InvalidArgumentError, type ZooKeeperError } from '../errors.ts';
 import { describeFailure, readFailure } from '../failure.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
@@ -44,7 +44,7 @@ interface Closer {
   readonly name?: string;
   readonly timeoutMs?: number | undefined;
   /** That of a client. */
-  readonly workload?: Workload | undefined;
+  readonly workload?: SharedWorkload | undefined;
 }
 
 /** Shared between versions of this package: keep its shape. */
@@ -67,25 +67,28 @@ const SLOW_MS = 4000;
  * Shuts the program down on SIGINT, SIGTERM, SIGHUP, and on SIGUSR2 unless the program listens to that. At once, the
  * clients among the resources stop taking work. The resources are then closed in reverse order, those of a later call
  * first. A client is {@link CuratorFramework.drain | drained} before it is closed. The last argument may hold options.
+ * An absent resource, such as `undefined` or `false`, is skipped.
  *
  * The signal then ends the process, unless the program listens to it too. A second signal, half a second or more later,
  * ends it at once. An earlier one is ignored, because `npm start` repeats each Ctrl-C. A listener that counts the
- * others, as that of signal-exit does, gets the signal again when everything is closed. Returns a function that undoes
- * the call.
+ * others, as that of signal-exit does, gets the signal again when everything is closed. If other code ends the process
+ * earlier, one line on the standard error says what was cut off. Returns a function that undoes the call.
  *
  *     const client = await connect('zk1:2181');
  *     closeOnSignals(client, { timeoutMs: 8_000 });
  *
  * @throws InvalidArgumentError for an argument that can't be closed
  */
-export function closeOnSignals(...resources: readonly (Resource | CloseOnSignalsOptions)[]): () => void {
+export function closeOnSignals(
+  ...resources: readonly (Resource | CloseOnSignalsOptions | undefined | null | false)[]
+): () => void {
   const last = resources.at(-1);
   const options = areOptions(last) ? last : undefined;
   checkOptions('closeOnSignals(...resources, options)', options ?? {}, OPTIONS);
   const { timeoutMs, closeAtExit: closesAtExit = true } = options ?? {};
   if (timeoutMs !== undefined) checkMs(timeoutMs, 'timeoutMs', { min: 0 });
   const given = options === undefined ? resources : resources.slice(0, -1);
-  const closers: Closer[] = given.map(toCloser);
+  const closers: Closer[] = given.flatMap((resource, index) => (resource ? toCloser(resource, index) : []));
   if (timeoutMs !== undefined) closers.push({ close: () => undefined, timeoutMs });
   const undos = closesAtExit ? given.filter(isClient).map(closeAtExit) : [];
   shared[KEY] ??= listen();
@@ -125,11 +128,16 @@ function listen(): Shutdown {
   const forget = (): void => {
     if (shared[KEY]?.calls === calls) shared[KEY] = undefined;
   };
-  const stopListening = onStopSignal(() => {
-    forget();
-    const closers = [...calls].flat();
-    calls.clear();
-    return shutDown(closers);
+  /** In the shutdown: those that are not closed yet. The last one is closing. */
+  let open: Closer[] | undefined;
+  const stopListening = onStopSignal({
+    stop() {
+      forget();
+      open = [...calls].flat();
+      calls.clear();
+      return shutDown(open);
+    },
+    onCutOff: (end) => reportCutOff(open ?? [...calls].flat(), end),
   });
   return {
     calls,
@@ -140,7 +148,8 @@ function listen(): Shutdown {
   };
 }
 
-async function shutDown(closers: readonly Closer[]): Promise<void> {
+/** Removes each from the list when it is closed. */
+async function shutDown(closers: Closer[]): Promise<void> {
   const [timeoutMs] = closers.flatMap((closer) => closer.timeoutMs ?? []).sort((a, b) => a - b);
   const endAt = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
   const workloads = closers.flatMap(({ workload }) => workload ?? []);
@@ -154,15 +163,31 @@ async function shutDown(closers: readonly Closer[]): Promise<void> {
       if (closer.workload || workloads.some(({ isDraining }) => isDraining)) return;
       console.error(`the shutdown still waits for ${closer.name ?? 'a resource'}`);
     }, SLOW_MS).unref();
+    const servings = closer.workload ? [] : workloads.map((each) => each.serveResource?.(closer.name ?? 'a resource'));
     // A client keeps the deadline by itself, and its session must end.
     await close(
       closer,
       closer.workload ? Number.POSITIVE_INFINITY : Math.max(endAt - performance.now(), 0) + OVERDUE_MS,
     );
     clearTimeout(slow);
+    for (const endServing of servings) endServing?.();
+    closers.pop();
   }
   // The calls that the last close has ended reject in this turn.
   setImmediate(() => process.off('uncaughtExceptionMonitor', spareInterruption));
+}
+
+/** @param end the exit code, or the signal that the process sends itself */
+function reportCutOff(open: readonly Closer[], end: number | string): void {
+  const running = open.flatMap(({ workload }) => workload?.describeRunning?.() ?? []);
+  const resources = open.flatMap(({ name }) => name ?? []).reverse();
+  // The last resource may be the program's own way to exit.
+  if (running.length === 0 && resources.length <= (end === 0 ? 1 : 0)) return;
+  const how = typeof end === 'number' ? `exits with code ${end}` : `sends itself ${end}`;
+  const line =
+    `the process ${how} during its shutdown, which cuts off ${toList([...running, ...resources])}. ` +
+    'Let closeOnSignals end the process (in Next.js, set NEXT_MANUAL_SIG_HANDLE=true)';
+  console.error('%s', printable(line));
 }
 
 async function close(closer: Closer, leftMs: number): Promise<void> {

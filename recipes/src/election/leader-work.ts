@@ -1,29 +1,60 @@
 /** The async `leader` listeners of one leadership. They are the leader's work, as far as a latch can know it. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { isPromise } from 'zookeeper-client-ts/internal';
+import { CLEAN_UP_MS, isPromise, JOBS_MS, Stop, type StopStep } from 'zookeeper-client-ts/internal';
 import { inside, isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { heldInScope, runHolding } from '../ownership/reentrancy.ts';
-import { pauseWhileOpen } from '../waiting/pause.ts';
 
 interface Call {
-  hasSeenEnd: boolean;
+  /** What the listener has learnt from its leadership or its signal. */
+  hasSeen: 'nothing' | 'held' | 'end';
+}
+
+interface Latch {
+  readonly path: string;
+  /** Called when a listener has finished, and when the latch need not wait any longer. */
+  readonly onChange: () => void;
+  /** Lets the other participants pass, although the latch goes on waiting. */
+  readonly stepAside: () => void;
 }
 
 export class LeaderWork {
   readonly leadership: Ownership;
   readonly #client: CuratorFramework;
   readonly #onChange: () => void;
-  readonly #awaited = new AbortController();
+  readonly #stop: Stop;
+  #isAwaited = true;
+  /** The earliest {@link limit}, by the client's clock. */
+  #endAt = Number.POSITIVE_INFINITY;
+  /** See {@link onLost}. */
+  #lostAt = Number.POSITIVE_INFINITY;
+  readonly #beganAt: number;
+  #keepsPlace = true;
   /** The listeners that have not finished. */
   readonly #calls = new Set<Call>();
   #overtaken = 0;
 
-  /** @param onChange called when a listener has finished, and when the latch need not wait any longer */
-  constructor(client: CuratorFramework, leadership: Ownership, onChange: () => void) {
+  constructor(client: CuratorFramework, leadership: Ownership, { path, onChange, stepAside }: Latch) {
     this.#client = client;
     this.leadership = leadership;
     this.#onChange = onChange;
-    inside.onEndSeen(leadership, this.#noteEndSeen);
+    this.#beganAt = client.clock.now();
+    this.#stop = new Stop(client.clock, {
+      nextStep: () => this.#nextStep(),
+      interrupt: () => {
+        this.#keepsPlace = false;
+        if (this.running > 0) stepAside();
+      },
+      giveUp: () => {
+        const line = `the latch at ${path} waits no longer for its leader listener: that must return when its signal fires`;
+        if (this.running > 0) client.log('notice', () => ({ line, recipe: 'LeaderLatch', path }));
+        return undefined;
+      },
+      onEnd: () => {
+        this.#isAwaited = false;
+        onChange();
+      },
+    });
+    inside.onLook(leadership, this.#onLook);
   }
 
   /** How many listeners have not finished. */
@@ -31,9 +62,9 @@ export class LeaderWork {
     return this.#calls.size;
   }
 
-  /** Whether the latch keeps its place for them. */
+  /** Whether the latch waits for them. */
   get isAwaited(): boolean {
-    return !this.#awaited.signal.aborted;
+    return this.#isAwaited;
   }
 
   /**
@@ -46,17 +77,20 @@ export class LeaderWork {
 
   /** Calls a listener. One that only throws the reason of its signal has not failed. */
   run(listener: (leadership: Ownership) => unknown): Promise<void> {
-    const call: Call = { hasSeenEnd: false };
+    const call: Call = { hasSeen: 'nothing' };
     let thrown: { readonly error: unknown } | undefined;
     // Other listeners and timers of the client get no such scope, even if this listener has caused them.
     const running = runHolding([{ lock: call, held: this.leadership }], () => {
+      this.#calls.add(call);
       try {
         const result = listener(this.leadership);
-        return isPromise(result) ? this.#follow(call, result) : undefined;
+        if (isPromise(result)) return this.#follow(call, result);
       } catch (error) {
         thrown = { error };
-        return undefined;
       }
+      this.#calls.delete(call);
+      this.#onChange();
+      return undefined;
     });
     // It is reported before the next listener is called.
     if (thrown !== undefined) throw thrown.error;
@@ -64,42 +98,63 @@ export class LeaderWork {
   }
 
   async #follow(call: Call, result: PromiseLike<unknown>): Promise<void> {
-    this.#calls.add(call);
     let knowsOfEnd = false;
     try {
       await result;
-      knowsOfEnd = call.hasSeenEnd;
+      knowsOfEnd = call.hasSeen === 'end';
     } catch (error) {
-      knowsOfEnd = call.hasSeenEnd;
+      knowsOfEnd = call.hasSeen === 'end';
       if (!isInterruption(this.leadership.signal, error)) throw error;
       knowsOfEnd = true;
     } finally {
       this.#calls.delete(call);
       if (!knowsOfEnd && !this.leadership.isHeld()) this.#overtaken++;
+      this.#review();
       this.#onChange();
     }
   }
 
-  /** The calling code has learnt that the leadership is over. */
-  readonly #noteEndSeen = (): void => {
-    for (const call of this.#calls) call.hasSeenEnd ||= heldInScope((lock) => lock === call) !== undefined;
+  readonly #onLook = (hasEnded: boolean): void => {
+    const seen = hasEnded ? 'end' : 'held';
+    for (const call of this.#calls) {
+      if (call.hasSeen === seen || heldInScope((lock) => lock === call) === undefined) continue;
+      call.hasSeen = seen;
+      if (hasEnded) this.#review();
+    }
   };
 
   /** Stops waiting after `timeoutMs`, and says so. Of several limits, the earliest counts. */
-  limit(timeoutMs: number, path: string): void {
-    if (this.running === 0 || timeoutMs === Number.POSITIVE_INFINITY) return;
-    void pauseWhileOpen(this.#client, timeoutMs, this.#awaited.signal).then(() => {
-      if (this.isAwaited && this.running > 0 && this.#client.lifecycle !== 'STOPPED') {
-        const line = `the latch at ${path} waits no longer for its leader listener: that must return when its signal fires`;
-        this.#client.log('notice', () => ({ line, recipe: 'LeaderLatch', path }));
-      }
-      this.stopWaiting();
-    });
+  limit(timeoutMs: number): void {
+    this.#endAt = Math.min(this.#endAt, this.#client.clock.now() + timeoutMs);
+    this.#review();
+  }
+
+  /** The leadership has ended, and the latch could lead again. */
+  onLost(): void {
+    this.#lostAt = this.#client.clock.now();
+    this.#review();
   }
 
   stopWaiting(): void {
-    if (!this.isAwaited) return;
-    this.#awaited.abort();
-    this.#onChange();
+    this.#stop.end();
+  }
+
+  #review(): void {
+    if (this.running > 0) this.#stop.review();
+  }
+
+  /**
+   * Nobody leads while the latch keeps its place, and a listener may only sleep between its rounds. So that time is short,
+   * unless one has seen the end, and cleans up. A young listener that has seen nothing may still be starting its work.
+   * Another `notLeader` must stop that work before this latch leads again, but the other participants need not wait.
+   */
+  #nextStep(): StopStep {
+    const seen = [...this.#calls].map(({ hasSeen }) => hasSeen);
+    const leaveAt = this.#lostAt + (seen.includes('end') ? JOBS_MS : CLEAN_UP_MS.callback);
+    const endAt = Math.min(
+      this.#endAt,
+      seen.includes('nothing') ? Math.max(leaveAt, this.#beganAt + JOBS_MS) : leaveAt,
+    );
+    return this.#keepsPlace && leaveAt < endAt ? { kind: 'interrupt', at: leaveAt } : { kind: 'giveUp', at: endAt };
   }
 }

@@ -1,6 +1,6 @@
-/** One `acquire` or `tryAcquire` of a lock: its time limit, its span, and an error that names the holder. */
+/** One `acquire` or `tryAcquire` of a lock: its time limit, its span, a drain's consent, and an error that names the holder. */
 import { ConnectionLossError, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { withJson } from 'zookeeper-client-ts/internal';
+import { withJson, workloadOf } from 'zookeeper-client-ts/internal';
 import {
   type AcquireOptions,
   type AcquireTimeoutError,
@@ -9,6 +9,7 @@ import {
   withinTime,
 } from '../call/acquire-timeout.ts';
 import { Line } from '../ownership/line.ts';
+import { OwnershipLostError } from '../ownership/ownership.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 
@@ -17,7 +18,9 @@ export interface LockWait<Grant> extends AcquireOptions {
   readonly path: string;
   /** Undefined for a lock that is part of another recipe, or made of others. They report the wait. */
   readonly recipe?: GrantingRecipe | undefined;
-  /** Releases a grant that arrives after the call has rejected. */
+  /** Tells the drain of a grant that the caller gets. A lock without `recipe` leaves that to the others. */
+  readonly count?: (granted: NonNullable<Grant>) => void;
+  /** Releases a grant that the caller does not get. */
   readonly undo: (granted: Grant) => void;
   /** See `withinTime`. */
   readonly dropsSignal?: boolean | undefined;
@@ -29,11 +32,22 @@ const ATTEMPT_MS = 5_000;
 
 /** {@link withinTime} for a lock. With `timeoutMs` 0, `wait` must not wait for a holder. */
 export function waitForLock<Grant>(
-  { client, path, recipe, signal, timeoutMs, undo, findFirst, dropsSignal }: LockWait<Grant>,
+  { client, path, recipe, signal, timeoutMs, count, undo, findFirst, dropsSignal }: LockWait<Grant>,
   wait: (signal: AbortSignal) => Promise<Grant>,
 ): Promise<Grant> {
   const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
-  return recipe === undefined ? withinTime(limit, wait) : traceWait(recipe, signal, () => withinTime(limit, wait));
+  if (recipe === undefined) return withinTime(limit, wait);
+  const mayHave = workloadOf(client)?.askForLock?.(path);
+  const admit = (granted: Grant): Grant => {
+    if (!granted) return granted;
+    if (mayHave?.() === false) {
+      undo(granted);
+      throw new OwnershipLostError(path, 'INTERRUPTED');
+    }
+    count?.(granted);
+    return granted;
+  };
+  return traceWait(recipe, signal, () => withinTime(limit, (signal) => wait(signal).then(admit)));
 }
 
 /** A `tryAcquire` is a wait of 0 ms, unless it has a limit. Without one, its error blames the connection. */

@@ -27,17 +27,17 @@ export const countCallback = (client: CuratorFramework, path: string): (() => vo
 
 class LockWork implements Work {
   readonly kind: Work['kind'];
-  readonly #path: string;
+  readonly lock: string;
   readonly #held: Ownership | undefined;
 
   constructor(path: string, held: Ownership | undefined) {
     this.kind = held === undefined ? 'callback' : 'handle';
-    this.#path = path;
+    this.lock = path;
     this.#held = held;
   }
 
   describe(): string {
-    return `the holder of the lock ${this.#path}`;
+    return `the holder of the lock ${this.lock}`;
   }
 
   interrupt(): void {

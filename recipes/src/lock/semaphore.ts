@@ -186,14 +186,14 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     const name = this.exclusion === undefined ? 'InterProcessSemaphoreV2' : 'InterProcessSemaphoreMutex';
     const recipe: GrantingRecipe = { recipe: name, kind: 'lock', path, id: '' };
     const askedAt = client.clock.now();
+    const count = (leases: readonly Ownership[]): void => {
+      for (const lease of leases) countHandle(client, path, lease);
+    };
     const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
     const findFirst = () => this.#findFirst();
-    return waitForLock({ client, path, recipe, signal, timeoutMs, undo, findFirst }, async (signal) => {
+    return waitForLock({ client, path, recipe, signal, timeoutMs, count, undo, findFirst }, async (signal) => {
       const leases = await new LeaseTaker(this.#parts, { ...request, signal }).take();
-      for (const lease of leases ?? []) {
-        OwnershipLog.start(client, lease, { recipe, askedAt });
-        countHandle(client, path, lease);
-      }
+      for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
       return leases;
     });
   }

@@ -121,10 +121,55 @@ describe('closeOnSignals', () => {
     expect(output).toBe('ready\ndisposed\ncalled\n');
   });
 
+  it('skips what is absent', async () => {
+    const result = await stop(`closeOnSignals(null, client, false, '', ${slow}, undefined);`, 'SIGTERM');
+    expect([result, logged]).toEqual([
+      { code: null, endedBy: 'SIGTERM', output: 'ready\nclosed\n', isAlive: false },
+      '',
+    ]);
+  });
+
+  it('runs the job that a closing resource waits for', async () => {
+    const closing = `
+      const jobs = new recipes.JobQueue(client, '/jobs', { partitions: 1 });
+      jobs.work(({ data }) => data * 2);
+      closeOnSignals(client, jobs, async () => console.log(await (await jobs.add(2)).result() + ' pages'));`;
+    expect(await stop(closing, 'SIGTERM')).toMatchObject({ endedBy: 'SIGTERM', output: 'ready\n4 pages\n' });
+    expect(logged).not.toContain('may wait');
+  });
+
+  describe('if other code ends the process', () => {
+    const worker = `
+      const jobs = new recipes.JobQueue(client, '/jobs', { partitions: 1 });
+      const started = new Promise((resolve) => jobs.work(() => sleep(600000, resolve())));`;
+
+    it.each([
+      ['at once', 'process.exit(0)', 'exits with code 0'],
+      ['later', 'setTimeout(process.exit, 50, 143)', 'exits with code 143'],
+      ['by an error', "setTimeout(() => { throw 'bad' }, 50)", 'exits with code 1'],
+      ['by the signal', "setInterval(() => process.kill(process.pid, 'SIGTERM'), 200)", 'sends itself SIGTERM'],
+    ])('%s, says in one line what is cut off', async (_, end, how) => {
+      const closing = `${worker} await jobs.add(1, { id: 'mail' }); await started;
+        process.once('SIGTERM', () => ${end});
+        closeOnSignals(() => undefined, client);`;
+      await stop(closing, 'SIGTERM');
+      expect(logged.match(/^the process .*?\./gm)).toEqual([
+        `the process ${how} during its shutdown, which cuts off the work of /jobs (mail); argument 1 of closeOnSignals.`,
+      ]);
+    });
+
+    it.each([
+      ['no work runs', "process.on('SIGTERM', () => setImmediate(process.exit, 0)); closeOnSignals(client);"],
+      ['the last resource does that', 'closeOnSignals(() => process.exit(0), client);'],
+    ])('says nothing if %s', async (_, closing) => {
+      expect([(await stop(worker + closing, 'SIGTERM')).code, logged]).toEqual([0, '']);
+    });
+  });
+
   it('refuses at the call what it cannot close', async () => {
     await using client = await connect(server.connectString);
     const listeners = process.listenerCount('SIGTERM');
-    for (const wrong of [undefined, 8000, {}, { stop() {} }, Promise.resolve(client), client.usingNamespace('a')])
+    for (const wrong of [true, 8000, {}, { stop() {} }, Promise.resolve(client), client.usingNamespace('a')])
       expect(() => closeOnSignals(client, wrong)).toThrow(/argument 2 of closeOnSignals/);
     expect(() => closeOnSignals({ timeoutMs: 1 }, client)).toThrow(/Options come last/);
     expect(() => closeOnSignals(client, { timeoutMs: '8000' })).toThrow(/timeoutMs/);

@@ -10,6 +10,7 @@ import { canWrite } from '../../waiting/outage.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
 import { JobNotFoundError } from '../store/errors.ts';
 import { JobLayout } from '../store/layout.ts';
+import { demandJob } from './demand-job.ts';
 import type { JobInfo } from './job-info.ts';
 import type { JobInspector } from './job-inspector.ts';
 
@@ -61,10 +62,11 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
   };
 
   async #next(): Promise<IteratorResult<JobInfo<T, Result>, undefined>> {
-    const { client, signal, closed } = this.#scope;
+    const { client, inspector, signal, closed } = this.#scope;
     const ending = this.#ending.signal;
     if (ending.aborted) return DONE;
     const stops = [signal, closed].map((each) => each && onAbort(each, this.#end));
+    stops.push(demandJob(this.#scope, inspector, this.#id, ending));
     try {
       if (signal?.aborted || closed.aborted) this.#end();
       const step = () => (canWrite(client) ? this.#step() : SLEEP);

@@ -21,7 +21,7 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
-import { connected } from '../../support/recipes/clients.fixture.ts';
+import { aborted, forever, stage } from './drain.fixture.ts';
 
 type Work = (signal: AbortSignal) => Promise<unknown>;
 
@@ -105,33 +105,6 @@ const PLACES: Record<string, Place> = {
     },
   },
 };
-
-const forever = () => new Promise<never>(() => undefined);
-const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
-
-async function stage() {
-  const warnings: string[] = [];
-  const run = await connected({
-    logger: {
-      debug() {},
-      info: (line) => line.includes('shutdown') && warnings.push(`info: ${line}`),
-      warn: (line) => warnings.push(line),
-      error() {},
-    },
-  });
-  const errors: unknown[] = [];
-  run.client.on('error', (error) => errors.push(error));
-  const sleep = (ms: number) => new Promise<void>((resolve) => run.client.clock.after(ms, resolve));
-  let zero = 0;
-  /** In ms since the drain began, rounded so that round trips don't show. */
-  const now = () => Math.round((run.world.nowMs - zero) / 250) * 250;
-  const drain = async (options = {}) => {
-    zero = run.world.nowMs;
-    await run.perform(() => run.client.drain(options));
-    return now();
-  };
-  return { run, errors, warnings, sleep, now, drain };
-}
 
 /** Drains the first client during its work, and returns the times of what happened. */
 async function play(place: Place, options, behave: (signal: AbortSignal, sleep) => Promise<unknown>) {
@@ -453,94 +426,5 @@ describe('a drain', () => {
     await expect(run.client.drain({ timeoutMs: -1 })).rejects.toMatchObject({ argument: 'timeoutMs' });
     await expect(run.client.drain(8000)).rejects.toMatchObject({ argument: 'options' });
     await run.perform(() => new LeaderLatch(run.client, '/w').start().leadership({ timeoutMs: 1000 }));
-  });
-});
-
-describe('a latch whose leader listener outlasts the leadership', () => {
-  async function lead(listener) {
-    const { run, errors, sleep, now } = await stage();
-    const latch = new LeaderLatch(run.client, '/w');
-    const events: string[] = [];
-    const zero = now();
-    const note = (what) => void events.push(`${what} ${now() - zero}`);
-    latch.on('leader', (leadership) => listener({ client: run.client, leadership, latch, sleep, note }));
-    latch.on('notLeader', () => note('notLeader'));
-    const leadership = await run.perform(() => latch.start().leadership());
-    const second = new LeaderLatch(run.other, '/w');
-    second.on('leader', () => note('successor'));
-    await run.performElsewhere(async () => void second.start());
-    await run.runFor(1000 - (now() - zero));
-    return { run, latch, leadership, events, errors, note };
-  }
-  const slow =
-    (ms) =>
-    async ({ sleep, note }) =>
-      sleep(ms).then(() => note('started'));
-
-  it.each(['close', 'pause'])('emits notLeader at once and after it, and %s waits for it', async (method) => {
-    const { run, latch, events } = await lead(slow(3000));
-    await run.perform(() => latch[method]());
-    await run.runFor(100);
-    expect(events).toEqual(['notLeader 1000', 'started 3000', 'notLeader 3000', 'successor 3000']);
-  });
-
-  it.each([
-    [{}, 5000],
-    [{ timeoutMs: 2000 }, 2500],
-    [{ timeoutMs: 8000 }, 8000],
-  ])('closes within a limit, with %o, and still emits notLeader after it', async (options, at) => {
-    const { run, latch, events } = await lead(slow(20_000));
-    await run.perform(() => latch.close(options));
-    await run.runFor(20_000);
-    expect(events).toEqual(['notLeader 1000', `successor ${at}`, 'started 20000', 'notLeader 20000']);
-  });
-
-  it('emits notLeader once for a listener that has seen the end, and reports no error', async () => {
-    const { run, latch, events, errors } = await lead(async ({ leadership: { signal }, sleep }) => {
-      await aborted(signal).then(() => sleep(500));
-      signal.throwIfAborted();
-    });
-    await run.perform(() => latch.close());
-    await run.runFor(100);
-    expect([events, errors]).toEqual([['notLeader 1000', 'successor 1500'], []]);
-  });
-
-  it('does not take the look of a notLeader listener for that of the leader listener', async () => {
-    const { run, latch, events } = await lead(slow(3000));
-    latch.on('notLeader', ({ signal }) => signal.reason);
-    await run.perform(() => latch.close());
-    expect(events.slice(0, 3)).toEqual(['notLeader 1000', 'started 3000', 'notLeader 3000']);
-  });
-
-  it('does not take a look of the client, in the context of that listener, for its own', async () => {
-    const { run, events } = await lead(async ({ client, sleep, note }) => {
-      // This starts timers of the client.
-      await new InterProcessMutex(client, '/lock').acquire();
-      await sleep(20_000);
-      note('started');
-    });
-    run.world.network.partition(['c1'], ['s1']);
-    await run.runFor(20_000);
-    expect(events.slice(-2)).toEqual(['started 20000', 'notLeader 20000']);
-  });
-
-  it('leads again only after it', async () => {
-    let calls = 0;
-    const { run, leadership, events } = await lead((given) =>
-      calls++ === 0 ? slow(9000)(given) : given.note('again'),
-    );
-    await run.perform(async () => leadership.end('SUSPENDED'));
-    await run.runFor(10_000);
-    expect(events).toEqual(['notLeader 1000', 'started 9000', 'notLeader 9000', 'again 9000']);
-  });
-
-  it('does not wait for a listener that closes it', async () => {
-    const { run, events } = await lead(async ({ latch, sleep, note }) => {
-      await sleep(2000);
-      await latch.close();
-      note('closed');
-    });
-    await run.runFor(2000);
-    expect(events.toSorted()).toEqual(['closed 2000', 'notLeader 2000', 'successor 2000']);
   });
 });

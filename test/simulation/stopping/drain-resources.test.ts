@@ -1,0 +1,115 @@
+/** A resource that closes before the client waits for work that only this client would do. */
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { workloadOf } from 'zookeeper-client-ts/internal';
+import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
+import { watchJob$ } from 'zookeeper-recipes-ts/rx';
+import { stage } from './drain.fixture.ts';
+
+const jobsOf = (client, path = '/jobs') => new JobQueue(client, path, { partitions: 1 });
+
+const WORKERS = {
+  'a callback': (jobs, work) => jobs.work(work),
+  async 'a loop'(jobs, work) {
+    for await (const job of jobs.consume()) await job.complete(await work(job));
+  },
+};
+
+async function service(startWorker = WORKERS['a callback']) {
+  const staged = await stage();
+  const { run, sleep, errors } = staged;
+  const started = [];
+  const work = ({ data }) => {
+    started.push(data);
+    return sleep(1000);
+  };
+  const [jobs, others] = [jobsOf(run.client), jobsOf(run.client, '/others')];
+  await run.perform(async () => void [jobs, others].map((each) => startWorker(each, work)));
+  await run.runFor(500);
+  /** As `closeOnSignals(client, resource)` does. Resolves to the whole seconds that it takes. */
+  async function shutDown(resource, timeoutMs?) {
+    const start = run.world.nowMs;
+    await run.perform(async () => {
+      const workload = workloadOf(run.client);
+      workload.stopTaking(timeoutMs);
+      await resource().finally(workload.serveResource('the server'));
+      await workload.drain();
+    });
+    expect(errors).toEqual([]);
+    return Math.floor((run.world.nowMs - start) / 1000);
+  }
+  return { ...staged, jobs, others, started, shutDown };
+}
+
+describe.each(Object.entries(WORKERS))('a shutdown, with %s as its worker,', (_, worker) => {
+  describe.each([undefined, 8000])('and the deadline %s,', (timeoutMs) => {
+    it.each([
+      ['the result of add', (added) => added.result()],
+      ['result', ({ id }, jobs) => jobs.result(id)],
+      ['watchJob$', ({ id }, jobs) => lastValueFrom(watchJob$(jobs, id))],
+    ])('runs the jobs that are awaited with %s, and no later ones', async (_, wait) => {
+      const { run, jobs, others, started, shutDown } = await service(worker);
+      const seconds = await shutDown(async () => {
+        const [, a, b] = await jobs.addBulk(['earlier', 'a', 'b', 'later'].map((data) => ({ data })));
+        await others.add('other');
+        await Promise.all([a, b].map((added) => wait(added, jobsOf(run.client))));
+      }, timeoutMs);
+      expect([seconds, started]).toEqual([3, ['earlier', 'a', 'b']]);
+    });
+  });
+
+  it('runs awaited jobs that come one after the other, and a delayed one', async () => {
+    const { jobs, started, shutDown } = await service(worker);
+    const seconds = await shutDown(async () => {
+      for (const delayMs of [0, 0, 1000]) await (await jobs.add(delayMs, { delayMs })).result();
+    });
+    expect([seconds, started]).toEqual([4, [0, 0, 1000]]);
+  });
+
+  it('runs a job after 8 s for a resource that polls, and says so', async () => {
+    const { jobs, sleep, warnings, shutDown } = await service(worker);
+    const seconds = await shutDown(async () => {
+      const { id } = await jobs.add('a');
+      while ((await jobs.getJob(id)).state !== 'done') await sleep(100);
+    });
+    expect(seconds).toBe(9);
+    expect(warnings).toEqual(['the server may wait for a job or a message, so the consumers go on until it is closed']);
+  });
+
+  it('waits for a job that has begun meanwhile, however long the resource took', async () => {
+    const { run, jobs, sleep, shutDown } = await service(worker);
+    await shutDown(() =>
+      sleep(28_000)
+        .then(() => jobs.add('a'))
+        .then(() => sleep(500)),
+    );
+    expect(await run.perform(() => jobs.counts())).toMatchObject({ done: 1 });
+  });
+});
+
+describe('a shutdown', () => {
+  it('leaves an awaited job to an idle worker of another process', async () => {
+    const { run, jobs, sleep, started, shutDown } = await service();
+    await run.performElsewhere(async () => void jobsOf(run.other).work(() => sleep(2000)));
+    await run.runFor(500);
+    await shutDown(async () => (await jobs.addBulk([{ data: 'a' }, { data: 'b' }]))[0].result());
+    expect(started).toEqual([]);
+  });
+
+  it.each([
+    [7000, undefined],
+    [20_000, 25_000],
+  ])('starts no job for a resource that merely takes %i ms, with the deadline %s', async (ms, timeoutMs) => {
+    const { jobs, sleep, started, shutDown } = await service();
+    await shutDown(() => jobs.add('a').then(() => sleep(ms)), timeoutMs);
+    expect(started).toEqual([]);
+  });
+
+  it('delivers a message after 8 s for a resource that waits for it', async () => {
+    const { run, shutDown } = await service();
+    const queue = new DistributedQueue(run.client, '/queue', { serializer: string });
+    const delivered = new Promise((resolve) => queue.onMessage(resolve));
+    await run.runFor(100);
+    expect([await shutDown(() => queue.put('a').then(() => delivered)), run.childrenAt('/queue')]).toEqual([8, []]);
+  });
+});

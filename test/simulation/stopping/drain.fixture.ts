@@ -1,0 +1,29 @@
+/** Two clients, of which the first is drained. */
+import { connected } from '../../support/recipes/clients.fixture.ts';
+
+export const forever = () => new Promise<never>(() => undefined);
+export const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+
+export async function stage() {
+  const warnings: string[] = [];
+  const run = await connected({
+    logger: {
+      debug() {},
+      info: (line) => line.includes('shutdown') && warnings.push(`info: ${line}`),
+      warn: (line) => warnings.push(line),
+      error() {},
+    },
+  });
+  const errors: unknown[] = [];
+  run.client.on('error', (error) => errors.push(error));
+  const sleep = (ms: number) => new Promise<void>((resolve) => run.client.clock.after(ms, resolve));
+  let zero = 0;
+  /** In ms since the drain began, rounded so that round trips don't show. */
+  const now = () => Math.round((run.world.nowMs - zero) / 250) * 250;
+  const drain = async (options = {}) => {
+    zero = run.world.nowMs;
+    await run.perform(() => run.client.drain(options));
+    return now();
+  };
+  return { run, errors, warnings, sleep, now, drain };
+}
