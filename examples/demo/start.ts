@@ -99,7 +99,7 @@ async function startServer(folder: string): Promise<string> {
   );
   const server = new Player(
     'server',
-    pathOf('../../../server/bin/zkserver.js'),
+    pathOf('../../../dist/zkserver.js'),
     ['start-foreground', file],
     {},
     (line) => /(serving on .*|session \S+ expires.*)$/.exec(line)?.[1],
@@ -190,7 +190,7 @@ class Ensemble {
   #start(id: number): void {
     const server = new Player(
       `server ${id}`,
-      pathOf('../../../server/bin/zkserver.js'),
+      pathOf('../../../dist/zkserver.js'),
       ['start-foreground', this.#files[id - 1] ?? ''],
       {},
       (line) => /(this server (?:is|has) .*|session \S+ expires.*)$/.exec(line)?.[1],

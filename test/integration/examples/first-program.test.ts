@@ -50,7 +50,7 @@ it('the first program closes on Ctrl-C, and names the killed process that it wai
   await heir.end('SIGINT');
 });
 
-it('the added lines take a lock, run a job and watch a value, also in a second run', { tags: ['long'] }, async () => {
+it('the added lines take a lock, run a job and watch a value, also in a second run', async () => {
   await writeFile(installed('main.mjs'), program + addedLines);
   for (let run = 1; run <= 2; run++) {
     const main = start();

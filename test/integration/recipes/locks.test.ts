@@ -1,5 +1,4 @@
 /** Locks and semaphores on a server of ours: exclusion over lost sessions and connections, and a thousand who wait. */
-// @module-tag long
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClientClosedError, type CuratorFramework, connect, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import {

@@ -1,5 +1,4 @@
 /** Watch streams and typed znodes over real sockets. */
-// @module-tag long
 import { firstValueFrom, type Observable } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';

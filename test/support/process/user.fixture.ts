@@ -1,5 +1,5 @@
 /** What users do: write a program, install packages, run commands. */
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -19,9 +19,11 @@ export const environment = Object.fromEntries(
 );
 
 // npm takes no version that is younger than our lock file, so one commit gets one verdict. The nightly run tries the newest.
+// An archive has no history, and takes the newest too.
 if (!process.env.NEWEST_TOOLS) {
   const words = ['log', '-1', '--format=%cI', '--', 'package-lock.json'];
-  environment.npm_config_before = execFileSync('git', words, { cwd: root, encoding: 'utf8' }).trim();
+  const date = spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim();
+  if (date) environment.npm_config_before = date;
 }
 
 /** @returns all output of a command. Rejects with it if the command fails. */

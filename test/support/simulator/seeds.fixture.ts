@@ -15,7 +15,7 @@ const SEED_TIMEOUT_MS = 5_000;
 
 const seedsOf = (count = SEEDS_DEFAULT): number => Number(process.env.SIM_SEEDS ?? count);
 
-/** The options of a test that runs so many seeds. `npm test` runs a few others, and `.ci/full` these. */
+/** The options of a test that runs so many seeds. The gate runs a few others, and `.ci/full` these. */
 export const seeded = (count?: number) => ({ tags: ['seeds'], timeout: 600_000 + seedsOf(count) * SEED_TIMEOUT_MS });
 
 /** The options of `simulate` for such a test. */

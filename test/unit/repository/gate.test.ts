@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { read, toFile } from '../../../package/files.js';
 import { manifestOf } from '../../../package/manifests.js';
-import { isLong, PARTS, tagsIn } from '../../tools/parts.js';
+import { isLong, NAMED, PARTS, tagsIn } from '../../tools/parts.js';
 
 const stages = /^STAGES=\(([^)]*)\)/m.exec(read('.ci/full'))[1].split(/\s+/);
 
@@ -28,6 +28,10 @@ it('the tests of each file belong to a part, whatever their tags', () => {
   );
   expect(kinds.length).toBeGreaterThan(500);
   expect(kinds.filter((kind) => !isRun(kind))).toEqual([]);
+});
+
+it('npm test runs each file that is named for it', () => {
+  expect(PARTS.short().flatMap(({ files }) => files)).toEqual(expect.arrayContaining(NAMED));
 });
 
 it('each part is a step of the gate or a stage of the full run', () => {
