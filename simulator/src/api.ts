@@ -16,8 +16,11 @@ export interface SimulateOptions {
 
 /**
  * What the body of `simulate` builds a run from. The body runs in a process that no fault strikes, and may connect and
- * sleep. A run ends when the body does. It fails if `ensemble`, `eventually` or `faults` still waits then, unless that
- * call's promise was passed to `Promise.race` or `Promise.any`.
+ * sleep. A run ends when the body does.
+ *
+ * It fails if the body calls `ensemble`, `eventually` or `faults`, and ends without waiting for anything. If the body
+ * waits for something else, the call runs in the background: `faults` ends with the run, and the other two get up to
+ * four minutes more. The run does not wait for a promise that was passed to `Promise.race` or `Promise.any`.
  */
 export interface SimulatedWorld {
   /** The seed of this run. */

@@ -6,6 +6,7 @@ import { Checks } from './checks.ts';
 import { type Failure, thrownFailure } from './failure.ts';
 import type { PlannedFault } from './fault-plan.ts';
 import { narrate } from './narrator.ts';
+import type { OpenWaits } from './open-waits.ts';
 import { Scene } from './scene.ts';
 import { type Line, toSeconds } from './story.ts';
 import { worldOf } from './world-of.ts';
@@ -45,12 +46,12 @@ export interface Outcome {
 export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate }: RunOptions): Promise<Outcome> {
   const scene = new Scene({ seed, env });
   const checks = new Checks(scene);
-  const { world, faults, onEnd } = worldOf(scene, checks, plan);
+  const { world, faults, waits, onEnd } = worldOf(scene, checks, plan);
   let end: 'passed' | 'late' | undefined;
   const runBody = async () => {
     try {
       await body(world);
-      await finishLastCalls(scene, limitMs);
+      await finishLastCalls(scene, waits, limitMs);
       end = 'passed';
     } catch (error) {
       scene.fail(thrownFailure('CHECK_FAILED', 'the test throws', error));
@@ -74,6 +75,7 @@ export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate
     scene.fail(thrownFailure('STUCK', 'the simulation stops with', error));
   }
   if (end === 'passed') onEnd();
+  else scene.failure &&= waits.explain(scene.failure);
   const outcome: Outcome = {
     seed,
     end: scene.failure ?? end ?? 'late',
@@ -94,15 +96,20 @@ export async function runSeed({ body, env, limitMs }: Test, { seed, plan, isLate
 
 const LAST_CALLS_MS_MAX = 120_000;
 const LAST_CALLS_POLL_MS = 10;
+/** A condition that follows the last calls still gets the default time of `eventually`. */
+const BACKGROUND_MS_MAX = 2 * LAST_CALLS_MS_MAX;
 
 /**
  * Waits for the timers and the calls of services that the body has started just before it returned, and for those that
  * follow. They lack an `await`, and may lead to a check. What it has started earlier may be a watchdog, and must not fire.
+ * It also waits for the conditions and the servers that the body has left to the background.
  */
-async function finishLastCalls(scene: Scene, limitMs: number): Promise<void> {
+async function finishLastCalls(scene: Scene, waits: OpenWaits, limitMs: number): Promise<void> {
   const { body, world, eventCount } = scene;
-  const lastMs = Math.min(world.nowMs + LAST_CALLS_MS_MAX, limitMs) - LAST_CALLS_POLL_MS;
-  while (body.waitsSince(eventCount) && world.nowMs < lastMs) {
+  const after = (ms: number) => Math.min(world.nowMs + ms, limitMs) - LAST_CALLS_POLL_MS;
+  const [lastMs, endMs] = [after(LAST_CALLS_MS_MAX), after(BACKGROUND_MS_MAX)];
+  waits.onReturn(lastMs);
+  while ((body.waitsSince(eventCount) && world.nowMs < lastMs) || (waits.isPending && world.nowMs < endMs)) {
     await scene.until((done) => scene.later(LAST_CALLS_POLL_MS, done));
   }
 }

@@ -26,6 +26,7 @@ const PROCESS_OPTIONS = optionNames<keyof SimulatedProcessOptions>({
 interface Parts {
   readonly world: SimulatedWorld;
   readonly faults: Faults;
+  readonly waits: OpenWaits;
   /** Call it when the body has returned. It fails a run that has ended too early. */
   readonly onEnd: () => void;
 }
@@ -92,7 +93,7 @@ export function worldOf(scene: Scene, checks: Checks, plan: readonly PlannedFaul
     faults.onEnd();
     checkStarts(scene, supervisors);
   };
-  return { world, faults, onEnd };
+  return { world, faults, waits, onEnd };
 }
 
 function checkStarts(scene: Scene, supervisors: readonly Supervisor[]): void {

@@ -13,6 +13,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
+const LONG = { forMs: 600_000 };
 const once = (body) => simulate({ seeds: 1 }, body);
 const ignore = () => undefined;
 const ticking = () => void setInterval(ignore, 1000);
@@ -135,7 +136,14 @@ describe('a body that ends too early', () => {
     ["world.eventually('never', …)", (world) => void world.eventually('never', () => false)],
     ["world.eventually('never', …)", (world) => void waitInVain(world)],
     ["world.eventually('never', …)", (world) => void Promise.all([world.eventually('never', () => false)])],
-    ['world.faults(…)', (world) => world.faults({ forMs: 5000 }).then(ignore) && sleep(1000)],
+    ["world.eventually('never', …)", (world) => waitInVain(world) && sleep(1000)],
+    ["world.eventually('never', …)", (world) => world.eventually('never', () => false, 9e8) && sleep(1000)],
+    ["world.eventually('soon', …)", (world) => void world.eventually('soon', () => performance.now() > 500)],
+    ['world.faults(…)', (world) => void world.faults(LONG)],
+    ['world.faults(…)', (world) => sleep(1000).then(() => void world.faults(LONG))],
+    ['world.faults(…)', (world) => void sleep(1000).then(() => world.faults(LONG))],
+    ['world.faults(…)', (world) => void (world.faults(LONG) && sleep(1000))],
+    ['world.faults(…)', (world) => void (world.faults(LONG) && world.eventually('at once', () => true))],
     ['world.ensemble(…)', (world) => void world.ensemble(3)],
   ])('fails while %s waits, and names its line', async (call, body) => {
     const { code, message } = await failureOf(once(body));
@@ -184,6 +192,61 @@ describe('a body that ends too early', () => {
       ]);
     };
     expect(await noticesOf(body)).toEqual([]);
+  });
+});
+
+describe('a body that leaves a call running, and waits for something else', () => {
+  const after = (ms) => () => performance.now() > ms;
+
+  it.each(
+    Object.entries({
+      eventually: (world) => world.eventually('late', after(1000)),
+      'a condition that holds already': (world) => world.eventually('at once', () => true),
+      'a sleep': () => sleep(1000),
+      'a timer': () => new Promise((resolve) => setTimeout(resolve, 1000)),
+      'an immediate': () => new Promise((resolve) => setImmediate(resolve)),
+      'vi.waitUntil': () => vi.waitUntil(after(500)),
+      'an answer of a service': (world) => world.service('db', { get: ignore }).get(),
+      'a promise that a service resolves': (world) =>
+        new Promise((done) => world.process('a', world.service('db', { done }).done)),
+      'a client': async (world) => connect(await world.ensemble(1)),
+      'a freeze': (world) =>
+        world
+          .process('a', ticking)
+          .freeze(1000)
+          .then(() => sleep(1)),
+      'shorter faults': (world) => world.faults({ forMs: 1000 }),
+    }),
+  )('passes with faults beside %s, and says that they were cut short', async (_what, wait) => {
+    const notices = await noticesOf((world) => world.faults(LONG) && wait(world));
+    expect(notices.join()).toMatch(/world\.faults\(…\) was left running at \S+trust\.test\.ts.* so code that waits/);
+  });
+
+  it('passes with servers that still start, and with a condition that holds after its end', async () => {
+    const notices = [expect.stringContaining('was left running')];
+    expect(await noticesOf((world) => world.ensemble(3) && sleep(1))).toEqual(notices);
+    vi.restoreAllMocks();
+    expect(await noticesOf((world) => world.eventually('late', after(2e5), 3e5) && sleep(1))).toEqual(notices);
+  });
+
+  it.each([
+    ['AssertionError: the check', check],
+    ['AssertionError: the check', () => sleep(1000).then(check)],
+    ['not true within', (world) => world.eventually('never', () => false)],
+  ])('fails by what follows such a condition: %s', async (words, next) => {
+    const body = (world) => world.eventually('late', after(5000)).then(() => next(world)) && sleep(1);
+    expect((await failureOf(once(body))).message).toMatch(words);
+  });
+
+  it.each([
+    ['faults', (world) => world.faults({ forMs: 700 })],
+    ['eventually', (world) => world.eventually('later', after(performance.now() + 700))],
+  ])('passes with an endless loop around %s', async (call, step) => {
+    const loop = async (world) => {
+      for (;;) await step(world);
+    };
+    const notices = await noticesOf((world) => loop(world) && sleep(1000).then(ticking));
+    expect(notices.join()).toMatch(new RegExp(`world.${call}.* was left running`));
   });
 });
 
