@@ -94,17 +94,28 @@ describe('round trips', () => {
 });
 
 describe('a page', () => {
-  it('of a long queue lists few names, and the pages have each job once', { tags: ['long'] }, async () => {
+  it('of a long queue shows first what runs first, and the next one lists no names', { tags: ['long'] }, async () => {
     const { run, jobs, others } = await withJobs({ partitions: 64 });
     const ids = numbers(26_000);
-    await run.performElsewhere(() => others.addBulk(ids.map((id) => ({ data: '', id }))));
+    const added = ids.map((id, priority) => ({ data: '', id, priority, delayMs: priority % 2 }));
+    await run.performElsewhere(() => others.addBulk(added.reverse()));
+    await run.runFor(1000);
+    const page = async (offset: number) => idsOf(await run.perform(() => jobs.getJobs('waiting', { offset })));
+    for (const offset of [0, 24_950, 25_950]) expect(await page(offset)).toEqual(ids.slice(offset, offset + 100));
     const listed = countNames(run.client);
-    const page = async (offset: number, limit: number) =>
-      idsOf(await run.perform(() => jobs.getJobs('waiting', { offset, limit })));
-    expect([(await page(20_000, 10)).length, listed() <= 1024]).toEqual([10, true]);
-    expect([(await page(20_010, 10)).length, listed()]).toEqual([10, 0]);
-    const all = [...(await page(0, 10_000)), ...(await page(10_000, 7777)), ...(await page(17_777, 10_000))];
-    expect(all.sort()).toEqual(ids.sort());
+    expect([await page(100), listed()]).toEqual([ids.slice(100, 200), 0]);
+  });
+
+  it('follows the time, although no folder changes', async () => {
+    const { run, jobs } = await withJobs({ partitions: 1 });
+    await run.perform(() => jobs.addBulk([1, 2, 3].map((n) => ({ data: '', id: `${n}`, delayMs: n * 1000 - 500 }))));
+    const readers = { waiting: jobs, delayed: newJobs(run.client).jobs };
+    const look = async (state: keyof typeof readers) =>
+      idsOf(await run.perform(() => readers[state].getJobs(state))).join('');
+    for (const expected of ['|123', '1|23', '12|3', '123|']) {
+      expect(`${await look('waiting')}|${await look('delayed')}`).toBe(expected);
+      await run.runFor(1000);
+    }
   });
 
   it('has results that exceed what one reply may hold', { tags: ['long'] }, async () => {

@@ -12,7 +12,7 @@ import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../sto
 import { RECORD_BYTES_MAX } from '../store/stored-bytes.ts';
 import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
 import { type JobInfo, type JobState, toInfo } from './job-info.ts';
-import { isSortable, type Page, Pages, type Section } from './pages.ts';
+import { type Page, Pages, type Section } from './pages.ts';
 import { passedIn } from './passed-times.ts';
 import { type OwnView, readSynced, type Survey, Surveyor } from './survey.ts';
 
@@ -187,30 +187,23 @@ async function countKept(survey: Survey, state: Ended): Promise<number> {
 }
 
 function timedSection({ folders, keep, hasWorkers, now }: Survey, state: 'delayed' | Ended): Section {
-  const after = (time: number) => (Number.isFinite(time) ? (name: string) => timeOf(name) > time : undefined);
-  if (state === 'delayed')
-    return { folders: folders.delayed, order: 'time', filter: hasWorkers ? undefined : after(now) };
-  return { folders: folders[state], order: 'newest', filter: after(now - keep[state].ageMs) };
+  const after = (time: number) => ({ side: 'after', time }) as const;
+  if (state === 'delayed') return { folders: folders.delayed, order: 'time', cut: hasWorkers ? undefined : after(now) };
+  return { folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) };
 }
 
 /** The jobs that may run, then those behind their key. A later section is read only if the page reaches it. */
 async function* waitingSections(survey: Survey): AsyncGenerator<Section> {
-  const { reader, layout, folders, hasWorkers, now } = survey;
-  const delayed = hasWorkers ? [] : folders.delayed;
-  const isDue = (name: string) => readTicket(name) !== undefined || timeOf(name) <= now;
-  const together = [...folders.waiting, ...delayed];
-  if (delayed.length > 0 && isSortable(together)) yield { folders: together, order: 'ticket', filter: isDue };
-  else {
-    yield { folders: folders.waiting, order: 'ticket' };
-    yield { folders: (await dueIn(survey)).folders, order: 'ticket', filter: isDue };
-  }
+  const { reader, layout, folders, now } = survey;
+  const due = await dueIn(survey);
+  yield { folders: [...folders.waiting, ...due.folders], order: 'ticket', cut: { side: 'upTo', time: now } };
   const [blocked, claims] = await Promise.all([
     filledFolders(reader, layout.foldersOf('blocked')),
     new Locator(reader, layout).claims(),
   ]);
   // A job that was replaced while it ran counts as running.
-  const isBehind = (name: string) => !claims.has(readTicket(name)?.id ?? '');
-  yield { folders: blocked, order: 'ticket', filter: claims.size === 0 ? undefined : isBehind };
+  const has = (name: string) => claims.has(readTicket(name)?.id ?? '');
+  yield { folders: blocked, order: 'ticket', except: claims.size === 0 ? undefined : { count: claims.size, has } };
 }
 
 /** For a record that this client may not read, it gives what the ticket says. */

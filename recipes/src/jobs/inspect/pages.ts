@@ -1,83 +1,104 @@
 /**
  * Pages of tickets. ZooKeeper lists only whole folders, and any folder may hold the first ticket. So an exact order
- * costs all names of a state. A long state is paged folder by folder instead, and the stats say which folders to list.
+ * costs all names of a state. Only the first ones stay in memory, and they serve the next pages until something changes.
  *
- * What must always hold: the order depends only on the folders, and not on the page. So pages of a quiet queue neither
- * repeat nor skip a ticket.
+ * What must always hold: the order depends neither on the page nor on the size of the state. So pages of a quiet queue
+ * neither repeat nor skip a ticket.
  */
 import { type Folder, firstToList, listAll, sizeOf, versionOf } from '../store/listing.ts';
 import type { Reader } from '../store/reader.ts';
+import { timeOf } from '../store/ticket.ts';
 
 export interface Page {
   readonly offset: number;
   readonly limit: number;
 }
 
-/** Tickets that are sorted together, unless they are too many. */
+/** Tickets that are sorted together. */
 export interface Section {
   readonly folders: readonly Folder[];
   /** `ticket` ignores the time in front of a name. */
   readonly order: 'ticket' | 'time' | 'newest';
-  /** With it, the stats don't tell where a page begins, so the folders before the page are listed too. */
-  readonly filter?: ((name: string) => boolean) | undefined;
+  /** Of the names with a time in front, it has only those on one side of this time. */
+  readonly cut?: { readonly side: 'upTo' | 'after'; readonly time: number } | undefined;
+  /** Up to `count` names that it leaves out. */
+  readonly except?: { readonly count: number; readonly has: (name: string) => boolean } | undefined;
+}
+
+/** The first names of a section, in its order. */
+interface Head {
+  /** Differs when the section's folders have changed. */
+  readonly version: string;
+  readonly names: readonly string[];
+  readonly isWhole: boolean;
+  /** The nearest times on both sides of the cut. Any cut between them gives the same names. */
+  readonly gap: { readonly from: number; readonly below: number };
 }
 
 export const OFFSET_MAX = 100_000;
 export const LIMIT_MAX = 10_000;
-/** About 1.5 MB of names. The done jobs that a queue keeps by default are well below it. */
-const SORTED_MAX = 25_000;
-/** Short folders of a long section are listed together, up to so many names. */
-const PART_NAMES_MAX = 1_024;
+/** About 1.5 MB. One round trip lists so many names, or one folder, and a head has room for at least as many. */
+const BATCH_NAMES = 25_000;
 
 const TIME_PREFIX = /^\w{9}-/;
 
-export const isSortable = (folders: readonly Folder[]): boolean => sizeOf(folders) <= SORTED_MAX;
-
 export class Pages {
-  /** The last list, as far as a page can reach. The next page probably needs it again. */
-  #last: { readonly key: string; readonly names: readonly string[]; readonly isWhole: boolean } | undefined;
+  /** By the place of their sections in the last call. */
+  readonly #heads: Head[] = [];
 
   /** The names on a page of the sections, which follow each other. */
   async read(reader: Reader, sections: AsyncIterable<Section> | Section[], { offset, limit }: Page): Promise<string[]> {
     let page: string[] = [];
     if (limit <= 0) return page;
-    let skip = offset;
+    let [skip, place] = [offset, 0];
     for await (const section of sections) {
-      const { filter } = section;
-      for (const folders of partsOf(section.folders)) {
-        if (filter === undefined && sizeOf(folders) <= skip) {
-          skip -= sizeOf(folders);
-          continue;
-        }
-        const sorted = await this.#sorted(reader, { ...section, folders });
-        const names = filter === undefined ? sorted : sorted.filter(filter);
-        page = page.concat(names.slice(skip, skip + limit - page.length));
-        if (page.length === limit) return page;
-        skip = Math.max(skip - names.length, 0);
-      }
+      const { except } = section;
+      const end = skip + limit - page.length;
+      const head = await headOf(reader, section, end + (except?.count ?? 0), this.#heads[place]);
+      this.#heads[place++] = head;
+      const names = except === undefined ? head.names : head.names.filter((name) => !except.has(name));
+      page = page.concat(names.slice(skip, end));
+      if (page.length === limit) break;
+      skip = Math.max(skip - names.length, 0);
     }
     return page;
   }
+}
 
-  async #sorted(reader: Reader, { folders, order, filter }: Section): Promise<readonly string[]> {
-    const key = `${order} ${versionOf(folders)}`;
-    const last = this.#last;
-    if (last?.key === key && (last.isWhole || filter === undefined)) return last.names;
-    const names = sort(await listAll(reader, folders), order);
-    const reachable = names.slice(0, OFFSET_MAX + LIMIT_MAX);
-    this.#last = { key, names: reachable, isWhole: reachable.length === names.length };
-    return names;
+/** At least `count` names, if the section has them. */
+async function headOf(reader: Reader, section: Section, count: number, last: Head | undefined): Promise<Head> {
+  const { folders, order, cut } = section;
+  // ClickHouse Keeper counts no deletion in `pzxid`.
+  const version = `${order} ${cut?.side} ${sizeOf(folders)} ${versionOf(folders)}`;
+  const isCurrent = last?.version === version && (!cut || (last.gap.from <= cut.time && cut.time < last.gap.below));
+  if (isCurrent && (last.isWhole || last.names.length >= count)) return last;
+  // So a walk through all pages lists the folders at most twice.
+  const room = count <= BATCH_NAMES ? BATCH_NAMES : Math.max(count, OFFSET_MAX + LIMIT_MAX);
+  return { version, ...(await listHead(reader, section, room)) };
+}
+
+async function listHead(
+  reader: Reader,
+  { folders, order, cut }: Section,
+  room: number,
+): Promise<Omit<Head, 'version'>> {
+  const gap = { from: Number.NEGATIVE_INFINITY, below: Number.POSITIVE_INFINITY };
+  const isInside = (name: string): boolean => {
+    if (cut === undefined || !TIME_PREFIX.test(name)) return true;
+    const time = timeOf(name);
+    if (time > cut.time) gap.below = Math.min(gap.below, time);
+    else gap.from = Math.max(gap.from, time);
+    return cut.side === (time > cut.time ? 'after' : 'upTo');
+  };
+  const precedes = (a: string, b: string): boolean => (order === 'newest' ? a > b : a < b);
+  const first: { readonly name: string; readonly key: string }[] = [];
+  for (const rest = [...folders]; rest.length > 0; ) {
+    const last = first[room - 1];
+    for (const name of await listAll(reader, rest.splice(0, firstToList(rest, BATCH_NAMES).length))) {
+      const key = order === 'ticket' ? name.replace(TIME_PREFIX, '') : name;
+      if (isInside(name) && (last === undefined || precedes(key, last.key))) first.push({ name, key });
+    }
+    first.sort((a, b) => (precedes(a.key, b.key) ? -1 : 1)).splice(room);
   }
-}
-
-function* partsOf(folders: readonly Folder[]): Generator<Folder[]> {
-  const namesMax = isSortable(folders) ? SORTED_MAX : PART_NAMES_MAX;
-  for (const rest = [...folders]; rest.length > 0; ) yield rest.splice(0, firstToList(rest, namesMax).length);
-}
-
-function sort(names: string[], order: Section['order']): string[] {
-  if (order === 'newest') return names.sort().reverse();
-  if (order === 'time' || !names.some((name) => TIME_PREFIX.test(name))) return names.sort();
-  const keyed = names.map((name) => ({ name, key: name.replace(TIME_PREFIX, '') }));
-  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ name }) => name);
+  return { names: first.map(({ name }) => name), isWhole: first.length < room, gap };
 }
