@@ -94,7 +94,7 @@ type Trial<T, Missing> =
  * take turns, even through different objects. There is nothing to close: await your calls before you close the client.
  *
  * After three conflicts, a change waits for a turn in which other clients stand back. So does a loop around
- * `compareAndSet`. Curator's clients don't stand back.
+ * `compareAndSet`, but only during its calls. Curator's clients don't stand back.
  *
  * A change briefly creates a child, so writers need CREATE and DELETE on the znode. A znode that is created anew
  * between a change's read and its write is a conflict. From version 100 on, a change saves a write and compares only
@@ -127,7 +127,9 @@ export class AtomicZnode<T, Missing> {
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
   async get(options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
-    const { value } = await this.calls.run('get(options)', options, (signal) => this.#read(signal));
+    const { value } = await this.calls.run('get(options)', options, (signal) =>
+      this.#comparisons.read(signal, () => this.#read(signal)),
+    );
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
   }
 

@@ -2,7 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { Backoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
-import { standBack, TURN_MS, type Turn, waitForTurn } from './writers-line.ts';
+import { type Place, retakeTurn, standBack, TURN_MS, type Turn, waitForTurn } from './writers-line.ts';
 
 /** Racing is cheaper than a turn, so a writer tries that first. */
 const LOSSES_BEFORE_TURN = 3;
@@ -123,43 +123,74 @@ interface Comparison<T> {
   readonly isLost: (result: T) => boolean;
 }
 
+interface Loss {
+  readonly expected: unknown;
+  readonly at: number;
+  readonly attemptMs: number;
+  /** How many comparisons have lost in a row. */
+  readonly count: number;
+  /** Present if it has waited for a turn. */
+  readonly place?: Place | undefined;
+  /** Whether a read has taken that place since. A program that only polls must hold nobody up. */
+  hasRead: boolean;
+}
+
 /**
  * The same for a loop that the program writes around a call that compares and sets. Such a loop loses with a new
- * expectation each time. After enough of that, a call waits for a turn. What it expects is old by then, so it leaves the
- * turn to the next call.
+ * expectation each time. After enough of that, a call waits for a turn. What it expects is old by then, so it loses
+ * once more, and its turn ends. But the next read and the next comparison each take that place in the line again.
+ *
+ * Nothing is held between two calls, because the next one may never come. So a loop that waits for something else between
+ * its read and its write can still lose.
  */
 export class Comparisons {
   readonly #client: CuratorFramework;
   readonly #path: string;
-  /** Present if the last call has lost. */
-  #last: { readonly expected: unknown; readonly at: number; readonly losses: number; readonly turn?: Turn } | undefined;
+  /** Present if the last comparison has lost. */
+  #last: Loss | undefined;
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
     this.#path = path;
   }
 
+  /** Runs a read from which the program may take its next expectation. */
+  async read<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+    const last = this.#recentLoss();
+    if (last?.place === undefined || last.hasRead) return await call();
+    last.hasRead = true;
+    const turn = await retakeTurn(this.#client, last.place, signal);
+    return await call().finally(() => turn?.end());
+  }
+
   async run<T>({ expected, signal, isLost }: Comparison<T>, call: (contest: Contest) => Promise<T>): Promise<T> {
-    const [client, path, last] = [this.#client, this.#path, this.#last];
+    const [client, path] = [this.#client, this.#path];
+    const last = this.#last?.expected === expected ? undefined : this.#recentLoss();
     this.#last = undefined;
-    const betweenMs = client.clock.now() - (last?.at ?? 0);
-    const goesOn =
-      last !== undefined && last.turn === undefined && last.expected !== expected && betweenMs < TURN_MS.max;
-    const losses = goesOn ? last.losses : 0;
-    // The program's own work between two calls is a part of its attempt.
-    const request = { attemptMs: betweenMs, mayStandBeside: losses >= LOSSES_BEFORE_TURN_BESIDE, signal };
-    const turn = losses >= LOSSES_BEFORE_TURN ? await waitForTurn(client, path, request) : undefined;
-    let hasLost = false;
+    const turn =
+      last !== undefined && last.count >= LOSSES_BEFORE_TURN ? await this.#turnAfter(last, signal) : undefined;
+    const startedAt = client.clock.now();
     try {
-      const result = await call(
-        new Contest(client, [path], { hasTurn: turn !== undefined || last?.turn?.isOver === false }),
-      );
-      hasLost = isLost(result);
-      if (hasLost) this.#last = { expected, at: client.clock.now(), losses: losses + 1, ...(turn && { turn }) };
+      const result = await call(new Contest(client, [path], { hasTurn: turn !== undefined }));
+      if (!isLost(result)) return result;
+      const at = client.clock.now();
+      // A place serves for one more try. After that the loop races again.
+      const streak = last === undefined || last.place ? { count: 1 } : { count: last.count + 1, place: turn?.place };
+      this.#last = { expected, at, attemptMs: at - startedAt, hasRead: false, ...streak };
       return result;
     } finally {
-      last?.turn?.end();
-      if (!hasLost) turn?.end();
+      turn?.end();
     }
+  }
+
+  #turnAfter({ place, count, attemptMs }: Loss, signal: AbortSignal): Promise<Turn | undefined> {
+    if (place !== undefined) return retakeTurn(this.#client, place, signal);
+    const mayStandBeside = count >= LOSSES_BEFORE_TURN_BESIDE;
+    return waitForTurn(this.#client, this.#path, { attemptMs, mayStandBeside, signal });
+  }
+
+  #recentLoss(): Loss | undefined {
+    const last = this.#last;
+    return last !== undefined && this.#client.clock.now() - last.at < TURN_MS.max ? last : undefined;
   }
 }

@@ -7,21 +7,31 @@
  *
  * What must always hold:
  * - The line only advises. Versions keep the value right, also beside writers that know no line, such as Curator.
+ * - A turn never outlasts its call. The deletions of gate and ticket leave when the call ends, or its signal fires.
  * - A turn ends after the time that its ticket names. Then the next writer deletes the ticket, so a frozen or killed one
  *   holds nobody up for longer.
  * - A refusal or an outage in the line is not an error. The write goes ahead, and meets its own errors.
  */
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
+import { ONE_ATTEMPT, onAbort } from 'zookeeper-client-ts/internal';
 import { namesIn } from '../children/listing.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { canWrite } from '../waiting/outage.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { isEphemeral, type LineNames, lineOf, MARK, turnMsOf } from './line-names.ts';
 
+/** The paths of a turn's znodes, and how long it may last. */
+export interface Place {
+  readonly gate: string;
+  readonly ticket: string;
+  readonly turnMs: number;
+}
+
 export interface Turn {
-  readonly isOver: boolean;
+  readonly place: Place;
   /** Deletes gate and ticket in the background. May be called again. */
   end(): void;
 }
@@ -53,31 +63,62 @@ export async function waitForTurn(
   const folder = line.folder === path ? stat : await unlessFailed(client.checkExists(line.folder, { signal }), signal);
   if (folder === undefined) return undefined;
   const ticket = line.ticket(folder.pzxid, turnMs, client.random());
-  /** The gate comes first: the end of the ticket wakes the next writer, which closes it again. */
-  const own = [joinPath(line.folder, ticket)];
-  const over = new AbortController();
-  const end = (): void => {
-    over.abort();
-    for (const znode of own.splice(0)) discard(client, znode);
-  };
+  const place = { gate: line.gate, ticket: joinPath(line.folder, ticket), turnMs };
   try {
     // A writer that may not create a ticket still waits for those before it.
-    await unlessFailed(client.create(joinPath(line.folder, ticket), { ...MARK, signal }), signal);
+    await unlessFailed(client.create(place.ticket, { ...MARK, signal }), signal);
     await waitBehind(client, line, ticket, signal);
-    own.unshift(line.gate);
-    // If the gate exists, a writer whose turn is over has left it.
-    await unlessFailed(client.create(line.gate, { ...MARK, signal }), signal);
   } catch (error) {
-    end();
+    discard(client, place.ticket);
     throw error;
   }
-  void pauseWhileOpen(client, turnMs, over.signal).then(end);
-  return {
-    end,
-    get isOver() {
-      return over.signal.aborted;
-    },
+  try {
+    // If the gate exists, a writer whose turn is over has left it.
+    await unlessFailed(client.create(place.gate, { ...MARK, signal }), signal);
+  } catch (error) {
+    leave(client, place);
+    throw error;
+  }
+  return beginTurn(client, place, signal);
+}
+
+/**
+ * Takes the place of an ended turn again, without waiting. Right after that end, the request arrives before any other
+ * writer has noticed. Resolves to undefined if another has its turn. @throws `signal.reason`
+ */
+export async function retakeTurn(
+  client: CuratorFramework,
+  place: Place,
+  signal: AbortSignal,
+): Promise<Turn | undefined> {
+  if (!canWrite(client)) return undefined;
+  const ops = [place.ticket, place.gate].map((path) => client.op.create(path, MARK));
+  // A second attempt could not tell its own gate from another's.
+  const closing = client.transaction(ops, { signal, [ONE_ATTEMPT]: true }).catch((error: unknown) => {
+    if (!hasCode(error, 'NODE_EXISTS')) leave(client, place);
+    throw error;
+  });
+  return (await unlessFailed(closing, signal)) && beginTurn(client, place, signal);
+}
+
+function beginTurn(client: CuratorFramework, place: Place, signal: AbortSignal | undefined): Turn {
+  const over = new AbortController();
+  const end = (): void => {
+    if (over.signal.aborted) return;
+    over.abort();
+    stopListening?.();
+    leave(client, place);
   };
+  const stopListening = signal && onAbort(signal, end);
+  if (signal?.aborted) end();
+  void pauseWhileOpen(client, place.turnMs, over.signal).then(end);
+  return { place, end };
+}
+
+/** The gate comes first: the end of the ticket wakes the next writer, which closes it again. */
+function leave(client: CuratorFramework, { gate, ticket }: Place): void {
+  discard(client, gate);
+  discard(client, ticket);
 }
 
 /** Waits for the writers that are in the line now, without joining it. @throws `signal.reason` */

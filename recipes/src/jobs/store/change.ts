@@ -36,6 +36,8 @@ export interface Contest {
   repeats: number;
   /** Present if it has asked for the right of way. */
   withdraw?: (() => Promise<void>) | undefined;
+  /** Present while the change's signal would withdraw the request. */
+  stopListening?: (() => void) | undefined;
 }
 
 export interface Member {

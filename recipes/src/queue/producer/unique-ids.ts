@@ -36,6 +36,7 @@ export interface KnownIds {
 
 /** Many equal producers often lose a few races in a row. With a turn for each of those, a put would take five times the requests. */
 const PATIENT = { extraRaces: 4 };
+const GIVEN_UP = new Error('no put is left');
 
 export class UniqueIds {
   readonly #client: CuratorFramework;
@@ -45,6 +46,8 @@ export class UniqueIds {
   readonly #backoff: Backoff;
   #contest: Contest;
   #view: QueueView | undefined;
+  /** Present during an attempt. */
+  #wanted: AbortController | undefined;
   #lookedAt = 0;
   /** The pause before the next look. */
   #pauseMs = 0;
@@ -58,13 +61,26 @@ export class UniqueIds {
   }
 
   /**
-   * Looks at the ids, and then calls `store`.
+   * Looks at the ids, and then calls `store`. After {@link giveUp}, it may resolve without either.
    * @param names those that are about to be stored, without their numbers
    */
   async attempt(names: readonly string[], store: (known: KnownIds) => Promise<void>): Promise<void> {
-    if (this.#pauseMs > 0) await pause(this.#client.clock, this.#pauseMs);
-    this.#pauseMs = 0;
-    await this.#contest.attempt(async (hasTurn) => store(await this.#look(names, hasTurn)));
+    this.#wanted = new AbortController();
+    const { signal } = this.#wanted;
+    try {
+      if (this.#pauseMs > 0) await pause(this.#client.clock, this.#pauseMs);
+      this.#pauseMs = 0;
+      await this.#contest.attempt(async (hasTurn) => store(await this.#look(names, hasTurn)), signal);
+    } catch (error) {
+      if (error !== GIVEN_UP) throw error;
+    } finally {
+      this.#wanted = undefined;
+    }
+  }
+
+  /** No put is left, so the present attempt leaves the line. */
+  giveUp(): void {
+    this.#wanted?.abort(GIVEN_UP);
   }
 
   async #look(names: readonly string[], hasTurn: boolean): Promise<KnownIds> {

@@ -162,6 +162,19 @@ export const places: Record<string, Place> = {
       };
     },
   },
+  'a loop around get and compareAndSet, with a pause after each loss': {
+    ...{ file: ATOMIC, ...INTEGER, rival: increment },
+    async writer(client) {
+      const value = integer(client);
+      return async () => {
+        for (;;) {
+          const { preValue } = await value.get();
+          if ((await value.compareAndSet(preValue, preValue + 1)).succeeded) return;
+          await new Promise<void>((resolve) => client.clock.after(100, resolve));
+        }
+      };
+    },
+  },
   CachedAtomicInteger: {
     ...{ file: ATOMIC, ...INTEGER },
     writer: atomic(

@@ -1,75 +1,18 @@
 /** Every writer gets a turn, however quick the others are. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { CuratorFramework, type RequestMessage, RetryNTimes } from 'zookeeper-client-ts';
+import { type RequestMessage, RetryNTimes } from 'zookeeper-client-ts';
 import { DistributedAtomicInteger } from 'zookeeper-recipes-ts';
 import { requestRun } from '../../../recipes/src/schedule/controls.ts';
 import { statePathOf } from '../../../recipes/src/schedule/schedule-znodes.ts';
-import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf } from '../../support/recipes/queue.fixture.ts';
-import { World } from '../../support/simulator/world.ts';
 import { Count, PATH, places, update, type Writer, withoutTurns } from './turns.fixture.ts';
+import { FAR_MS, start } from './writers.fixture.ts';
 
-const [NEAR_MS, FAR_MS] = [3, 30];
 const GATE = `${PATH}/_c_00000000-0000-0000-0000-000000000000-write`;
 /** READ and WRITE. */
 const NO_CREATE = [{ perms: 3, id: { scheme: 'world', id: 'anyone' } }];
-
-async function start(data: string | Buffer = '0', mode: 'PERSISTENT' | 'EPHEMERAL' = 'PERSISTENT') {
-  const world = new World({ seed: 1, network: { chop: 'whole' } });
-  const server = startServer(world.spawn('s1'), { zooCfg: ['maxClientCnxns=0'] });
-  await world.runFor(10);
-  const errors: unknown[] = [];
-  let count = 0;
-
-  /** @param delayMs of each direction */
-  async function join(delayMs: number) {
-    const name = `c${count++}`;
-    const process = world.spawn(name, { usesPromises: true });
-    world.network.shape(name, 's1', { delayMs: [delayMs, 1.2 * delayMs] });
-    world.network.shape('s1', name, { delayMs: [delayMs, 1.2 * delayMs] });
-    const builder = CuratorFramework.builder().connectString('s1:2181').namespace('app').ensembleTracker(false);
-    const client = builder.retryPolicy(new RetryNTimes(0, 0)).ports(process.clientPorts).build();
-    client.on('error', (error) => errors.push(error));
-    const perform = <T>(code: () => Promise<T>, withinMs = 5000) => world.perform(process, code, { withinMs });
-    await perform(() => client.start().blockUntilConnected());
-    return { client, process, perform };
-  }
-
-  /** A client that changes the znode without a pause. */
-  async function keepWriting(writer: Writer, delayMs = NEAR_MS) {
-    const { client, process, perform } = await join(delayMs);
-    const change = await perform(() => writer(client));
-    const busy = { changes: 0, slowestMs: 0, client, stop };
-    let isStopped = false;
-    const loop = process.act(async () => {
-      for (; !isStopped; busy.changes++) {
-        const startedAt = world.nowMs;
-        await change();
-        busy.slowestMs = Math.max(busy.slowestMs, world.nowMs - startedAt);
-      }
-    });
-    function stop() {
-      isStopped = true;
-      return perform(() => loop, 20_000);
-    }
-    return busy;
-  }
-
-  const owner = await join(NEAR_MS);
-  await owner.perform(() => owner.client.create(PATH, { data, mode, parents: true }));
-  const { tree } = server.database;
-  return {
-    ...{ world, owner, errors, join, keepWriting },
-    has: (path: string) => tree.find(`/app${path}`) !== undefined,
-    stored: () => Buffer.from(tree.data(tree.find(`/app${PATH}`)) ?? []),
-    async marksLeft() {
-      await world.runFor(200);
-      return Array.from(tree.znodes(), (node) => tree.pathOf(node)).filter((path) => path.endsWith('-write'));
-    },
-  };
-}
 
 const rows = Object.entries(places).map(([name, place]) => ({ name, ...place, rival: place.rival ?? place.writer }));
 
@@ -207,18 +150,6 @@ describe('a turn', () => {
     await stranger.stop();
     await far.perform(() => updated);
     await near.stop();
-  });
-
-  it('ends by itself if the loop of a program does not come back', { tags: ['long'] }, async () => {
-    const run = await start();
-    const [far, near] = [await run.join(FAR_MS), await run.keepWriting(update)];
-    await run.world.runFor(500);
-    const count = Count.at(far.client);
-    for (let version = 0; version < 4; version++) await far.perform(() => count.set(0, { version }).catch(() => {}));
-    expect(run.has(GATE)).toBe(true);
-    await near.stop();
-    await run.world.runFor(2000);
-    expect(await run.marksLeft()).toEqual([]);
   });
 
   it('is no conflict for a change that has only one try', async () => {
