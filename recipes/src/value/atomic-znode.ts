@@ -18,7 +18,7 @@ import {
   type RetryPolicy,
   type Stat,
 } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, withJson } from 'zookeeper-client-ts/internal';
+import { checkOptions, isAskedToStop, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -209,18 +209,19 @@ export class AtomicZnode<T, Missing> {
     request: ChangeRequest<T, Missing>,
   ) {
     const mutex = new InterProcessMutex(this.#client, path);
-    let held: Ownership;
+    let held: Ownership | undefined;
     try {
       held = await mutex.acquire({ timeoutMs, signal: request.signal });
     } catch (error) {
       if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') && !request.signal.aborted) return undefined;
-      throw error;
+      // A drain may refuse the lock, and the change can do without it.
+      if (!isAskedToStop(error) || request.signal.aborted) throw error;
     }
     try {
       // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
       return await this.#tryUnder(retry, request);
     } finally {
-      await held.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
+      await held?.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
     }
   }
 

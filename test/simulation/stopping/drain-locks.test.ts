@@ -1,7 +1,9 @@
 /** A drain starts no work under a lock that it is about to interrupt, and clean-up code still gets its locks. */
 import { describe, expect, it } from 'vitest';
+import { RetryNTimes } from 'zookeeper-client-ts';
 import { workloadOf } from 'zookeeper-client-ts/internal';
 import {
+  DistributedAtomicInteger,
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
@@ -134,4 +136,19 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
     await run.perform(request);
     expect(seen.finished).toBe(1);
   });
+});
+
+it('a drain fails no change of an atomic value that waits for its lock', async () => {
+  const { run, sleep, drain } = await stage();
+  const options = { retry: new RetryNTimes(0, 0), promotedToLock: { path: '/lock', timeoutMs: 60_000 } };
+  const [ours, theirs] = [run.client, run.other].map((client) => new DistributedAtomicInteger(client, '/n', options));
+  await run.perform(() => ours.increment());
+  void new InterProcessMutex(run.client, '/lock').using(({ signal }) => aborted(signal));
+  void new InterProcessMutex(run.client, '/slow').using(() => sleep(2000));
+  await run.runFor(100);
+  const changed = ours.increment();
+  for (let value = 0; value < 50; value++) await run.performElsewhere(() => theirs.forceSet(value));
+  expect(run.childrenAt('/lock')).toHaveLength(2);
+  await drain();
+  expect(await changed).toMatchObject({ succeeded: true, postValue: 50 });
 });
