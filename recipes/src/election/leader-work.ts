@@ -5,8 +5,10 @@ import { inside, isInterruption, type Ownership } from '../ownership/ownership.t
 import { heldInScope, runHolding } from '../ownership/reentrancy.ts';
 
 interface Call {
-  /** What the listener has learnt from its leadership or its signal. */
+  /** What the listener has learnt by asking its leadership or its signal. */
   hasSeen: 'nothing' | 'held' | 'end';
+  /** Whether the signal wakes it, as far as that shows. */
+  isWoken: boolean;
 }
 
 interface Latch {
@@ -55,6 +57,7 @@ export class LeaderWork {
       },
     });
     inside.onLook(leadership, this.#onLook);
+    this.#followWaits(leadership.signal);
   }
 
   /** How many listeners have not finished. */
@@ -77,7 +80,7 @@ export class LeaderWork {
 
   /** Calls a listener. One that only throws the reason of its signal has not failed. */
   run(listener: (leadership: Ownership) => unknown): Promise<void> {
-    const call: Call = { hasSeen: 'nothing' };
+    const call: Call = { hasSeen: 'nothing', isWoken: false };
     let thrown: { readonly error: unknown } | undefined;
     // Other listeners and timers of the client get no such scope, even if this listener has caused them.
     const running = runHolding([{ lock: call, held: this.leadership }], () => {
@@ -114,14 +117,39 @@ export class LeaderWork {
     }
   }
 
+  /** The listener to which the calling code belongs. */
+  get #caller(): Call | undefined {
+    return [...this.#calls].find((call) => heldInScope((lock) => lock === call) !== undefined);
+  }
+
   readonly #onLook = (hasEnded: boolean): void => {
-    const seen = hasEnded ? 'end' : 'held';
-    for (const call of this.#calls) {
-      if (call.hasSeen === seen || heldInScope((lock) => lock === call) === undefined) continue;
-      call.hasSeen = seen;
-      if (hasEnded) this.#review();
-    }
+    const call = this.#caller;
+    if (call !== undefined) call.hasSeen = hasEnded ? 'end' : 'held';
+    if (hasEnded) this.#review();
   };
+
+  /**
+   * A listener that subscribes without having asked waits for the end. So did one that unsubscribes after the end, as an
+   * aborted `sleep` does. Any other subscription may be left over from a `fetch` before a plain sleep.
+   */
+  #followWaits(signal: AbortSignal): void {
+    const follow = (name: 'addEventListener' | 'removeEventListener', isWoken: (call: Call) => boolean): void => {
+      const method = signal[name];
+      const value = (...args: unknown[]): void => {
+        const call = this.#caller;
+        if (call !== undefined && isWoken(call)) {
+          call.isWoken = true;
+          this.#review();
+        }
+        Reflect.apply(method, signal, args);
+      };
+      Object.defineProperty(signal, name, { value, configurable: true, writable: true });
+    };
+    let hasEnded = false;
+    this.leadership.onEnd(() => (hasEnded = true));
+    follow('addEventListener', ({ hasSeen }) => hasSeen === 'nothing');
+    follow('removeEventListener', () => hasEnded);
+  }
 
   /** Stops waiting after `timeoutMs`, and says so. Of several limits, the earliest counts. */
   limit(timeoutMs: number): void {
@@ -149,7 +177,7 @@ export class LeaderWork {
    * Another `notLeader` must stop that work before this latch leads again, but the other participants need not wait.
    */
   #nextStep(): StopStep {
-    const seen = [...this.#calls].map(({ hasSeen }) => hasSeen);
+    const seen = [...this.#calls].map(({ hasSeen, isWoken }) => (isWoken ? 'end' : hasSeen));
     const leaveAt = this.#lostAt + (seen.includes('end') ? JOBS_MS : CLEAN_UP_MS.callback);
     const endAt = Math.min(
       this.#endAt,

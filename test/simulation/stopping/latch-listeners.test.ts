@@ -1,6 +1,18 @@
+import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { InterProcessMutex, LeaderLatch } from 'zookeeper-recipes-ts';
 import { aborted, stage } from './drain.fixture.ts';
+
+/** What `setTimeout` of `node:timers/promises` does with its signal. A simulation may not start the real timer. */
+async function sleepAsNodeDoes(signal) {
+  signal.throwIfAborted();
+  let wake: () => void;
+  await new Promise<void>((resolve) => {
+    wake = resolve;
+    signal.addEventListener('abort', wake);
+  });
+  signal.removeEventListener('abort', wake);
+}
 
 describe('a latch whose leader listener outlasts the leadership', () => {
   async function lead(listener) {
@@ -108,6 +120,15 @@ describe('a latch whose leader listener outlasts the leadership', () => {
     ])('leads again only when it has started its work in %i ms, and notLeader has followed', async (ms, isAlone) => {
       const events = await lose(slow(ms), { isAlone });
       expect(events).toEqual(['notLeader 1000', `started ${ms}`, `notLeader ${ms}`, `again ${ms}`]);
+    });
+
+    it.each([
+      ['a listener', aborted],
+      ['once', (signal) => once(signal, 'abort')],
+      ['an aborted sleep', sleepAsNodeDoes],
+    ])('keeps its place while it cleans up after %s has woken it', async (_, wait) => {
+      const events = await lose(({ leadership, sleep }) => wait(leadership.signal).finally(() => sleep(7000)));
+      expect(events.at(-1)).toBe('again 8000');
     });
 
     it('lets another lead while it is slow to start its work', async () => {
