@@ -20,9 +20,14 @@ export interface Work {
   finish?(): void;
   /** Fires the work's signal. What it holds stays taken. */
   interrupt?(): void;
+  /** Whether the holder of a lock has taken its signal. One that has not runs to its end. */
+  isListening?(): boolean;
   /** The time is up: passes on what the work holds. */
   giveUp?(): Promise<unknown> | undefined;
 }
+
+/** A handle without a signal is a recipe's own bookkeeping. */
+export const isOfProgram = (work: Work): boolean => work.kind !== 'handle' || work.interrupt !== undefined;
 
 /** A worker, a consumer, or a participant of an election. */
 export interface Taker {

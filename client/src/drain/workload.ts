@@ -12,9 +12,10 @@
  */
 import { ListenerList } from '../listener-list.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+import { LateLocks } from './late-locks.ts';
 import { Stop, type StopStep, type StopTimes } from './stop.ts';
 import { Takers } from './takers.ts';
-import type { Demand, Taker, Work, WorkKind } from './work.ts';
+import { type Demand, isOfProgram, type Taker, type Work, type WorkKind } from './work.ts';
 
 /** The member of a client that holds its {@link Workload}. */
 export const WORKLOAD: unique symbol = Symbol.for('curator-ts.workload');
@@ -33,8 +34,8 @@ export const JOBS_MS = 25_000;
 export const CLEAN_UP_MS = { job: 2000, callback: 4000, handle: 1000 } as const;
 /** With a deadline, this share of the time is for cleaning up, but no more than a job has without one. */
 const CLEAN_UP_SHARE = 1 / 4;
-/** A resource that takes this long, with no job running, may wait for one. HTTP keeps an idle connection for 6 s. */
-const STALLED_MS = 8000;
+/** A resource that takes this long may wait for a job. Many merely sleep for 10 or 15 s, until no more requests come. */
+const STALLED_MS = 20_000;
 /** pm2 kills a process after 1.6 s. So a line comes before that, but as no warning. Each later one comes four times as late. */
 const FIRST_NOTICE_MS = 1000;
 const NAMES_MAX = 10;
@@ -65,12 +66,7 @@ export class Workload {
   #noticeTimer: Timer | undefined;
   /** Whether {@link drain} was called. Before that, the program closes other resources. */
   #isAwaited = false;
-  /** The work that is older than the time to clean up, and still runs. */
-  #cleaning = new Set<Work>();
-  /** When the first lock was taken while the drain waited. */
-  #lateLockAt = Number.POSITIVE_INFINITY;
-  /** For each lock: how often the drain has interrupted a holder. */
-  readonly #interruptions = new Map<string, number>();
+  readonly #lateLocks = new LateLocks();
   readonly #drained: Promise<void>;
   #onDrained: (() => void) | undefined;
   readonly #awaitingJobs: (() => void)[] = [];
@@ -127,31 +123,33 @@ export class Workload {
     const entry = this.#work.add(work);
     this.#counts[work.kind]++;
     if (this.isDraining && this.#phase.kind !== 'stopped') {
-      if (work.lock !== undefined) this.#lateLockAt = Math.min(this.#lateLockAt, this.#clock.now());
+      this.#lateLocks.onStart(work, this.#clock.now());
       // Later, because its holder has not got it yet.
       this.#clock.soon(() => entry.listener?.finish?.());
       this.#review();
     }
     return () => {
       if (!entry.remove()) return;
-      if (this.isStopped) this.#cleaning.delete(work);
-      if (--this.#counts[work.kind] === 0) this.#review();
+      this.#counts[work.kind]--;
+      if (this.isStopped) this.#lateLocks.onEnd(work, this.#clock.now());
+      this.#review();
     };
   }
 
   /**
-   * A call begins to wait for a lock. The result says, when its turn has come, whether it may have the lock.
-   *
-   * Nobody can see which code a call belongs to. So in the time to clean up, calls get their locks while any code runs
-   * that may need one for that. Those that waited behind an interrupted holder get none: they would use up the time.
+   * A call begins to wait for a lock. The result says, when its turn has come, whether it may have the lock. A call is
+   * refused only if the shutdown may be waiting for it. Otherwise it can wait until the drain is over.
    */
-  askForLock(path: string): () => boolean {
-    const interruptions = this.#interruptions.get(path);
+  askForLock(path: string): () => 'granted' | 'refused' | 'afterDrain' {
+    const late = this.#lateLocks;
+    const interruptions = late.interruptionsOf(path);
     return () => {
       const { kind } = this.#phase;
-      if (kind === 'taking' || kind === 'stopped' || kind === 'closed') return true;
-      if ((kind === 'finishing' && this.#isPatient) || (kind === 'drained' && this.#isAwaited)) return true;
-      return this.#interruptions.get(path) === interruptions && (this.#cleaning.size > 0 || !this.#isAwaited);
+      if (kind === 'taking' || kind === 'stopped' || kind === 'closed') return 'granted';
+      if ((kind === 'finishing' && this.#isPatient) || (kind === 'drained' && this.#isAwaited)) return 'granted';
+      const isNeeded = late.areNeeded || !this.#isAwaited;
+      if (isNeeded) return late.interruptionsOf(path) === interruptions ? 'granted' : 'refused';
+      return [...this.#work].some(isOfProgram) ? 'refused' : 'afterDrain';
     };
   }
 
@@ -177,10 +175,9 @@ export class Workload {
    */
   serveResource(name: string): () => void {
     if (this.#phase.kind !== 'stopped') return () => undefined;
-    let busyAt = this.#clock.now();
+    const stalledAt = this.#clock.now() + STALLED_MS;
     this.#takers.serve(() => {
-      if (this.#isPatient) busyAt = this.#clock.now();
-      if (this.#clock.now() < busyAt + STALLED_MS) return false;
+      if (this.#isPatient || this.#clock.now() < stalledAt) return false;
       this.#log('warn', `${name} may wait for a job or a message, so the consumers go on until it is closed`);
       return true;
     });
@@ -227,7 +224,9 @@ export class Workload {
   }
 
   get #signalAt(): number {
-    return this.#deadline?.signalAt ?? Math.max(this.#stoppedAt, this.#takers.stoppedAt) + JOBS_MS;
+    const usualAt = this.#stoppedAt + JOBS_MS;
+    // If consumers have gone on beyond that time, their last jobs would otherwise get none.
+    return this.#deadline?.signalAt ?? (this.#takers.stoppedAt < usualAt ? usualAt : this.#takers.stoppedAt + JOBS_MS);
   }
 
   get #cleanUpMs(): number {
@@ -249,9 +248,8 @@ export class Workload {
     if (this.#work.isEmpty) return undefined;
     if (!('at' in phase)) return { kind: 'interrupt', at: this.#isPatient ? this.#signalAt : 0 };
     const endAt = this.#deadline?.endAt ?? phase.at + this.#cleanUpMs;
-    const lastCallAt = endAt - (endAt - phase.at) * CLEAN_UP_SHARE;
-    const needsLastCall = phase.kind === 'cleaningUp' && this.#lateLockAt < lastCallAt;
-    return needsLastCall ? { kind: 'interrupt', at: lastCallAt } : { kind: 'giveUp', at: endAt };
+    const at = this.#lateLocks.signalAt(phase.at, endAt - (endAt - phase.at) * CLEAN_UP_SHARE);
+    return phase.kind === 'cleaningUp' && at !== undefined ? { kind: 'interrupt', at } : { kind: 'giveUp', at: endAt };
   }
 
   #advance(): void {
@@ -262,7 +260,7 @@ export class Workload {
       this.#interrupt([...this.#work].filter((work) => work.lock !== undefined));
     } else {
       this.#phase = { kind: 'cleaningUp', at: this.#clock.now() };
-      this.#cleaning = new Set([...this.#work].filter(isOfProgram));
+      this.#lateLocks.serve(this.#work);
       // Otherwise, only those locks have had no signal that the drain itself has let begin.
       if (this.#isPatient) this.#interrupt(this.#work);
     }
@@ -271,22 +269,20 @@ export class Workload {
   #finish(): void {
     this.#takers.stop();
     this.#phase = { kind: 'finishing' };
-    this.#cleaning = new Set([...this.#work].filter(isOfProgram));
+    this.#lateLocks.serve(this.#work);
     for (const work of this.#work) work.finish?.();
     if (this.#deadline === undefined) this.#interrupt([...this.#work].filter(({ kind }) => kind !== 'job'));
   }
 
   #interrupt(works: Iterable<Work>): void {
-    // First, because a listener of a signal may ask for a lock.
-    for (const { lock } of works)
-      if (lock !== undefined) this.#interruptions.set(lock, (this.#interruptions.get(lock) ?? 0) + 1);
+    this.#lateLocks.onInterrupt(works);
     for (const work of works) work.interrupt?.();
   }
 
   async #giveUp(): Promise<void> {
     const left = [...this.#work];
     this.#noticeTimer?.cancel();
-    this.#cleaning.clear();
+    this.#lateLocks.serve([]);
     // A program may hold a lock for as long as it lives, so that alone is not worth a line.
     if (left.some(({ kind }) => kind !== 'handle'))
       this.#log('warn', `the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
@@ -320,9 +316,6 @@ export class Workload {
     return toList(this.alsoWaitsFor === undefined ? names : [this.alsoWaitsFor, ...names]);
   }
 }
-
-/** A handle without a signal is a recipe's own bookkeeping. */
-const isOfProgram = (work: Work): boolean => work.kind !== 'handle' || work.interrupt !== undefined;
 
 /** For the log: `a; b; 3 more`. */
 export function toList(names: readonly string[]): string {

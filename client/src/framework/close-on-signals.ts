@@ -184,10 +184,10 @@ function reportCutOff(open: readonly Closer[], end: number | string): void {
   // The last resource may be the program's own way to exit.
   if (running.length === 0 && resources.length <= (end === 0 ? 1 : 0)) return;
   const how = typeof end === 'number' ? `exits with code ${end}` : `sends itself ${end}`;
-  const line =
-    `the process ${how} during its shutdown, which cuts off ${toList([...running, ...resources])}. ` +
-    'Let closeOnSignals end the process (in Next.js, set NEXT_MANUAL_SIG_HANDLE=true)';
-  console.error('%s', printable(line));
+  const line = `the process ${how} during its shutdown, which cuts off ${toList([...running, ...resources])}.`;
+  // An uncaught error has the code 1, and Node prints it.
+  const remedy = end === 1 ? '' : ' Let closeOnSignals end the process (in Next.js, set NEXT_MANUAL_SIG_HANDLE=true).';
+  console.error('%s', printable(line + remedy));
 }
 
 async function close(closer: Closer, leftMs: number): Promise<void> {

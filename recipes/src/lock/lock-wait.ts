@@ -1,5 +1,5 @@
 /** One `acquire` or `tryAcquire` of a lock: its time limit, its span, a drain's consent, and an error that names the holder. */
-import { ConnectionLossError, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
+import { ClientClosedError, ConnectionLossError, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { withJson, workloadOf } from 'zookeeper-client-ts/internal';
 import {
   type AcquireOptions,
@@ -37,17 +37,35 @@ export function waitForLock<Grant>(
 ): Promise<Grant> {
   const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
   if (recipe === undefined) return withinTime(limit, wait);
-  const mayHave = workloadOf(client)?.askForLock?.(path);
-  const admit = (granted: Grant): Grant => {
+  const askDrain = workloadOf(client)?.askForLock?.(path);
+  const admit = (granted: Grant): Grant | Promise<Grant> => {
     if (!granted) return granted;
-    if (mayHave?.() === false) {
+    const answer = askDrain?.();
+    if (answer === 'afterDrain') return outlastDrain(client, path).then(() => admit(granted));
+    if (answer === 'refused') {
       undo(granted);
-      throw new OwnershipLostError(path, 'INTERRUPTED');
+      throw toRefusal(path);
     }
     count?.(granted);
     return granted;
   };
   return traceWait(recipe, signal, () => withinTime(limit, (signal) => wait(signal).then(admit)));
+}
+
+/** @throws ClientClosedError if the client closes right after its drain, as it usually does */
+async function outlastDrain(client: CuratorFramework, path: string): Promise<void> {
+  await workloadOf(client)?.drain();
+  await new Promise<void>((resolve) => client.clock.soon(resolve));
+  if (client.lifecycle === 'STOPPED')
+    throw new ClientClosedError(`the client was closed while waiting at ${path}`, { path });
+}
+
+/** It has the class and the reason that the lock's signal would have had, so that programs need no new case. */
+function toRefusal(path: string): OwnershipLostError {
+  const error = new OwnershipLostError(path, 'INTERRUPTED');
+  error.message = `${path} was not granted, because the client drains: leave the work to another instance`;
+  Error.captureStackTrace(error);
+  return error;
 }
 
 /** A `tryAcquire` is a wait of 0 ms, unless it has a limit. Without one, its error blames the connection. */

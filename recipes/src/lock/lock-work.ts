@@ -13,7 +13,7 @@ export function countHandle(client: CuratorFramework, path: string, held: Owners
     end();
     if (!workload.isDraining) return;
     // The lock has passed on when the drain resolves.
-    const endRelease = workload.add(work);
+    const endRelease = workload.add({ kind: 'handle', describe: () => work.describe(), giveUp: () => released });
     released.then(endRelease, endRelease);
   });
   held.onEnd((reason) => {
@@ -42,6 +42,10 @@ class LockWork implements Work {
 
   interrupt(): void {
     this.#held?.end('INTERRUPTED');
+  }
+
+  isListening(): boolean {
+    return this.#held !== undefined && inside.hasSignal(this.#held);
   }
 
   giveUp(): Promise<void> | undefined {

@@ -16,7 +16,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
   /** In the order in which they were granted. */
   readonly parts: readonly Part[];
   /** Fires with the reason of the first part that ends. */
-  readonly signal: Held['signal'];
+  declare readonly signal: Held['signal'];
   readonly #path: string;
   readonly #calls: LimitedCalls | undefined;
   readonly #controller = new AbortController();
@@ -27,9 +27,10 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
     this.#calls = calls;
     this.#path = path;
     this.parts = parts;
-    this.signal = askFirst(this.#controller.signal, () => this.#endIfAnyHas());
-    for (const { signal } of parts) signal.addEventListener('abort', () => this.#endIfAnyHas(), { once: true });
-    this.#endIfAnyHas();
+    // A drain goes by whether the signals of the parts were taken, so only the program may cause that.
+    let signal: AbortSignal | undefined;
+    const get = () => (signal ??= this.#followParts());
+    Object.defineProperty(this, 'signal', { get, enumerable: true, configurable: true });
   }
 
   /** Whether all are held at this moment. */
@@ -39,6 +40,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   /** Fires the signal, then releases all parts in reverse order. May be called again. A limit ends only the wait. */
   release(options?: CallLimit): Promise<void> {
+    this.#endIfAnyHas();
     this.#end(toEndError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);
     return this.#calls?.close(options, this.#released, 'release') ?? this.#released;
@@ -46,6 +48,12 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  #followParts(): AbortSignal {
+    for (const { signal } of this.parts) signal.addEventListener('abort', () => this.#endIfAnyHas(), { once: true });
+    this.#endIfAnyHas();
+    return askFirst(this.#controller.signal, () => this.#endIfAnyHas());
   }
 
   #endIfAnyHas(): void {

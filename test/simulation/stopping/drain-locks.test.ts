@@ -68,9 +68,10 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
   });
 
   it('ends at once if only waiters are left', async () => {
-    const { seen, queueUp, shutDown } = await service();
-    queueUp();
+    const { run, seen, queueUp, shutDown } = await service();
+    const calls = queueUp();
     expect(await shutDown()).toBeLessThan(100);
+    expect(await run.perform(() => Promise.all(calls))).toEqual(['INTERRUPTED', ...Array(9).fill('CLIENT_CLOSED')]);
     expect(seen).toEqual({ begun: 1, finished: 0 });
   });
 
@@ -116,6 +117,25 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
     const { run, lead, shutDown } = await service();
     lead((signal) => aborted(signal).then(() => withLock(run.client, (held) => aborted(held.signal))));
     expect(await shutDown()).toBeCloseTo(3000, -2);
+  });
+
+  it('fires the signal of a late lock a second after the clean-up that it might have served', async () => {
+    const { run, sleep, lead, shutDown } = await service();
+    lead(async (signal) => {
+      await aborted(signal);
+      void withLock(run.client, (held) => aborted(held.signal));
+      await sleep(200);
+    });
+    expect(await shutDown()).toBeLessThan(1300);
+  });
+
+  it('lets running callbacks take turns at an inner lock whose holders ignore their signals', async () => {
+    const { run, sleep, shutDown } = await service();
+    const credit = () => withLock(run.client, () => sleep(400));
+    const calls = ['a', 'b', 'c', 'd'].map((name) => lockManager(run.client, '/accounts').request(name, credit));
+    const ends = Promise.allSettled(calls);
+    await shutDown();
+    expect((await ends).map(({ status }) => status)).toEqual(Array(4).fill('fulfilled'));
   });
 
   it('starts no waiter if the deadline nears while another resource closes, which can still lock', async () => {

@@ -47,12 +47,18 @@ describe.each(Object.entries(WORKERS))('a shutdown, with %s as its worker,', (_,
       ['the result of add', (added) => added.result()],
       ['result', ({ id }, jobs) => jobs.result(id)],
       ['watchJob$', ({ id }, jobs) => lastValueFrom(watchJob$(jobs, id))],
+      [
+        'a loop around getJob',
+        async ({ id }, jobs, sleep) => {
+          while ((await jobs.getJob(id)).state !== 'done') await sleep(100);
+        },
+      ],
     ])('runs the jobs that are awaited with %s, and no later ones', async (_, wait) => {
-      const { run, jobs, others, started, shutDown } = await service(worker);
+      const { run, jobs, others, sleep, started, shutDown } = await service(worker);
       const seconds = await shutDown(async () => {
         const [, a, b] = await jobs.addBulk(['earlier', 'a', 'b', 'later'].map((data) => ({ data })));
         await others.add('other');
-        await Promise.all([a, b].map((added) => wait(added, jobsOf(run.client))));
+        await Promise.all([a, b].map((added) => wait(added, jobsOf(run.client), sleep)));
       }, timeoutMs);
       expect([seconds, started]).toEqual([3, ['earlier', 'a', 'b']]);
     });
@@ -66,13 +72,13 @@ describe.each(Object.entries(WORKERS))('a shutdown, with %s as its worker,', (_,
     expect([seconds, started]).toEqual([4, [0, 0, 1000]]);
   });
 
-  it('runs a job after 8 s for a resource that polls, and says so', async () => {
-    const { jobs, sleep, warnings, shutDown } = await service(worker);
+  it('runs a job after 20 s for a resource that waits for an event, and says so', async () => {
+    const { jobs, warnings, shutDown } = await service(worker);
     const seconds = await shutDown(async () => {
-      const { id } = await jobs.add('a');
-      while ((await jobs.getJob(id)).state !== 'done') await sleep(100);
+      await jobs.add('a');
+      await new Promise((resolve) => jobs.on('done', resolve));
     });
-    expect(seconds).toBe(9);
+    expect(seconds).toBe(21);
     expect(warnings).toEqual(['the server may wait for a job or a message, so the consumers go on until it is closed']);
   });
 
@@ -97,19 +103,28 @@ describe('a shutdown', () => {
   });
 
   it.each([
-    [7000, undefined],
-    [20_000, 25_000],
+    [15_000, undefined],
+    [22_000, 25_000],
   ])('starts no job for a resource that merely takes %i ms, with the deadline %s', async (ms, timeoutMs) => {
     const { jobs, sleep, started, shutDown } = await service();
     await shutDown(() => jobs.add('a').then(() => sleep(ms)), timeoutMs);
     expect(started).toEqual([]);
   });
 
-  it('delivers a message after 8 s for a resource that waits for it', async () => {
+  it('starts no job for a wait whose job is not due', async () => {
+    const { jobs, started, shutDown } = await service();
+    await shutDown(async () => {
+      const [later] = await jobs.addBulk([{ data: 'a', delayMs: 3_600_000 }, { data: 'b' }]);
+      await expect(later.result({ timeoutMs: 3000 })).rejects.toMatchObject({ code: 'OPERATION_TIMEOUT' });
+    });
+    expect(started).toEqual([]);
+  });
+
+  it('delivers a message after 20 s for a resource that waits for it', async () => {
     const { run, shutDown } = await service();
     const queue = new DistributedQueue(run.client, '/queue', { serializer: string });
     const delivered = new Promise((resolve) => queue.onMessage(resolve));
     await run.runFor(100);
-    expect([await shutDown(() => queue.put('a').then(() => delivered)), run.childrenAt('/queue')]).toEqual([8, []]);
+    expect([await shutDown(() => queue.put('a').then(() => delivered)), run.childrenAt('/queue')]).toEqual([20, []]);
   });
 });

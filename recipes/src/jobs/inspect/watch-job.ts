@@ -66,7 +66,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
     const ending = this.#ending.signal;
     if (ending.aborted) return DONE;
     const stops = [signal, closed].map((each) => each && onAbort(each, this.#end));
-    stops.push(demandJob(this.#scope, inspector, this.#id, ending));
+    stops.push(demandJob(this.#scope, inspector, this.#id));
     try {
       if (signal?.aborted || closed.aborted) this.#end();
       const step = () => (canWrite(client) ? this.#step() : SLEEP);
