@@ -6,6 +6,7 @@
  *   listen alone therefore wait. They get the signal again afterwards.
  * - The program's own listeners get the signal once, and decide when to exit.
  */
+import { simulatedPorts } from '../session/tcp-transport.ts';
 
 /** Ctrl-C, what service managers and terminals send, and nodemon's restart. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const;
@@ -86,12 +87,14 @@ function countQuestions(signal: NodeJS.Signals): () => number {
  * Listening for that signal instead would keep a second Ctrl-C from ending a blocked process.
  */
 function onProcessEnd(listener: StopListener['onCutOff']): () => void {
-  const restore = beforeCalls('kill', (pid, sent = 'SIGTERM') => {
+  const onKill = (pid: unknown, sent: unknown = 'SIGTERM'): void => {
     const signal = [...SIGNALS, 'SIGKILL'].find((each) => each === sent);
     if (pid === process.pid && signal !== undefined && !process.eventNames().includes(signal)) onEnd(signal);
-  });
+  };
+  // Simulated processes share the method, so each would see the calls of the others.
+  const restore = simulatedPorts() === undefined ? beforeCalls('kill', onKill) : undefined;
   const stopWatching = (): void => {
-    restore();
+    restore?.();
     process.off('exit', onEnd);
   };
   const onEnd = (end: number | string): void => {

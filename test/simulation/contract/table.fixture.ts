@@ -28,7 +28,8 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'Held.release': INTERFACE,
   'InterProcessLock.acquire': INTERFACE,
   'InterProcessLock.tryAcquire': INTERFACE,
-  'CuratorFramework.drain': 'its time limit is a deadline, at which it resolves: `stopping/drain.test.ts` has its table',
+  'CuratorFramework.drain':
+    'its time limit is a deadline, at which it resolves: `stopping/drain.test.ts` has its table',
   'EventSource.emitAndWait': LOCAL,
   'GzipCompressionProvider.compress': LOCAL,
   'GzipCompressionProvider.decompress': LOCAL,
