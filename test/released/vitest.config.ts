@@ -33,6 +33,9 @@ const FILES = {
   suite: suite.run.map((name) => `test/integration/${name}.test.ts`),
 };
 
+/** As in the repository's own configuration: no helper threads, and a larger young generation. */
+const CHEAPER_GARBAGE = ['--single-threaded-gc', '--min-semi-space-size=16', '--max-semi-space-size=32'];
+
 const projects = releases.map((commit, index) => {
   const project = join(folder, commit);
   const next = releases[index + 1];
@@ -48,6 +51,9 @@ const projects = releases.map((commit, index) => {
       provide: { commit, project, nextProject: next && join(folder, next) },
       // Node loads compiled code much faster than Vite does.
       server: { deps: { external: [/\/dist\//] } },
+      // The files of a release share a process, so that both versions and the compiler are loaded and optimized once.
+      isolate: part !== 'promises',
+      execArgv: part === 'promises' ? CHEAPER_GARBAGE : [],
       // A suite has the tags of its day.
       strictTags: false,
       // These only bound what never happens, also on a busy machine.
