@@ -9,7 +9,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { addSuite, installFrameworks, makeProject, packCurrent } from './project.js';
+import { addSuite, imitateNest, installFrameworks, makeProject, packCurrent } from './project.js';
 
 const [part, ...words] = process.argv.slice(2);
 if (!['promises', 'programs', 'suite'].includes(part)) {
@@ -33,6 +33,7 @@ const run = (command, ...words) =>
 try {
   const tarballs = packCurrent(folder);
   for (const commit of releases) makeProject(commit, join(folder, commit), tarballs);
+  if (part === 'promises') imitateNest(folder);
   if (part === 'programs') installFrameworks(folder);
   if (part === 'suite') addSuite(releases[0], join(folder, releases[0]));
   const results = [

@@ -15,9 +15,7 @@ const entries = entriesOf(released);
 function valuesIn(folder: string, load: 'await import' | 'require') {
   const type = load === 'require' ? 'commonjs' : 'module';
   const program = `const names = {};
-    for (const entry of ${JSON.stringify(entries)}) {
-      try { names[entry] = Object.keys(${load}(entry)); } catch (error) { names[entry] = [error.message]; }
-    }
+    for (const entry of ${JSON.stringify(entries)}) names[entry] = Object.keys(${load}(entry));
     console.log(JSON.stringify(names));`;
   const words = [`--input-type=${type}`, '--eval', program];
   return JSON.parse(execFileSync(process.execPath, words, { cwd: folder, encoding: 'utf8' }));

@@ -1,5 +1,7 @@
 /** What is stored, as users see it. The same code makes the list of the data, and reads what a later version finds there. */
 import { createHash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** Who may read everything. */
 export const SUPER = 'super:secret';
@@ -31,6 +33,12 @@ export async function readZnodes(client, path = '/') {
   const below = [];
   for (const name of children.sort()) below.push(await readZnodes(client, `${path === '/' ? '' : path}/${name}`));
   return Object.assign({ [path]: about }, ...below);
+}
+
+/** The ensemble's id with its state and epoch, or undefined if the folder has none. */
+export function readEnsembleId(dataDir) {
+  const file = join(dataDir, 'version-2/ensemble-id');
+  return existsSync(file) ? /^id=(.+)/.exec(readFileSync(file, 'utf8'))?.[1] : undefined;
 }
 
 /** What clients don't see: containers, times to live and the timeouts of sessions, from the text that `zksnapshot` prints. */

@@ -18,7 +18,7 @@ import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
 import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
-import { readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
+import { readEnsembleId, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));
 const zksnapshot = join(inject('project'), 'node_modules/zookeeper-server-ts/bin/zksnapshot.js');
@@ -112,10 +112,22 @@ describe(`data of ${commit}`, () => {
       connection.destroy();
       await endSessions(again.connectString, { sessions, znodes: stored.znodes });
     });
+
+    it('goes on after a recovery, with higher zxids, and keeps the files that were put aside', async ({ skip }) => {
+      skip(contents.recovered === undefined, 'this release had no `zkserver recover`');
+      const { znodes } = contents.recovered;
+      await using server = await start(join(folder, 'recovered'));
+      expect(await znodesOf(server.connectString)).toEqual(znodes);
+      await using client = await connect(server.connectString);
+      expect((await client.create('/new')).stat.czxid).toBeGreaterThan(BigInt(znodes['/after'].pzxid));
+      await endSessions(server.connectString, contents.recovered);
+      const files = readdirSync(join(folder, 'recovered/version-2'));
+      expect(files.filter((name) => name.startsWith('aside-'))).toHaveLength(2);
+    });
   });
 
   it('an ensemble goes on with what a member had, and brings it to a new one and to one of the released version', async () => {
-    const { sessions, znodes } = contents.member;
+    const { sessions, znodes, ensembleId } = contents.member;
     const released = join(inject('project'), 'released/node_modules/zookeeper-server-ts/bin/zkserver.js');
     const theirs = (zooCfg) => [process.execPath, released, 'start-foreground', zooCfg];
     await using ensemble = await EnsembleOfProcesses.prepare({
@@ -143,6 +155,10 @@ describe(`data of ${commit}`, () => {
     for (const { connectString } of ensemble.members) {
       const { '/zookeeper/config': _, ...found } = await znodesOf(connectString);
       expect(found).toEqual(expected);
+    }
+    if (ensembleId !== undefined) {
+      for (const member of ensemble.members)
+        await expect.poll(() => readEnsembleId(join(member.folder, 'data'))).toBe(ensembleId);
     }
     await using client = await connect(ensemble.connectString);
     const { stat } = await client.create('/new');

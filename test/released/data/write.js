@@ -2,12 +2,13 @@
  * `node write.js FOLDER`: writes data folders that hold everything a server can store, and `contents.json`, the list of it.
  *
  * - `standalone/`: four lives of a server alone, with a log of each, and snapshots without compression, with gz and with snappy.
- * - `member/`: server 1 of an ensemble, after crashes of each member. Its log has a folder of its own.
+ * - `member/`: server 1 of an ensemble, after crashes of each member. Its log has a folder of its own. It has the ensemble's id.
  * - `reconfigured/`: a single voter without a zoo.cfg, to which `reconfig` has added an observer. Its folder has the member lists.
+ * - `recovered/`: a server alone, with a life before `zkserver recover` and one after it. Its new zxids have 19 digits.
  *
  * `../keep.js` runs it beside the packages of the commit that it keeps.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -17,7 +18,7 @@ import { dirname, join } from 'node:path';
 import { CreateMode, ZooKeeper } from 'zookeeper-client-ts';
 import { connectRequest, JuteWriter, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';
 import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
-import { hashOf, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
+import { hashOf, readEnsembleId, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 /** The longest that the protocol has: 34 years. */
 const TTL_MS_MAX = 0xff_ffff_ffff;
@@ -235,7 +236,7 @@ async function writeMember() {
   for (const folder of ['data/myid', 'data/session-secret', 'data/version-2', 'log/version-2']) {
     cpSync(join(scratch, '1', folder), join(target, 'member', folder), { recursive: true });
   }
-  return { sessions, znodes };
+  return { sessions, znodes, ensembleId: readEnsembleId(join(target, 'member/data')) };
 }
 
 async function writeReconfigured() {
@@ -255,12 +256,31 @@ async function writeReconfigured() {
   return { settings, ports, znodes };
 }
 
+async function writeRecovered() {
+  const folder = join(scratch, 'recovered');
+  const [port] = await freePorts(1);
+  const connectString = `127.0.0.1:${port}`;
+  const start = () => startServer(folder, [`dataDir=${folder}/data`, `clientPort=${port}`]);
+  const endFirst = start();
+  await writeEverything(connectString, '/before');
+  await endFirst('SIGKILL');
+  execFileSync(process.execPath, [commandOf('zookeeper-server-ts', 'zkserver'), 'recover', join(folder, 'zoo.cfg')]);
+  const endSecond = start();
+  const sessions = [await writeEverything(connectString, '/after')];
+  const znodes = await listOf(connectString);
+  await endSecond('SIGKILL');
+  for (const name of ['session-secret', 'version-2'])
+    cpSync(join(folder, 'data', name), join(target, 'recovered', name), { recursive: true });
+  return { sessions, znodes };
+}
+
 try {
   mkdirSync(target, { recursive: true });
   const contents = {
     standalone: await writeStandalone(),
     member: await writeMember(),
     reconfigured: await writeReconfigured(),
+    recovered: await writeRecovered(),
   };
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`);
 } finally {

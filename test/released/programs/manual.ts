@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../../support/manual/pages.fixture.ts';
 import { root, run, write } from '../../support/process/user.fixture.ts';
+import { consoleApp } from './console-app.ts';
 import { NEST_APP } from './nest-app.ts';
 
 /** The text of each page for users, by its path. */
@@ -35,6 +36,8 @@ export function codeOf(project: string): Record<'programs' | 'fragments', Record
       programs['ten.test.ts'] = blocksOf(tests)
         .map(({ code }) => code)
         .join('\n');
+    const mount = /^app\.use\(.*consoleHandler.*/m.exec(text)?.[0];
+    if (mount !== undefined) programs['console-app.mts'] = consoleApp(mount);
     for (const { code, line } of blocksOf(text)) {
       const file = /^\/\/ (\S+\.m?ts)\n/.exec(code)?.[1];
       if (file !== undefined) {
@@ -54,6 +57,12 @@ export function codeOf(project: string): Record<'programs' | 'fragments', Record
   return { programs, fragments };
 }
 
+/** The JavaScript files that the programs load, by their paths beside the compiled programs. */
+function modulesOf(project: string): Record<string, string> {
+  const blocks = pagesOf(project).flatMap(([, page]) => [...page.matchAll(/```js\n\/\/ (\S+\.mjs)\n(.*?)```/gs)]);
+  return Object.fromEntries(blocks.map(([, file, code = '']) => [`dist/${file}`, code]));
+}
+
 /** Compiles all of it into `manual/dist`, with the packages of today. Rejects with the compiler's messages. */
 export async function compileManual(project: string): Promise<void> {
   const { programs, fragments } = codeOf(project);
@@ -61,7 +70,7 @@ export async function compileManual(project: string): Promise<void> {
   const forFrameworks = { noImplicitAny: false, experimentalDecorators: true, emitDecoratorMetadata: true };
   const cwd = await write(join(project, 'manual'), {
     'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, ...forFrameworks, outDir: 'dist' } },
-    'frameworks.d.ts': ['express', '@nestjs/*', '@prometheus-io/client']
+    'frameworks.d.ts': ['express', 'piscina', '@nestjs/*', '@prometheus-io/client']
       .map((name) => `declare module '${name}';`)
       .join('\n'),
     // One library has both names, and the repository installs the older one.
@@ -71,6 +80,7 @@ export async function compileManual(project: string): Promise<void> {
       export const checkOut = async (id: string, _held: { signal: AbortSignal }) => ({ id, paid: true });
       export const writeReport = async (day: Date, _signal: AbortSignal) => console.log('report for', day);`,
     ...('zookeeper-module.mts' in programs && { 'nest-app.ts': NEST_APP }),
+    ...modulesOf(project),
     ...programs,
     ...fragments,
   });

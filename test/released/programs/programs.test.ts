@@ -7,6 +7,7 @@ import { DistributedQueue, JobQueue, json, ServiceDiscovery } from 'zookeeper-re
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { eventually, startProgram } from '../../support/process/program.fixture.ts';
+import { run } from '../../support/process/user.fixture.ts';
 import { codeOf, compileManual } from './manual.ts';
 
 const project = inject('project');
@@ -196,6 +197,31 @@ const DRIVERS = {
     await program.prints('"span":"acquire lock"');
     await answers('GET /metrics', 'zookeeper_election_leading{path="/shop/master"} 1');
   }),
+  'examples/nestjs/src/main.ts': async (stage) => {
+    const cwd = join(project, 'examples/nestjs');
+    await run(join(project, 'node_modules/.bin/tsc'), [], { cwd });
+    const works = async ({ program, answers, round }) => {
+      await answers('GET /ready', '"zookeeper":{"status":"up"');
+      await checksOut({ answers, round });
+      await program.prints(`sent: receipt for cart ${round}`);
+      await program.prints('reading the prices');
+    };
+    await service('SIGTERM', works, { start: ({ node }) => node(join(cwd, 'dist/src/main.js')) })(stage);
+
+    const config = {
+      rootDir: join(cwd, 'dist'),
+      transform: {},
+      testTimeout: 120_000,
+      cacheDirectory: join(cwd, 'cache'),
+    };
+    const jest = stage.node(
+      '--experimental-vm-modules',
+      '../../node_modules/jest/bin/jest.js',
+      '--runInBand',
+      `--config=${JSON.stringify(config)}`,
+    );
+    expect(await jest.exited).toBe(0);
+  },
   'examples/peer/main.ts': "it is a tool of the tests, and the latest release's suite runs it",
 
   'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
@@ -225,6 +251,47 @@ const DRIVERS = {
     await eventually(async () => expect(await client.getChildren('/shop/jobs/report')).toHaveLength(1));
   }),
   'manual/jobs.mts': runsMails,
+  'manual/primes.mts': service('SIGTERM', async ({ client }) => {
+    const job = await new JobQueue(client, '/jobs/primes').add(100);
+    expect(await job.result()).toBe(25);
+  }),
+  'manual/job-limits.mts': async ({ finish }) => {
+    const lines = (await finish()).trimEnd().split('\n');
+    const small = lines.indexOf('small tenant, page 0');
+    // The large tenant has two places.
+    expect([1, 2]).toContain(small);
+    expect(lines.toSpliced(small, 1)).toEqual(Array.from({ length: 12 }, (_, page) => `large tenant, page ${page}`));
+  },
+  'manual/stored-schedules.mts': service('SIGTERM', async ({ program, finish, round }) => {
+    expect(await finish(`user${round}`, '* * * * * *', 'Europe/Berlin')).toContain(`digest-user${round} is due at`);
+    await program.prints(`digest for user${round} at`);
+    expect(await finish(`user${round}`)).toBe('');
+  }),
+  'manual/follow-jobs.mts': service(
+    'SIGTERM',
+    async ({ program, finish, round }) => {
+      expect(await finish('render', `film ${round}`)).toMatch(/^running \d+\n.*^done/ms);
+      await program.prints(`film ${round} took`);
+    },
+    {
+      // Without a worker, the job can't end before it is cancelled.
+      async start({ start, finish }) {
+        const follower = start('render');
+        await follower.prints('waiting');
+        expect([await finish('cancel'), await follower.exited]).toEqual(['true\n', 0]);
+        expect(follower.stdout).toContain('failed');
+        return start();
+      },
+    },
+  ),
+  // The loss of the session ends the work of all six keys, which then begins again.
+  'manual/shards.mts': service('SIGTERM', ({ program, round }) =>
+    eventually(() => {
+      const [begun, ended] = ['serving ', 'done with '].map((text) => program.stdout.split(text).length - 1);
+      expect(begun - ended).toBe(6);
+      if (round === 3) expect(ended).toBeGreaterThanOrEqual(6);
+    }),
+  ),
   'manual/queues.mts': service(
     'SIGTERM',
     async ({ program, finish, round }) => {
@@ -254,6 +321,16 @@ const DRIVERS = {
     answers('GET /metrics', 'zookeeper_election_leading{path="/master"} 1'),
   ),
   'manual/app.mts': service('SIGTERM', checksOut),
+  'manual/console-app.mts': service('SIGTERM', ({ port }) =>
+    eventually(async () => {
+      const ask = (cookie) =>
+        fetch(`http://127.0.0.1:${port}/admin/jobs`, { headers: { cookie, connection: 'close' } });
+      expect((await ask('role=guest')).status).toBe(403);
+      const page = await ask('role=admin');
+      expect([page.status, await page.text()]).toEqual([200, expect.stringContaining('<script')]);
+    }),
+  ),
+  'manual/nest-app.mts': service('SIGTERM', printsAgain('sending the report for')),
   'manual/nest-app.ts': service('SIGTERM', checksOut),
   'manual/zookeeper-module.mts': service('SIGTERM', checksOut, {
     start: ({ node }) => node('../manual/dist/nest-app.js'),
@@ -292,7 +369,11 @@ beforeAll(() => compileManual(project));
 it.concurrent.for(Object.entries(programsOf(project)))('%s works', async ([name, code], test) => {
   const drive = DRIVERS[name] ?? expect.unreachable(`${name} needs a driver`);
   test.skip(typeof drive === 'string', drive);
-  test.skip(later[name] === code, 'the next release has the same program, which runs there');
+  // A `main.ts` is only one file of its program.
+  test.skip(
+    later[name] === code && !name.endsWith('/main.ts'),
+    'the next release has the same program, which runs there',
+  );
 
   // The programs ask for short sessions, which a busy machine would end at a time of its own choosing.
   await using server = await TestingServer.start({ minSessionTimeoutMs: 60_000, maxSessionTimeoutMs: 60_000 });

@@ -2,8 +2,9 @@
  * The features of a job queue that fe3923a lacks. Some leave the queue in layout 1, which both versions share. The others take it to
  * layout 2, but not while a released worker is present. The release then refuses the queue.
  */
-import { describe, expect, inject, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { describeOnly } from '../releases.ts';
 import { IDS, jobsIn, LEFT, leaveJobs, PATH } from './left-jobs.js';
 import { versions } from './versions.ts';
 
@@ -103,7 +104,7 @@ function work(queue, options = {}) {
   return runs;
 }
 
-describe.runIf(inject('commit') === 'fe3923a')('JobQueue', () => {
+describeOnly('fe3923a', 'a job queue beside a version without layout 2', () => {
   describe('a queue that the release has filled with jobs in every state', () => {
     // The next tests cancel its running job.
     it.each(EXTENDING.slice(0, -1))('opens whole, and takes $feature', async ({ use, check }) => {

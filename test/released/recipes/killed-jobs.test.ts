@@ -8,11 +8,13 @@ import { connect } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
+import { isSince } from '../releases.ts';
 import { versions } from './versions.ts';
 
 const PROGRAM = fileURLToPath(new URL('job-process.js', import.meta.url));
 const FOLDERS = { released: join(inject('project'), 'released'), current: inject('project') };
 const [PATH, LOG] = ['/jobs', '/log'];
+const LIMITS = { concurrency: 12 };
 const OFTEN = { interval: 10 };
 /** A busy machine can cost a process its session. */
 const HARMLESS = /^(planned|CONNECTION_LOSS|SESSION_EXPIRED|SESSION_FAILED|OWNERSHIP_LOST|OPERATION_TIMEOUT)$/;
@@ -38,6 +40,10 @@ it.for([
   }
   for (const version of both) await crew.start('producer', version);
 
+  // One of the two runs changes to layout 2 while all are at work.
+  const hasLimits = isSince('dd7f5f9') && both[0] === 'released';
+  if (hasLimits) await new JobQueue(client, PATH).configure(LIMITS);
+
   for (const version of both) {
     let lookout: GuardedProcess | undefined;
     await expect.poll(async () => (lookout = await findLookout(client, crew.living('worker'))), OFTEN).toBeDefined();
@@ -54,6 +60,7 @@ it.for([
   await expect.poll(() => client.getChildren(`${PATH}/jobs`)).toEqual([]);
   await Promise.all(crew.living('worker').map((worker) => worker.end('SIGTERM')));
   await new JobQueue(client, '/unused', { partitions: 32 }).resume();
+  if (hasLimits) await new JobQueue(client, '/unused').configure(LIMITS);
   const unused = await pathsBelow(client, '/unused');
   await expect.poll(() => pathsBelow(client, PATH), { message: 'nothing is left over' }).toEqual(unused);
 

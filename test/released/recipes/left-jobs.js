@@ -21,6 +21,15 @@ export const IDS = Object.keys(LEFT);
 export const jobsIn = async (queue) =>
   Object.fromEntries(await Promise.all(IDS.map(async (id) => [id, await queue.getJob(id)])));
 
+/** Replaces what differs from run to run in the line of a znode. */
+export const withoutTimes = (line) =>
+  line
+    .replace(/\w{9}-\w{20}-/g, '<time>-<serial>-')
+    .replace(/(?<=\/0\/)\w{9}-/, '<time>-')
+    .replace(/(?<=(running|cancels)\/)\w{12}/, '<worker>')
+    .replace(/(?<=@|cancels\/.*-)\w{20}\b/g, '<serial>')
+    .replace(/\d{13}/g, '<time>');
+
 /** Leaves a paused queue with the jobs of `LEFT`. The data of each is its id. */
 export async function leaveJobs({ JobQueue, UnrecoverableError, connect, client }, server, partitions = 1) {
   const queue = new JobQueue(client, PATH, { partitions });

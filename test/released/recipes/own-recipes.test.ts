@@ -8,8 +8,9 @@ import { z } from 'zod';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { checkFullQueue, FULL_QUEUES, setQuota } from '../../support/recipes/full-queue.fixture.ts';
 import { raceForNames } from '../../support/recipes/name-race.fixture.ts';
-import { IDS, jobsIn, leaveJobs, PATH } from './left-jobs.js';
-import { treesOf, versions } from './versions.ts';
+import { describeSince, isSince } from '../releases.ts';
+import { IDS, jobsIn, leaveJobs, PATH, withoutTimes } from './left-jobs.js';
+import { inBothOrders, versions, writesWhatItWrote } from './versions.ts';
 
 const HOUR_MS = 3_600_000;
 const forEver = () => new Promise(() => undefined);
@@ -20,45 +21,18 @@ function describeRecipe(name, tests) {
   else it(name, ({ skip }) => skip(`${inject('commit')} did not have it yet`));
 }
 
-/** The test gets each version's names, with a client of that version. */
-const inBothOrders = (title, test) =>
-  it.each([
-    ['released', 'current'],
-    ['current', 'released'],
-  ])(`%s, then %s: ${title}`, async (one, other) => {
-    await using server = await TestingServer.start();
-    await using first = await versions[one].connect(server.connectString);
-    await using second = await versions[other].connect(server.connectString);
-    await test({ ...versions[one], client: first }, { ...versions[other], client: second }, server);
-  });
-
-/**
- * @param mask replaces what differs from run to run
- * @param added the znodes that a release may not have
- */
-const writesWhatItWrote = (use, mask = (line) => line, added = []) =>
-  it('writes the znodes that it wrote', async () => {
-    const trees = await treesOf((version, client, server) => use({ ...version, client }, server));
-    const [was, is] = trees.map((tree) => tree.map(mask).sort());
-    expect(is).toEqual([...was, ...added.filter((line) => !was.includes(line))].sort());
-  });
-
 describeRecipe('JobQueue', () => {
-  writesWhatItWrote(
-    leaveJobs,
-    (line) =>
-      line
-        .replace(/\w{9}-\w{20}-/g, '<time>-<serial>-')
-        .replace(/(?<=\/0\/)\w{9}-/, '<time>-')
-        // A worker that knows layout 2 says so in its name.
-        .replace(/(?<=running\/)\w{12}(_2)?-/, '<worker>-')
-        .replace(/\d{13}/g, '<time>')
-        // A release reads a record with this field, and drops it.
-        .replace(',"startedAt":<time>', '')
-        // The number of its link, which no release reads.
-        .replace(/(?<=blocked\/0\/.*: )0$/, ''),
-    ['/r/jobs/intake-1: '],
-  );
+  const withoutAdditions = (line) =>
+    line
+      // A worker that knows layout 2 says so in its name.
+      .replace('<worker>_2', '<worker>')
+      // fe3923a reads a record with this field, and drops it.
+      .replace(',"startedAt":<time>', '')
+      // The number of its link, which fe3923a does not read.
+      .replace(/(?<=blocked\/0\/.*: )0$/, '');
+
+  if (isSince('dd7f5f9')) writesWhatItWrote(leaveJobs, withoutTimes);
+  else writesWhatItWrote(leaveJobs, (line) => withoutAdditions(withoutTimes(line)), ['/r/jobs/intake-1: ']);
 
   // Only one partition has a certain order. With twenty, both versions must agree on the folder of each job.
   for (const partitions of [1, 20]) {
@@ -119,9 +93,12 @@ describeRecipe('JobQueue', () => {
     expect(ran.filter(keyOf)).toEqual(numbers.filter(keyOf));
   });
 
-  // A released producer sends 256 jobs at once, and the server lets them pass. A quota of 600 barely holds the records of two such bulks.
+  // A producer of fe3923a sends 256 jobs at once, and the server lets them pass. A quota of 600 barely holds the records of two such bulks.
+  // Later producers expect quotas, as today's do, whose own tests have every case.
   it.each(
-    FULL_QUEUES.map((each) => (each.limit === 'count' && each.fill === 'in bulk' ? { ...each, max: 600 } : each)),
+    isSince('dd7f5f9')
+      ? FULL_QUEUES.filter(({ keys, fill }) => keys === 40 && fill === 'in bulk')
+      : FULL_QUEUES.map((each) => (each.limit === 'count' && each.fill === 'in bulk' ? { ...each, max: 600 } : each)),
   )('a current worker drains a queue that a released producer has filled: %j', async (each) => {
     await using server = await TestingServer.start({ enforceQuota: true });
     await checkFullQueue(server.connectString, each, versions.released);
@@ -154,7 +131,7 @@ describeRecipe('JobQueue', () => {
     await using server = await TestingServer.start();
     await using client = await current.connect(server.connectString);
     await using oldClient = await released.connect(server.connectString);
-    // That version takes a queue that is being destroyed for something else, and says so.
+    // fe3923a takes a queue that is being destroyed for something else, and says so.
     oldClient.on('error', () => undefined);
     await using producer = new released.JobQueue(oldClient, PATH);
     await using workers = new released.JobQueue(oldClient, PATH);
@@ -196,7 +173,9 @@ async function handOver(one, other, start) {
 
 describeRecipe('oncePerPeriod', () => {
   inBothOrders('one instance runs at a time, and no period runs twice', async (one, other) => {
-    const ticks = await handOver(one, other, (v, work) => v.oncePerPeriod(v.client, '/s', 100, work));
+    const ticks = await handOver(one, other, (v, work) =>
+      v.oncePerPeriod(v.client, '/s', 100, work, { id: `${v.client.sessionId}` }),
+    );
     expect(ticks).toEqual([...new Set(ticks)].sort());
     const { data } = await one.client.getData('/s-last-run');
     expect(String(data)).toBe(new Date(ticks.at(-1)).toISOString());
@@ -210,23 +189,27 @@ describeRecipe('schedule', () => {
   async function leaveSchedule({ schedule, readSchedule, client }) {
     client.on('error', () => undefined);
     await client.create('/r/s-last-run', { data: '2000-06-01T00:00:00.000Z', parents: true });
-    const runs = [() => undefined, () => Promise.reject(new Error('not now')), forEver];
+    const runs = [
+      () => undefined,
+      () => Promise.reject(Object.assign(new Error('not now'), { stack: 'here' })),
+      forEver,
+    ];
     schedule(client, '/r/s', YEARLY, () => runs.shift()());
     await expect.poll(() => runs).toEqual([]);
     await expect.poll(() => readSchedule(client, '/r/s')).toMatchObject({ running: { tick: expect.any(Date) } });
   }
 
-  /** The state has gained the counts of the open tick, the last runs, and the name and stack of the error. */
+  /** Since fe3923a, the state has gained the counts of the open tick, the last runs, and the name and stack of the error. */
   function withoutAdditions(line) {
     const [, znode, json] = /^(.*-schedule-state: )(.*)$/s.exec(line) ?? [];
-    if (json === undefined) return line;
+    if (json === undefined || isSince('dd7f5f9')) return line;
     const { open: _open, runs: _runs, ...state } = JSON.parse(json);
     const { name: _name, stack: _stack, ...error } = state.error;
     return znode + JSON.stringify({ ...state, error });
   }
 
   writesWhatItWrote(leaveSchedule, (line) =>
-    withoutAdditions(line).replace(/("(?:startedAt|at|durationMs)":"?)[^,"}]+/g, '$1<time>'),
+    withoutAdditions(line).replace(/("(?:startedAt|retryAt|at|durationMs)":"?)[^,"}]+/g, '$1<time>'),
   );
 
   inBothOrders('the state is read, and the tick of a dead leader runs again', async (one, other) => {
@@ -248,16 +231,21 @@ describeRecipe('schedule', () => {
 
   inBothOrders('one instance runs at a time, and each tick runs once', async (one, other) => {
     const ticks = await handOver(one, other, (v, work) =>
-      v.schedule(v.client, '/s', { everyMs: 100, catchUp: 'all' }, work),
+      v.schedule(v.client, '/s', { everyMs: 100, catchUp: 'all', id: `${v.client.sessionId}` }, work),
     );
     expect(ticks).toEqual(ticks.map((_, index) => ticks[0] + index * 100));
   });
 
   inBothOrders('both lead in turns while attempts fail, and each tick is done once', async (one, other) => {
     const [failed, done] = [new Set(), []];
-    const stops = [one, other].map((version) => {
+    const stops = [one, other].map((version, index) => {
       version.client.on('error', () => undefined);
-      const options = { everyMs: 300, catchUp: 'all', ...(version.controlSchedule && { retryPauseMs: 10 }) };
+      const options = {
+        everyMs: 300,
+        catchUp: 'all',
+        id: `instance ${index}`,
+        ...(version.controlSchedule && { retryPauseMs: 10 }),
+      };
       // A leader that fails leaves the tick to the other version.
       return version.schedule(version.client, '/s', options, (_, due) => {
         const tick = due.getTime();
@@ -277,7 +265,10 @@ describeRecipe('schedule', () => {
       expect((await readSchedule(client, '/s')).lastRun.tick.getTime()).toBe(ticks.at(-1));
   });
 
-  it('a released leader leaves out a tick that was given up, and keeps a pause and a request for a later leader', async () => {
+  it('a released leader leaves out a tick that was given up, and keeps a pause and a request for a later leader', async ({
+    skip,
+  }) => {
+    skip(isSince('dd7f5f9'), 'this release obeys both itself');
     const { released, current } = versions;
     await using server = await TestingServer.start();
     await using client = await current.connect(server.connectString);
@@ -302,6 +293,47 @@ describeRecipe('schedule', () => {
     await using _later = current.schedule(client, '/s', YEARLY, () => undefined);
     const status = { isPaused: true, runs: [{ isManual: true, outcome: 'done' }] };
     await expect.poll(() => current.readSchedule(client, '/s')).toMatchObject(status);
+  });
+
+  describeSince('dd7f5f9', 'its counts and controls', () => {
+    inBothOrders('a new leader goes on counting the attempts, and keeps the last runs', async (one, other) => {
+      await leaveSchedule(one);
+      await one.client.close();
+      const { schedule, readSchedule, client } = other;
+      client.on('error', () => undefined);
+      await using _heir = schedule(client, '/r/s', { ...YEARLY, id: 'heir', attempts: 2 }, async (_, tick) => {
+        if (tick.getUTCFullYear() === 2001) throw new Error('nor now');
+        await other.controlSchedule(client, '/r/s').pause();
+      });
+      const runs = async () =>
+        (await readSchedule(client, '/r/s')).runs.map(
+          (run) => `${run.tick.getUTCFullYear()} ${run.outcome}: ${run.by}`,
+        );
+      await expect
+        .poll(async () => (await runs()).reverse().slice(0, 5))
+        .toEqual(['2000 done: me', '2001 failed: me', '2001 crashed: me', '2001 failed: heir', '2002 done: heir']);
+    });
+
+    inBothOrders('a leader obeys pause, runNow and resume', async (one, other) => {
+      const options = { everyMs: 50, catchUp: 'all' };
+      const ticks = [];
+      const start = ({ schedule, client }) => schedule(client, '/s', options, (_, tick) => ticks.push(tick));
+      const status = () => one.readSchedule(one.client, '/s');
+      const control = start(one);
+      await expect.poll(() => ticks).not.toEqual([]);
+      await control.pause();
+      await control.close();
+      const { length } = ticks;
+
+      await using _leader = start(other);
+      await expect.poll(status).toMatchObject({ leader: expect.any(String) });
+      await control.runNow();
+      await expect.poll(async () => (await status()).runs[0]).toMatchObject({ isManual: true, outcome: 'done' });
+      expect(await other.readSchedule(other.client, '/s')).toMatchObject({ isPaused: true });
+      expect(ticks).toHaveLength(length + 1);
+      await control.resume();
+      await expect.poll(() => ticks.length).toBeGreaterThan(length + 2);
+    });
   });
 
   inBothOrders("a tick's job has the same id, so a new leader does not add it twice", async (one, other) => {
@@ -372,6 +404,27 @@ describeRecipe('lockManager', () => {
     ]) {
       await new Promise((held, failed) => request(version, name, { mode }, () => new Promise(held)).catch(failed));
     }
+  });
+
+  describeSince('dd7f5f9', 'a list of names', () => {
+    writesWhatItWrote(
+      (version) => new Promise((held, failed) => request(version, [NAME, 'a'], () => new Promise(held)).catch(failed)),
+    );
+
+    inBothOrders('it holds each name, and opposite orders cause no deadlock', async (one, other) => {
+      const isFree = (names) => request(other, names, { ifAvailable: true }, (lock) => lock !== null);
+      await request(one, ['a', NAME], async () => {
+        for (const names of ['a', NAME, ['b', NAME]]) expect(await isFree(names), `${names}`).toBe(false);
+        expect(await isFree(['c', 'd'])).toBe(true);
+      });
+      let count = 0;
+      const addTen = async (version, names) => {
+        for (let round = 0; round < 10; round++)
+          await request(version, names, async () => (count = await sleep(1, count + 1)));
+      };
+      await Promise.all([addTen(one, ['a', NAME]), addTen(other, [NAME, 'a'])]);
+      expect(count).toBe(20);
+    });
   });
 
   it('both versions exclude each other on new names, and no request fails', async () => {

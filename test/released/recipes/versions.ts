@@ -1,10 +1,13 @@
 /** The client and the recipes of a release and of today, and the znodes that each of them writes. */
+import { once } from 'node:events';
+import { expect, it } from 'vitest';
 import * as client from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { importReleased } from '../installed-packages.ts';
 
 type Version = typeof client & typeof recipes;
+type ConnectedVersion = Version & { readonly client: client.CuratorFramework };
 
 export const versions: Record<'released' | 'current', Version> = {
   released: { ...(await importReleased('zookeeper-client-ts')), ...(await importReleased('zookeeper-recipes-ts')) },
@@ -41,3 +44,37 @@ export const treesOf = (
       return await treeOf(user, '/r');
     }),
   );
+
+/** The test gets each version's names, with a client of that version. */
+export const inBothOrders = (
+  title: string,
+  test: (one: ConnectedVersion, other: ConnectedVersion, server: TestingServer) => Promise<void>,
+) =>
+  it.each([
+    ['released', 'current'],
+    ['current', 'released'],
+  ] as const)(`%s, then %s: ${title}`, async (one, other) => {
+    await using server = await TestingServer.start();
+    await using first = await versions[one].connect(server.connectString);
+    await using second = await versions[other].connect(server.connectString);
+    await test({ ...versions[one], client: first }, { ...versions[other], client: second }, server);
+  });
+
+/**
+ * @param mask replaces what differs from run to run
+ * @param added the znodes that a release may not have
+ */
+export const writesWhatItWrote = (
+  use: (version: ConnectedVersion, server: TestingServer) => Promise<unknown>,
+  mask = (line: string) => line,
+  added: readonly string[] = [],
+) =>
+  it('writes the znodes that it wrote', async () => {
+    const trees = await treesOf((version, client, server) => use({ ...version, client }, server));
+    const [was = [], is] = trees.map((tree) => tree.map(mask).sort());
+    expect(is).toEqual([...was, ...added.filter((line) => !was.includes(line))].sort());
+  });
+
+export const untilAborted = async (signal: AbortSignal): Promise<void> => {
+  if (!signal.aborted) await once(signal, 'abort');
+};

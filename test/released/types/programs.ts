@@ -141,4 +141,31 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       // @ts-expect-error
       const options: zk.ConnectOptions = { authorization: [{ scheme: 'digest' }] };`,
   },
+  dd7f5f9: {
+    'gets the types of a job and its result in events and streams': `
+      import { jobEvents$, watchJob$ } from 'curator-ts/rx';
+      const queue = new recipes.JobQueue<Job, string>(client, '/a');
+      queue.on('done', (job, result) => [job.id.length, result.length]);
+      watchJob$(queue, 'id').subscribe(({ result }) => result?.length);
+      jobEvents$(queue).subscribe((event) => event.type === 'done' && event.result.length);
+      // @ts-expect-error
+      queue.setSchedule('name', { everyMs: 1 }, 'no job');`,
+    'gives a worker pauses of each kind, and a queue for dead letters': `
+      const queue = new recipes.JobQueue<Job>(client, '/a');
+      const deadLetters = new recipes.JobQueue<recipes.DeadLetter<Job>>(client, '/b');
+      queue.work((job) => job.progress(job.data.id), { retryPauseMs: [1, 2], deadLetters });
+      queue.work(() => 1, { retryPauseMs: (attempt) => 2 ** attempt });`,
+    'locks a list of names, and gets the result': `
+      (names: readonly string[]): Promise<bigint> => recipes.lockManager(client, '/a').request(names, (lock) => lock.token);`,
+    'closes workers, schedules and shards under a deadline': `
+      const stop = new recipes.JobQueue(client, '/a').work(() => 1);
+      const report = recipes.schedule(client, '/b', { everyMs: 1 }, (_, tick) => tick.getTime());
+      const tenants = recipes.shards(client, '/c', { keys: ['a'] }, async (key, { token }) => console.log(key.length, token + 1n));
+      zk.closeOnSignals(client, stop, report, tenants, { timeoutMs: 1 });`,
+    'mounts the console, also with requests of its own type': `
+      import { createServer, type IncomingMessage } from 'node:http';
+      import { consoleHandler } from 'curator-ts/console';
+      createServer(consoleHandler(client, { authorize: ({ headers }) => headers.cookie === 'reader' && 'read' }));
+      consoleHandler(client, { authorize: async (request: IncomingMessage & { isAdmin: boolean }) => (request.isAdmin ? 'write' : false) });`,
+  },
 };

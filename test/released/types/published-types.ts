@@ -18,6 +18,9 @@ export const options: ts.CompilerOptions = {
   noEmit: true,
 };
 
+/** Without it, each type that comes from Nest would be `any`. */
+const NEST = fileURLToPath(new URL('../../../nestjs/types/nest.d.ts', import.meta.url));
+
 /** What `import` finds, seen from a folder. */
 const typesOf = (entry: string, folder: string): string | undefined =>
   ts.resolveModuleName(entry, join(folder, 'program.mts'), options, ts.sys, undefined, undefined, ts.ModuleKind.ESNext)
@@ -33,7 +36,10 @@ export function compareTypes(before: string, now: string): readonly Break[] {
     breaks.push({ name: entry, what: 'can no longer be imported' });
     return [];
   });
-  const program = ts.createProgram({ options, rootNames: pairs.flatMap(({ old, current }) => [old, current]) });
+  const program = ts.createProgram({
+    options,
+    rootNames: [NEST, ...pairs.flatMap(({ old, current }) => [old, current])],
+  });
   const checker = program.getTypeChecker();
   const exportsOf = (file: string): Map<string, ts.Symbol> => {
     const source = program.getSourceFile(file);
