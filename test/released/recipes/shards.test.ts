@@ -1,0 +1,45 @@
+/** No znode has the plan of `shards`, so both versions must compute the same one from the members. */
+import { expect } from 'vitest';
+import { describeSince } from '../releases.ts';
+import { inBothOrders, untilAborted, writesWhatItWrote } from './versions.ts';
+
+describeSince('dd7f5f9', 'shards', () => {
+  writesWhatItWrote(
+    async ({ shards, client }) => {
+      const options = { keys: ['acme', 'ü/1 100%', '..'], id: 'http://me:80', settleMs: 0 };
+      const instance = shards(client, '/r', options, (_, { signal }) => untilAborted(signal));
+      await expect.poll(() => instance.ownedKeys.size).toBe(3);
+    },
+    (line) => line.replace(/(?<=members\/<uuid>_)[\da-f]+/, '<session>'),
+  );
+
+  inBothOrders('all instances agree on the owners, and each key has one at a time', async (one, other) => {
+    const shared = Array.from({ length: 100 }, (_, number) => `tenant/${number}`);
+    const [owners, tokens, faults] = [new Map(), new Map(), []];
+    const start = ({ shards, client }, id) =>
+      shards(client, '/r', { keys: [...shared, `only ${id}`], id, settleMs: 0 }, async (key, { signal, token }) => {
+        if (owners.has(key)) faults.push(`${key} has two owners`);
+        if (token <= tokens.get(key)) faults.push(`the token of ${key} has not risen`);
+        owners.set(key, id);
+        tokens.set(key, token);
+        await untilAborted(signal);
+        owners.delete(key);
+      });
+    async function expectAgreement(instances) {
+      const keys = [...shared, ...Object.keys(instances).map((id) => `only ${id}`)];
+      const isAgreed = (key) => Object.values(instances).every((each) => each.ownerOf(key) === owners.get(key));
+      await expect.poll(() => keys.filter((key) => !(owners.get(key) in instances && isAgreed(key)))).toEqual([]);
+    }
+
+    await using a = start(one, 'a');
+    await expectAgreement({ a });
+    await using b = start(other, 'b');
+    await using c = start(one, 'c');
+    await using d = start(other, 'd');
+    await expectAgreement({ a, b, c, d });
+    expect(new Set(shared.map((key) => owners.get(key))).size).toBe(4);
+    await Promise.all([a.close(), c.close()]);
+    await expectAgreement({ b, d });
+    expect(faults).toEqual([]);
+  });
+});
