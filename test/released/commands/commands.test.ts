@@ -2,7 +2,7 @@
  * Each command and flag does what it did: those of the released version and of today are run beside each other. Text may be added to
  * what they print, and nothing may disappear. `zkserver` has tests of its own in the latest release's suite.
  */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,27 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-
-const released = join(inject('project'), 'released');
-const current = inject('project');
-const versions = [released, current];
-
-const manifestOf = (version, name) =>
-  JSON.parse(readFileSync(join(version, 'node_modules', name, 'package.json'), 'utf8'));
-
-/** What `npx` would run. The command may name its package: `zkcli of curator-ts`. */
-function programOf(version, command) {
-  const [bin, name = bin === 'zkcli' ? 'zookeeper-client-ts' : 'zookeeper-server-ts'] = command.split(' of ');
-  return join(version, 'node_modules', name, manifestOf(version, name).bin[bin]);
-}
-
-const run = (version, command, words, input = '') =>
-  new Promise((resolve) => {
-    const options = { maxBuffer: 2 ** 26 };
-    const done = (error, output, errors) =>
-      resolve({ exitCode: error?.code ?? 0, errors, lines: output.trim().split('\n') });
-    execFile(process.execPath, [programOf(version, command), ...words], options, done).stdin.end(input);
-  });
+import { current, manifestOf, programOf, released, run, shapeOf, versions } from './run-command.ts';
 
 let folder: string;
 const inData = (name) => join(folder, 'standalone/version-2', name);
@@ -104,15 +84,6 @@ it('zktxnlog log.1 --follow', async () => {
   child.kill('SIGINT');
   await exited;
 });
-
-/** The names of all fields and the types of their values: times, ids and numbers of lines differ. */
-function shapeOf(value) {
-  if (Array.isArray(value)) return [...new Set(value.map((each) => JSON.stringify(shapeOf(each))))].sort();
-  if (value === null || typeof value !== 'object') return typeof value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, each]) => [name, name === 'code' ? each : shapeOf(each)]),
-  );
-}
 
 it('zkcli, with each command and flag of zkcli.txt', async () => {
   const input = readFileSync(new URL('zkcli.txt', import.meta.url), 'utf8');

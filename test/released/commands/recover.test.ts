@@ -1,0 +1,87 @@
+/** `zkserver recover` of both versions, each on a copy of the release's data. Today's server finds the same in both. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, inject, it } from 'vitest';
+import { ZooKeeper } from 'zookeeper-client-ts';
+import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { startProgram } from '../../support/process/program.fixture.ts';
+import { readZnodes, SUPER, SUPER_DIGEST } from '../data/contents.js';
+import { describeSince } from '../releases.ts';
+import { programOf, versions } from './run-command.ts';
+
+const DATA = fileURLToPath(new URL(`../fixtures/${inject('commit')}/data.tgz`, import.meta.url));
+/** Above all that a recovery derives from the clock. */
+const FLOOR = 2n ** 62n;
+
+function prepare(version, ...settings) {
+  const cwd = mkdtempSync(join(inject('project'), 'recover-'));
+  const dataDir = join(cwd, 'standalone');
+  execFileSync('tar', ['-xzf', DATA, '-C', cwd, 'standalone']);
+  const lines = [`dataDir=${dataDir}`, 'clientPort=2181', 'extendedTypesEnabled=true', ...settings];
+  writeFileSync(join(cwd, 'zoo.cfg'), lines.join('\n'));
+  async function recover(words, env = {}) {
+    const command = [programOf(version, 'zkserver'), 'recover', ...words, 'zoo.cfg'];
+    const program = startProgram(process.execPath, command, { cwd, env });
+    return { exitCode: await program.exited, output: program.stdout + program.stderr };
+  }
+  return { dataDir, recover };
+}
+
+/** The znodes, without the zxids that depend on the time of the recovery, and the next fencing token. */
+async function open(dataDir) {
+  const options = { clientPort: 0, clientPortAddress: '127.0.0.1', extendedTypesEnabled: true };
+  await using server = await ZooKeeperServer.start({ ...options, dataDir, superDigest: SUPER_DIGEST });
+  await using client = new ZooKeeper({ connectString: server.connectString });
+  await client.addAuth('digest', SUPER);
+  const znodes = Object.entries(await readZnodes(client)).map(([path, { pzxid: _, ...rest }]) => ({ path, ...rest }));
+  return { znodes, token: (await client.create('/new')).stat.czxid };
+}
+
+describeSince('dd7f5f9', 'zkserver recover', () => {
+  it.each([
+    { words: [], lives: 4 },
+    { words: ['--from', 'standalone/version-2/snapshot.2c.gz'], lives: 1 },
+    { words: ['--accept-loss'], lost: 'version-2/log.85', lives: 3 },
+    { words: ['--token-floor', `${FLOOR}`], lost: 'version-2', lives: 0, floor: FLOOR },
+  ])('leaves the same data with $words', async ({ words, lost, lives, floor = 10n ** 18n }) => {
+    const [was, is] = await Promise.all(
+      versions.map(async (version) => {
+        const { dataDir, recover } = prepare(version);
+        if (lost !== undefined) rmSync(join(dataDir, lost), { recursive: true });
+        const { exitCode, output } = await recover(words);
+        expect(exitCode, output).toBe(0);
+        const { znodes, token } = await open(dataDir);
+        expect(token).toBeGreaterThan(floor);
+        return znodes;
+      }),
+    );
+    expect(was.filter(({ path }) => /^\/life \d$/.test(path))).toHaveLength(lives);
+    expect(is).toEqual(was);
+  });
+
+  it('takes the list of --members', async () => {
+    const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:288${id}:388${id}:participant`);
+    for (const version of versions) {
+      const { dataDir, recover } = prepare(version, 'reconfigEnabled=true', 'initLimit=5', 'syncLimit=5', ...members);
+      writeFileSync(join(dataDir, 'myid'), '1\n');
+      const { exitCode, output } = await recover(['--members', members.slice(0, 2).join(' ')]);
+      expect(exitCode, output).toBe(0);
+      expect(/the members are: .*/.exec(output)[0].match(/server\.\d/g)).toEqual(['server.1', 'server.2']);
+    }
+  });
+
+  it('stops at logs that its settings leave out, unless ZOO_IGNORED_SIGNS names their folder', async () => {
+    for (const version of versions) {
+      const { dataDir, recover } = prepare(version);
+      const sign = join(dataDir, 'datalog');
+      mkdirSync(join(sign, 'version-2'), { recursive: true });
+      for (const name of readdirSync(join(dataDir, 'version-2')).filter((name) => !name.startsWith('snapshot.')))
+        renameSync(join(dataDir, 'version-2', name), join(sign, 'version-2', name));
+      expect(await recover(['--accept-loss'])).toEqual({ exitCode: 1, output: expect.stringContaining(sign) });
+      const { exitCode, output } = await recover(['--accept-loss'], { ZOO_IGNORED_SIGNS: sign });
+      expect(exitCode, output).toBe(0);
+    }
+  });
+});
