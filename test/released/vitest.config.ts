@@ -49,8 +49,6 @@ const projects = releases.map((commit, index) => {
       // It tests the comparison itself, so once is enough.
       exclude: next === undefined ? [] : ['types/type-comparison.test.ts'],
       provide: { commit, project, nextProject: next && join(folder, next) },
-      // Otherwise `user.fixture.ts` asks Git for a date, which only limits what npm installs. No test here installs anything.
-      env: { NEWEST_TOOLS: '1' },
       // Node loads compiled code much faster than Vite does.
       server: { deps: { external: [/\/dist\//] } },
       // The files of a release share a process, so that both versions and the compiler are loaded and optimized once.
