@@ -33,21 +33,28 @@ const FILES = {
   suite: suite.run.map((name) => `test/integration/${name}.test.ts`),
 };
 
+/** The gate has no time for these files of `promises`, so `programs` runs them. */
+const slowFiles = (isLatest: boolean) => [
+  'recipes/killed-jobs.test.ts',
+  ...(isLatest ? [] : ['recipes/own-recipes.test.ts']),
+];
+
 /** As in the repository's own configuration: no helper threads, and a larger young generation. */
 const CHEAPER_GARBAGE = ['--single-threaded-gc', '--min-semi-space-size=16', '--max-semi-space-size=32'];
 
 const projects = releases.map((commit, index) => {
   const project = join(folder, commit);
   const next = releases[index + 1];
+  const slow = slowFiles(next === undefined);
   return {
     root: part === 'suite' ? project : here,
     // The suite names the simulator's workspace, which users get as this entry point.
     resolve: { alias: { 'zookeeper-simulator-ts': 'curator-ts/testing/simulate' } },
     test: {
       name: `${part} of ${commit}`,
-      include: FILES[part],
-      // It tests the comparison itself, so once is enough.
-      exclude: next === undefined ? [] : ['types/type-comparison.test.ts'],
+      include: [...FILES[part], ...(part === 'programs' ? slow : [])],
+      // The comparison's own test needs to run only once.
+      exclude: [...(next === undefined ? [] : ['types/type-comparison.test.ts']), ...(part === 'promises' ? slow : [])],
       provide: { commit, project, nextProject: next && join(folder, next) },
       // Node loads compiled code much faster than Vite does.
       server: { deps: { external: [/\/dist\//] } },
