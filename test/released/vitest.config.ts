@@ -71,5 +71,7 @@ const projects = releases.map((commit, index) => {
   };
 });
 
-// The suite mostly waits, so two cores have room for four of its files.
-export default defineConfig({ test: { maxWorkers: part === 'suite' ? 4 : 2, silent: 'passed-only', projects } });
+/** The more a part waits, the more of its files fit on two cores. */
+const WORKERS = { programs: 2, promises: 3, suite: 4 };
+
+export default defineConfig({ test: { maxWorkers: WORKERS[part], silent: 'passed-only', projects } });
