@@ -11,5 +11,6 @@ export default defineConfig({
     reporters: ['verbose'],
     testTimeout: 600_000,
     hookTimeout: 600_000,
+    expect: { poll: { timeout: 120_000 } },
   },
 });
