@@ -2,7 +2,7 @@
 // @module-tag measures
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { shards } from 'zookeeper-recipes-ts';
 import { ZkServerProcess } from '../../support/process/zkserver-process.fixture.ts';
@@ -54,11 +54,15 @@ it('ever-new keys leave the heap where it was', { timeout: 180_000 }, async () =
     for (const last = round + rounds; round < last; round++) {
       const keys = keysOf(1000, `round ${round}`);
       instance.setKeys(keys);
-      await expect.poll(() => keys.every((key) => instance.ownedKeys.has(key)), PATIENCE).toBe(true);
+      // `expect.poll` would keep the keys of each round until the test ends.
+      await vi.waitUntil(() => keys.every((key) => instance.ownedKeys.has(key)), PATIENCE);
     }
     return heapBytes();
   };
-  const before = await heapAfter(5);
+  // A single sample may include the keys of the round before, while they are given back.
+  const lowestAfter = async (rounds: number) =>
+    Math.min(await heapAfter(rounds), await heapAfter(1), await heapAfter(1));
+  const before = await lowestAfter(5);
   // Less than 50 bytes for each key.
-  expect((await heapAfter(30)) - before).toBeLessThan(1_500_000);
+  expect((await lowestAfter(30)) - before).toBeLessThan(1_500_000);
 });
