@@ -52,10 +52,12 @@ export function nextAttempt(
     runs: stored.state?.runs,
   };
 
-  // 1. A request retries the tick that is not done, or else makes a tick of its own.
+  // 1. A request retries the tick that has run and is not done, or else makes a tick of its own.
   if (requestedAt !== undefined) {
     const asked: OpenTick =
-      open !== undefined && !open.isManual ? open : { ...toOpen(manualTick(state, requestedAt)), isManual: true };
+      open !== undefined && awaitsRetry(open, state)
+        ? open
+        : { ...toOpen(manualTick(state, requestedAt)), isManual: true };
     return { kind: 'takeRequest', state: { ...state, open: { ...asked, retryAt: undefined, isRequested: true } } };
   }
   // 2. What was asked for goes first, also in a pause.
@@ -75,6 +77,10 @@ export function nextAttempt(
     until: plan.catchUp === 'all' && !open.isManual ? retryAt : Math.min(retryAt, nextTick),
   };
 }
+
+/** A tick is stored before its work begins. If a pause, a request or a stop comes between, it is open and has never run. */
+const awaitsRetry = ({ tick, attempts, crashes, isManual }: OpenTick, { runs }: ScheduleState): boolean =>
+  !isManual && (attempts + crashes > 0 || runs?.[0]?.tick === tick);
 
 const toOpen = (tick: number): OpenTick => ({ tick, attempts: 0, crashes: 0 });
 

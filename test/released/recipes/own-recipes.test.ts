@@ -317,15 +317,17 @@ describeRecipe('schedule', () => {
     inBothOrders('a leader obeys pause, runNow and resume', async (one, other) => {
       const options = { everyMs: 50, catchUp: 'all' };
       const ticks = [];
-      const start = ({ schedule, client }) => schedule(client, '/s', options, (_, tick) => ticks.push(tick));
       const status = () => one.readSchedule(one.client, '/s');
-      const control = start(one);
+      // The pause comes during a run. If it met the start of a tick, a leader of 0.2.0 would take that tick for the extra run.
+      const control = one.schedule(one.client, '/s', options, async (_, tick) => {
+        await control.pause();
+        ticks.push(tick);
+      });
       await expect.poll(() => ticks).not.toEqual([]);
-      await control.pause();
       await control.close();
       const { length } = ticks;
 
-      await using _leader = start(other);
+      await using _leader = other.schedule(other.client, '/s', options, (_, tick) => ticks.push(tick));
       await expect.poll(status).toMatchObject({ leader: expect.any(String) });
       await control.runNow();
       await expect.poll(async () => (await status()).runs[0]).toMatchObject({ isManual: true, outcome: 'done' });

@@ -5,6 +5,8 @@ import { controlSchedule, JobQueue, type ScheduledJob, schedule } from 'zookeepe
 import { at, FORMS, newService, PATH, RECORD, START, slowWork, startWith } from './schedule-service.fixture.ts';
 
 const fail = () => Promise.reject(new Error('no disk'));
+const untilInterrupted = ({ signal }: { signal: AbortSignal }) =>
+  new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
 
 /** A service with a process that only controls the schedule. */
 async function controlled(start: Parameters<typeof newService>[0]) {
@@ -105,6 +107,40 @@ describe('runNow', () => {
     expect(runs).toEqual([expect.stringMatching(/^a 12\./), expect.stringMatching(/^a 12\./), 'a 20']);
   });
 
+  it.each([
+    ['the request', []],
+    ['a pause', ['pause']],
+    ['a pause and a change of leader', ['pause', 'stop']],
+  ])('adds a run, however close to a tick %s comes', async (_, before) => {
+    const orders = new Set<number | undefined>();
+    for (let ms = 0; ms < 30; ms++) {
+      const { run, join, read, call } = await controlled(startWith({ everyMs: 1_000, catchUp: 'all' }));
+      const stop = await join('a');
+      await run.runFor(START + 990 - run.client.clock.wallTime() + ms);
+      if (before.includes('stop')) {
+        await run.perform(() => controlSchedule(run.client, PATH).pause().then(stop));
+        await join('b');
+      } else if (before.includes('pause')) await call('pause');
+      await call('runNow');
+      await call('resume');
+      const done = (await read())?.runs.map(({ isManual, tick }) => (isManual ? 'extra' : tick.getTime() - START));
+      expect(done?.toSorted(), `after ${ms} ms`).toEqual([1_000, 'extra']);
+      orders.add(done?.indexOf('extra'));
+    }
+    expect(orders).toEqual(new Set([0, 1]));
+  });
+
+  it('gives an interrupted tick its retry, which a new instance would otherwise skip', async () => {
+    const { run, runs, join, call } = await controlled(startWith({ everyMs: 10_000, catchUp: 'skip' }));
+    const stop = await join('a', untilInterrupted);
+    await run.runFor(11_000);
+    await run.perform(stop);
+    await call('runNow');
+    await join('b');
+    await run.runFor(1_000);
+    expect(runs).toEqual(['a 10', 'b 10']);
+  });
+
   it('waits for the running work, and requests that wait together cause one run', async () => {
     const { run, runs, join, read, call } = await controlled(startWith({ cron: '@yearly' }));
     const slow = slowWork();
@@ -121,10 +157,7 @@ describe('runNow', () => {
     await run.perform(await join('a'));
     await call('pause');
     await call('runNow');
-    const stop = await join(
-      'a',
-      ({ signal }) => new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
-    );
+    const stop = await join('a', untilInterrupted);
     await run.perform(stop);
     await join('b');
     await run.runFor(30_000);
