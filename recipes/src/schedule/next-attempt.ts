@@ -37,7 +37,10 @@ export function nextAttempt(
   );
   const due = step.kind === 'run' ? step.tick : undefined;
   // A later tick replaces one that is not done.
-  const open = earlier?.open?.isManual || earlier?.open?.tick === due ? earlier?.open : undefined;
+  const left = earlier?.open?.isManual || earlier?.open?.tick === due ? earlier?.open : undefined;
+  // A tick that has never run awaits no retry. In a pause it counts as missed, and otherwise a request waits for it.
+  const isUnstarted = left !== undefined && !left.isRequested && !hasRun(left, earlier?.runs);
+  const open = isUnstarted && isPaused ? undefined : left;
   const state: ScheduleState = {
     schedule: 1,
     ...plan.timing,
@@ -52,12 +55,11 @@ export function nextAttempt(
     runs: stored.state?.runs,
   };
 
-  // 1. A request retries the tick that has run and is not done, or else makes a tick of its own.
+  if (isUnstarted && !isPaused) return { kind: 'begin', state, open: left };
+  // 1. A request retries the tick that is not done, or else makes a tick of its own.
   if (requestedAt !== undefined) {
     const asked: OpenTick =
-      open !== undefined && awaitsRetry(open, state)
-        ? open
-        : { ...toOpen(manualTick(state, requestedAt)), isManual: true };
+      open !== undefined && !open.isManual ? open : { ...toOpen(manualTick(state, requestedAt)), isManual: true };
     return { kind: 'takeRequest', state: { ...state, open: { ...asked, retryAt: undefined, isRequested: true } } };
   }
   // 2. What was asked for goes first, also in a pause.
@@ -78,9 +80,9 @@ export function nextAttempt(
   };
 }
 
-/** A tick is stored before its work begins. If a pause, a request or a stop comes between, it is open and has never run. */
-const awaitsRetry = ({ tick, attempts, crashes, isManual }: OpenTick, { runs }: ScheduleState): boolean =>
-  !isManual && (attempts + crashes > 0 || runs?.[0]?.tick === tick);
+/** A tick is stored before its work begins, and a pause, a request or a stop may come between. */
+const hasRun = ({ tick, attempts, crashes }: OpenTick, runs: ScheduleState['runs']): boolean =>
+  attempts + crashes > 0 || runs?.[0]?.tick === tick;
 
 const toOpen = (tick: number): OpenTick => ({ tick, attempts: 0, crashes: 0 });
 

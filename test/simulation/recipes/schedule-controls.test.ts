@@ -2,7 +2,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { controlSchedule, JobQueue, type ScheduledJob, schedule } from 'zookeeper-recipes-ts';
-import { at, FORMS, newService, PATH, RECORD, START, slowWork, startWith } from './schedule-service.fixture.ts';
+import { at, FORMS, newService, PATH, RECORD, START, STATE, slowWork, startWith } from './schedule-service.fixture.ts';
 
 const fail = () => Promise.reject(new Error('no disk'));
 const untilInterrupted = ({ signal }: { signal: AbortSignal }) =>
@@ -88,6 +88,23 @@ describe('pause', () => {
     }
     expect(counts).toEqual(new Set([0, 1]));
   });
+
+  it('lets a tick count as missed, however close it was to its start', async () => {
+    const counts = new Set<number>();
+    for (let ms = 0; ms < 30; ms += 2) {
+      const { run, runs, join, call, stepClock } = await controlled(
+        startWith({ cron: '1 0 0 * * *', catchUp: 'skip' }),
+      );
+      await join('a');
+      await run.runFor(START + 998 - run.client.clock.wallTime() + ms);
+      await call('pause');
+      counts.add(runs.splice(0).length);
+      stepClock(3_600_000);
+      await call('resume');
+      expect(runs, `after ${ms} ms`).toEqual([]);
+    }
+    expect(counts).toEqual(new Set([0, 1]));
+  });
 });
 
 describe('runNow', () => {
@@ -128,6 +145,16 @@ describe('runNow', () => {
       orders.add(done?.indexOf('extra'));
     }
     expect(orders).toEqual(new Set([0, 1]));
+  });
+
+  it('waits for a tick that the last leader has stored and not begun', async () => {
+    const { run, runs, join, call } = await controlled(startWith({ everyMs: 1_000, catchUp: 'skip' }));
+    const stop = await join('a');
+    while (!run.textAt(STATE)?.includes('runBy')) await run.runFor(0.1);
+    await run.perform(stop);
+    await call('runNow');
+    await join('b');
+    expect(runs).toEqual(['b 1', expect.stringMatching(/^b 1\./)]);
   });
 
   it('gives an interrupted tick its retry, which a new instance would otherwise skip', async () => {

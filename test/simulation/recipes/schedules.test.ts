@@ -2,7 +2,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, OPEN_ACL, Permission } from 'zookeeper-client-ts';
-import { JobQueue, LeaderSelector, schedule } from 'zookeeper-recipes-ts';
+import { controlSchedule, JobQueue, LeaderSelector, schedule } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
 import {
@@ -112,6 +112,23 @@ describe.each(Object.entries(FORMS))('%s', (_, start) => {
     await run.runFor(2_000);
     expect(runs).toHaveLength(1);
     expect((await read())?.lastRun?.by).toBe('a');
+  });
+
+  it.each([
+    ['', false],
+    [' in a pause', true],
+  ])('an extra run%s does not repeat work that has returned without a record', async (_, isPaused) => {
+    const { run, runs, finish } = await atWork();
+    const control = controlSchedule(run.other, PATH);
+    if (isPaused) await run.performElsewhere(() => control.pause());
+    await run.runFor(100);
+    await run.performElsewhere(() => control.runNow());
+    await run.performElsewhere(() => run.other.delete(`${PATH}/${run.childrenAt(PATH)[0]}`));
+    await finish();
+    await run.runFor(2_000);
+    await run.performElsewhere(() => control.resume());
+    await run.runFor(1_000);
+    expect(runs).toEqual([expect.stringMatching(/^a \d+$/), expect.stringMatching(/^a \d+\./)]);
   });
 
   it('reports a record that a wrong clock left in the future, and goes on when it is deleted', async () => {
