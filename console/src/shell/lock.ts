@@ -138,5 +138,8 @@ async function supervise(group: ProcessGroup, { deadlines, guard, onDanger }: Su
       };
     });
   }
+  // The guard may have killed the group while this process was stopped, and the exit may be the first that it learns.
+  const { danger, killInMs } = deadlines.read();
+  if (!isInDanger && danger !== undefined && killInMs <= 0) onDanger(danger);
   return wasCutShort;
 }

@@ -221,10 +221,13 @@ describe('the lock', () => {
 
 describe('before the lock passes on, the command is ended', () => {
   /** The command has a sixth of the session to die. */
-  async function holdStubbornly(connectString: string, script = STUBBORN): Promise<{ run: Zkcli; pid: number }> {
-    const run = await new Zkcli(['-server', connectString, '-timeout', '5000', 'lock', path, ...sh(script)]).prints(
-      ' up',
-    );
+  async function holdStubbornly(
+    connectString: string,
+    script = STUBBORN,
+    wrapper: string[] = [],
+  ): Promise<{ run: Zkcli; pid: number }> {
+    const words = ['-server', connectString, '-timeout', '5000', 'lock', path, ...sh(script)];
+    const run = await new Zkcli(words, wrapper).prints(' up');
     return { run, pid: Number.parseInt(run.out, 10) };
   }
   const runsAtHandOver = (pid: number) => writeLock().using(() => isRunning(pid));
@@ -243,9 +246,19 @@ describe('before the lock passes on, the command is ended', () => {
     expect(isRunning(daemon)).toBe(true);
   });
 
-  it('while zkcli is stopped', async () => {
-    const { run, pid } = await holdStubbornly(server.connectString);
-    run.child.kill('SIGSTOP');
+  /** After its timers, Node handles the exit of a child before the timers that have become due since. */
+  const STOP_IN_TIMER = "process.on('SIGURG',()=>setTimeout(()=>process.kill(process.pid,'SIGSTOP')))";
+
+  it.each([
+    ['at any moment', 'SIGSTOP', []],
+    [
+      "so that it sees the command's end first",
+      'SIGURG',
+      ['env', `NODE_OPTIONS=--import=data:text/javascript,${STOP_IN_TIMER}`],
+    ],
+  ])('while zkcli is stopped %s', async (_, signal, wrapper) => {
+    const { run, pid } = await holdStubbornly(server.connectString, STUBBORN, wrapper);
+    run.child.kill(signal);
     expect(await runsAtHandOver(pid)).toBe(false);
     run.child.kill('SIGCONT');
     expect(await run.ended).toMatchObject({ code: 137, err: expect.stringContaining('is given up') });
