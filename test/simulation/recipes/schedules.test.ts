@@ -118,7 +118,7 @@ describe.each(Object.entries(FORMS))('%s', (_, start) => {
     ['', false],
     [' in a pause', true],
   ])('an extra run%s does not repeat work that has returned without a record', async (_, isPaused) => {
-    const { run, runs, finish } = await atWork();
+    const { run, runs, finish, read } = await atWork();
     const control = controlSchedule(run.other, PATH);
     if (isPaused) await run.performElsewhere(() => control.pause());
     await run.runFor(100);
@@ -126,6 +126,7 @@ describe.each(Object.entries(FORMS))('%s', (_, start) => {
     await run.performElsewhere(() => run.other.delete(`${PATH}/${run.childrenAt(PATH)[0]}`));
     await finish();
     await run.runFor(2_000);
+    expect((await read())?.lastRun?.by).toBe('a');
     await run.performElsewhere(() => control.resume());
     await run.runFor(1_000);
     expect(runs).toEqual([expect.stringMatching(/^a \d+$/), expect.stringMatching(/^a \d+\./)]);
