@@ -95,6 +95,7 @@ export {
 } from './errors.ts';
 export type { ZookeeperCompatibility } from './features/server-features.ts';
 export { closeOnSignals } from './framework/close-on-signals.ts';
+export { CuratorFrameworkFactory, CuratorFrameworkState } from './framework/factory.ts';
 export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework/framework.ts';
 export {
   type ConnectOptions,

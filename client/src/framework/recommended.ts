@@ -1,7 +1,7 @@
 import type { FrameworkOptions } from './options.ts';
 
 /**
- * The options that suit a service: `connect(hosts, recommended)`, or `connect(hosts, { ...recommended, logger })`.
+ * The options that suit a service: `connect(hosts, { ...recommended, logger })`, or `CuratorFramework.builder(recommended)`.
  *
  * - Locks, leaderships and jobs outlast a restart of the bundled servers, and a short loss of the connection.
  * - A killed process is replaced after 16 s. Apache's servers need more than 1.5 × `syncLimit` × `tickTime`, which is
