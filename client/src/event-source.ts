@@ -7,6 +7,7 @@ import { outsideLocks } from './async-scopes.ts';
 import { publishCaught } from './channels/story-channels.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { type Origin, toFailureEntry } from './failure-line.ts';
+import { type EventArgumentsOf, type EventName, Listenable, type ListenerOf, removable } from './listenable.ts';
 import { ListenerList } from './listener-list.ts';
 import { debugLogger, type Logger, log } from './logger.ts';
 import { checkEventName } from './usage-warnings.ts';
@@ -16,23 +17,7 @@ const defaultLogger = debugLogger('zookeeper:listener');
 /** Event name → the arguments of its listeners. */
 export type EventArguments = Record<string, readonly unknown[]>;
 
-/** The same for an interface. With an index signature, it would accept every misspelt name. */
-export type EventArgumentsOf<Events> = Record<keyof Events, readonly unknown[]>;
-
-/**
- * One of the names in `Events`; `Name` learns which. A constraint `Name extends keyof Events` would differ between the
- * recipes, and then a loop over several of them could not call `on`.
- */
-export type EventName<Events, Name> = (Name & keyof Events) | keyof Events | ComputedName<Name>;
-
-/** A plain `string`, which only the running program can check. `Parameters<…>` passes `PropertyKey`, and gets the names. */
-type ComputedName<Name> = [string, Name] extends [Name, string] ? Name : never;
-
-export type ListenerOf<Events extends EventArgumentsOf<Events>, Name extends PropertyKey> = (
-  ...args: (Events & Record<PropertyKey, readonly unknown[]>)[Name]
-) => void;
-
-export class EventSource<Events extends EventArgumentsOf<Events>> {
+export class EventSource<Events extends EventArgumentsOf<Events>> extends Listenable<Events> {
   readonly #listeners = new Map<PropertyKey, ListenerList<Listener>>();
   readonly #logger: Logger | undefined;
   readonly #report: ((error: unknown) => void) | undefined;
@@ -44,6 +29,7 @@ export class EventSource<Events extends EventArgumentsOf<Events>> {
    * @param names all event names; a listener for any other name causes a warning
    */
   constructor(logger?: Logger, report?: (error: unknown) => void, names?: ReadonlySet<string>) {
+    super();
     this.#logger = logger;
     this.#report = report;
     this.#names = names;
@@ -55,11 +41,12 @@ export class EventSource<Events extends EventArgumentsOf<Events>> {
    */
   on<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
-    if (this.#names !== undefined) checkEventName(name, this.#names, this.on);
+    // Node's `events.once` listens for `error` on whatever it is given.
+    if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names, this.on);
     const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
     this.#listeners.set(name, listeners);
     const entry = listeners.add(listener as Listener);
-    return () => void entry.remove();
+    return removable(this, name, listener, () => entry.remove());
   }
 
   /** Whether anybody listens. */

@@ -34,17 +34,22 @@ export { isAskedToStop, type Work } from './drain/work.ts';
 export { CLEAN_UP_MS, JOBS_MS, workloadOf } from './drain/workload.ts';
 export {
   type EventArguments,
-  type EventArgumentsOf,
-  type EventName,
   EventSource,
   isPromise,
-  type ListenerOf,
 } from './event-source.ts';
 export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';
+export {
+  type EventArgumentsOf,
+  type EventName,
+  Listenable,
+  type ListenerMethods,
+  type ListenerOf,
+  removable,
+} from './listenable.ts';
 export { debugLogger, isLogging } from './logger.ts';
 export { type Habits, habits, withHabits } from './name-suggestions.ts';
 export { onAbort } from './on-abort.ts';

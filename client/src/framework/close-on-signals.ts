@@ -17,7 +17,7 @@ import { type CuratorFramework, IS_VIEW } from './framework.ts';
 import { onStopSignal } from './stop-signals.ts';
 
 /**
- * A client, a recipe, anything else with `close`, or a function such as those that `work` and `schedule` return.
+ * A client, a recipe, anything else with `close`, or a function.
  * @inline
  */
 type Resource = { close(): unknown } | AsyncDisposable | (() => unknown);
@@ -113,7 +113,7 @@ function toCloser(resource: unknown, index: number): Closer {
     return { workload, close: () => workload?.drain().then(() => resource.close()) };
   }
   const closable = Object(resource);
-  // The function that stops a worker warns whoever reads its missing `close`.
+  // In 0.2.0, the function that stops a worker warns whoever reads its missing `close`.
   const mayHaveClose = typeof resource !== 'function' || 'close' in resource;
   if (mayHaveClose && typeof closable.close === 'function') return { name: argument, close: () => closable.close() };
   if (typeof closable[Symbol.asyncDispose] === 'function')

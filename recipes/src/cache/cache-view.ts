@@ -1,5 +1,6 @@
 /** The lifecycle of recipes that show the content of a cache in another form. */
 
+import { type EventArgumentsOf, Listenable } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../call/limited-call.ts';
 import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
@@ -15,10 +16,14 @@ export interface ViewedCache {
   close(options?: CacheCallOptions): Promise<void>;
 }
 
-export abstract class CacheView implements AsyncDisposable {
+export abstract class CacheView<Events extends EventArgumentsOf<Events>>
+  extends Listenable<Events>
+  implements AsyncDisposable
+{
   readonly #cache: ViewedCache;
 
   protected constructor(cache: ViewedCache) {
+    super();
     this.#cache = cache;
   }
 

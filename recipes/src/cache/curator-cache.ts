@@ -25,8 +25,10 @@ import {
   type EventName,
   isOtherData,
   isSameZnode,
+  Listenable,
   type ListenerOf,
   optionNames,
+  removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
@@ -122,7 +124,10 @@ const NO_DATA = Buffer.alloc(0);
  * for (const node of cache) connectTo(node.value);
  * ```
  */
-export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<ChildData<T>> {
+export class CuratorCache<T = Uint8Array>
+  extends Listenable<CuratorCacheEvents<T>>
+  implements AsyncDisposable, Iterable<ChildData<T>>
+{
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #serializer: Serializer<T>;
@@ -147,6 +152,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
   #closed: Promise<void> | undefined;
 
   constructor(client: CuratorFramework, path: string, ...[options = {}]: ReadOptionsFor<T, CuratorCacheOptions<T>>) {
+    super();
     checkRecipe(client, path);
     checkOptions('new CuratorCache(client, path, options)', options, OPTIONS);
     this.#events = new RecipeEvents(client, { recipe: 'CuratorCache', path }, [
@@ -210,7 +216,7 @@ export class CuratorCache<T = Uint8Array> implements AsyncDisposable, Iterable<C
     name: EventName<CuratorCacheEvents<T>, Name>,
     listener: ListenerOf<CuratorCacheEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /**

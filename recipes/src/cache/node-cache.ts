@@ -3,7 +3,14 @@
  * creates no parents, because a watch needs none. It stays readable after it or the client is closed.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type ListenerOf,
+  optionNames,
+  removable,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { OptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
@@ -28,7 +35,7 @@ export interface NodeCacheEvents<T> extends ErrorEvents {
  * config.on('nodeChanged', (node) => apply(node?.value));
  * ```
  */
-export class NodeCache<T = Uint8Array> extends CacheView {
+export class NodeCache<T = Uint8Array> extends CacheView<NodeCacheEvents<T>> {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: RecipeEvents<NodeCacheEvents<T>>;
@@ -60,7 +67,7 @@ export class NodeCache<T = Uint8Array> extends CacheView {
     name: EventName<NodeCacheEvents<T>, Name>,
     listener: ListenerOf<NodeCacheEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 }
 

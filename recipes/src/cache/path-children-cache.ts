@@ -6,7 +6,14 @@
  * does not block it (CURATOR-476).
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type ListenerOf,
+  optionNames,
+  removable,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import type { ReadOptionsFor } from '../serializer/serializer.ts';
@@ -44,7 +51,7 @@ export interface PathChildrenCacheEvents<T> extends ErrorEvents {
  * for (const worker of workers.getCurrentData()) assign(worker.value);
  * ```
  */
-export class PathChildrenCache<T = Uint8Array> extends CacheView {
+export class PathChildrenCache<T = Uint8Array> extends CacheView<PathChildrenCacheEvents<T>> {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: RecipeEvents<PathChildrenCacheEvents<T>>;
@@ -109,7 +116,7 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView {
     name: EventName<PathChildrenCacheEvents<T>, Name>,
     listener: ListenerOf<PathChildrenCacheEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /** Returns the index of a child, or the index at which to insert it. */

@@ -14,8 +14,10 @@ import {
   type EventName,
   inBackground,
   isWriteMark,
+  Listenable,
   type ListenerOf,
   optionNames,
+  removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
@@ -62,7 +64,7 @@ const changeTypes: ReadonlySet<EventType> = new Set([
  * watcher.start();
  * ```
  */
-export class PersistentWatcher implements AsyncDisposable {
+export class PersistentWatcher extends Listenable<PersistentWatcherEvents> implements AsyncDisposable {
   readonly path: string;
   readonly recursive: boolean;
   readonly #client: CuratorFramework;
@@ -77,6 +79,7 @@ export class PersistentWatcher implements AsyncDisposable {
   #closed: Promise<void> | undefined;
 
   constructor(client: CuratorFramework, path: string, options: PersistentWatcherOptions = {}) {
+    super();
     checkRecipe(client, path);
     checkOptions('new PersistentWatcher(client, path, options)', options, OPTIONS);
     const { recursive = false } = options;
@@ -102,7 +105,7 @@ export class PersistentWatcher implements AsyncDisposable {
     listener: ListenerOf<PersistentWatcherEvents, Name>,
   ): () => void {
     this.#start.expect();
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /**

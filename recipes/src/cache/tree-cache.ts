@@ -8,6 +8,7 @@ import {
   type EventName,
   type ListenerOf,
   optionNames,
+  removable,
   shareClasses,
   warnOfMistake,
 } from 'zookeeper-client-ts/internal';
@@ -55,7 +56,7 @@ export interface TreeCacheEvents<T> extends ErrorEvents {
  * for (const [name, node] of tree.getCurrentChildren('/apps') ?? []) show(name, node.data);
  * ```
  */
-export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<ChildData<T>> {
+export class TreeCache<T = Uint8Array> extends CacheView<TreeCacheEvents<T>> implements Iterable<ChildData<T>> {
   readonly path: string;
   readonly #cache: CuratorCache<T>;
   readonly #events: RecipeEvents<TreeCacheEvents<T>>;
@@ -127,7 +128,7 @@ export class TreeCache<T = Uint8Array> extends CacheView implements Iterable<Chi
     name: EventName<TreeCacheEvents<T>, Name>,
     listener: ListenerOf<TreeCacheEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 }
 

@@ -7,7 +7,7 @@
  * stays listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, nameOf, parentOf } from 'zookeeper-client-ts';
-import { type EventName, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
+import { type EventName, type ListenerOf, removable, shareClasses } from 'zookeeper-client-ts/internal';
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
@@ -47,7 +47,7 @@ export interface ServiceCacheParts<T> {
  * balance(cache.getInstances());
  * ```
  */
-export class ServiceCache<T = unknown> extends CacheView {
+export class ServiceCache<T = unknown> extends CacheView<ServiceCacheEvents<T>> {
   readonly path: string;
   readonly #cache: PathChildrenCache<ServiceInstance<T>>;
   readonly #children: SteadyChildren<ServiceInstance<T>>;
@@ -113,7 +113,7 @@ export class ServiceCache<T = unknown> extends CacheView {
     name: EventName<ServiceCacheEvents<T>, Name>,
     listener: ListenerOf<ServiceCacheEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /**

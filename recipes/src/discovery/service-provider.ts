@@ -4,9 +4,17 @@
  * holds a watch.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { checkOptions, onAbort, optionNames, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  onAbort,
+  optionNames,
+  removable,
+  shareClasses,
+  warnOfMistake,
+} from 'zookeeper-client-ts/internal';
 import { CacheView } from '../cache/cache-view.ts';
 import { type AcquireOptions, withinTime } from '../call/acquire-timeout.ts';
+import type { ErrorEvents } from '../lifecycle/error-events.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { done, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
@@ -36,6 +44,11 @@ export interface GetInstanceOptions {
   readonly key?: string | undefined;
 }
 
+/** @inline */
+interface ServiceProviderEvents<T> extends ErrorEvents {
+  readonly instancesChanged: readonly [instances: readonly ServiceInstance<T>[]];
+}
+
 const PROVIDER_OPTIONS = optionNames<keyof ServiceProviderOptions>({
   strategy: true,
   filters: true,
@@ -58,7 +71,7 @@ const WAIT_OPTIONS = optionNames<keyof (GetInstanceOptions & AcquireOptions)>({
  * const instance = billing.getInstance();
  * ```
  */
-export class ServiceProvider<T = unknown> extends CacheView {
+export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvents<T>> {
   readonly #client: CuratorFramework;
   readonly #cache: ServiceCache<T>;
   readonly #random: () => number;
@@ -145,8 +158,11 @@ export class ServiceProvider<T = unknown> extends CacheView {
   ): () => void {
     if (name !== 'instancesChanged' && name !== 'error')
       warnOfMistake(`a provider has no event ${JSON.stringify(name)}: did you mean instancesChanged?`, this.on);
-    if (name === 'error') return this.#cache.on(name, listener);
-    return this.#cache.on('cacheChanged', () => listener(this.getAllInstances()));
+    const stop =
+      name === 'error'
+        ? this.#cache.on(name, listener)
+        : this.#cache.on('cacheChanged', () => listener(this.getAllInstances()));
+    return removable(this, name, listener, stop);
   }
 
   #choose({ key }: GetInstanceOptions): ServiceInstance<T> | undefined {

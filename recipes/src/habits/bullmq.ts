@@ -14,7 +14,6 @@ const METRICS = "call collectMetrics() of 'curator-ts/prom-client' or 'curator-t
 const TRACES = "call collectSpans() of 'curator-ts/opentelemetry', and wrap the serializer in withTrace()";
 const JOIN = "pass { id, ifKnown: 'join' } to add(), or ifKnown: 'replace' to keep the latest data";
 const REPLACE = "call queue.add(data, { id, ifKnown: 'replace' }) with the new data and options";
-const LISTEN = 'call queue.on(name, listener), which returns a function that removes the listener';
 const READY = 'a queue needs no start: its calls wait for the connection';
 const PER_JOB = 'pass it to work(), or to each add()';
 
@@ -150,10 +149,8 @@ export const STATE_HABITS: ReadonlyMap<string, string> = new Map([
   ['prioritized', 'waiting'],
 ]);
 
-const EMITTER = { 'once off addListener removeListener removeAllListeners': LISTEN };
-
 export const QUEUE_MEMBERS = habits({
-  ...EMITTER,
+  removeAllListeners: 'call queue.off(name, listener) for each',
   'process getNextJob': 'call queue.work(handler), or loop over queue.consume()',
   waitUntilReady: READY,
   disconnect: 'call queue.close(), and then client.close()',
@@ -193,10 +190,10 @@ export const QUEUE_MEMBERS = habits({
 
 /** Of the function that `work` returns. */
 export const WORKER_MEMBERS = habits({
-  ...EMITTER,
-  on: LISTEN,
-  'close disconnect': 'call the function itself, or queue.close()',
-  'run waitUntilReady isRunning': 'a worker runs from the call of work() until you call this function',
+  'on once off addListener removeListener removeAllListeners':
+    'the queue has the events: call queue.on(name, listener)',
+  disconnect: 'call close()',
+  'run waitUntilReady isRunning': 'a worker runs from the call of work() until close()',
   'pause resume isPaused': 'call it on the queue, for all workers; or stop this one, and call work() again',
   'cancelJob cancelAllJobs': 'call queue.cancel(id)',
   rateLimit: 'throw job.snooze(ms), or call queue.pause()',

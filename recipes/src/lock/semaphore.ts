@@ -22,8 +22,10 @@ import {
   checkMethods,
   checkOptions,
   type EventName,
+  Listenable,
   type ListenerOf,
   optionNames,
+  removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../call/acquire-timeout.ts';
@@ -73,7 +75,7 @@ const OPTIONS = optionNames<keyof SemaphoreOptions>({ data: true });
  * await using three = await workers.acquireMany(3, { timeoutMs: 5_000 });
  * ```
  */
-export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
+export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements InterProcessLock<Ownership> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #calls: LimitedCalls;
@@ -89,6 +91,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     maxLeases: number | SharedCountReader,
     options: SemaphoreOptions = {},
   ) {
+    super();
     checkOptions('new InterProcessSemaphoreV2(client, path, maxLeases, options)', options, OPTIONS);
     const { data } = options;
     checkRecipe(client, path);
@@ -118,7 +121,7 @@ export class InterProcessSemaphoreV2 implements InterProcessLock<Ownership> {
     name: EventName<ErrorEvents, Name>,
     listener: ListenerOf<ErrorEvents, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /**

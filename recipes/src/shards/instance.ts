@@ -9,7 +9,15 @@
  * - Keys start and stop in slices, and the event loop turns between them.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { ChurnMap, type EventName, inBackground, type ListenerOf, workloadOf } from 'zookeeper-client-ts/internal';
+import {
+  ChurnMap,
+  type EventName,
+  inBackground,
+  Listenable,
+  type ListenerOf,
+  removable,
+  workloadOf,
+} from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
@@ -40,7 +48,7 @@ interface Settings {
   readonly work: (key: string, ownership: Ownership) => unknown;
 }
 
-export class Instance {
+export class Instance extends Listenable<ShardsEvents> {
   readonly id: string;
   readonly #client: CuratorFramework;
   readonly #path: string;
@@ -65,6 +73,7 @@ export class Instance {
 
   /** Starts at once. */
   constructor(client: CuratorFramework, path: string, { id, keys, settleMs, work }: Settings) {
+    super();
     this.id = id;
     this.#client = client;
     this.#path = path;
@@ -111,7 +120,7 @@ export class Instance {
     name: EventName<ShardsEvents, Name>,
     listener: ListenerOf<ShardsEvents, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   close(options?: CallLimit): Promise<void> {

@@ -1,6 +1,13 @@
 /** Spreads keys over the instances of a service, so that each key has one owner. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, type EventName, type ListenerOf, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  type ListenerMethods,
+  type ListenerOf,
+  nameOfKind,
+  optionNames,
+} from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
@@ -100,7 +107,7 @@ export function shards(
   path: string,
   options: ShardsOptions,
   work: (key: string, ownership: Ownership) => unknown,
-): ShardsHandle {
+): ShardsHandle & ListenerMethods<ShardsEvents> {
   checkRecipe(client, path);
   checkOptions('shards(client, path, options, work)', options, OPTIONS);
   const { id = Buffer.from(client.lockData).toString().slice(0, ID_LENGTH_MAX), settleMs = SETTLE_MS } = options;

@@ -3,7 +3,7 @@
  * `support_curator`: 4 bytes, big-endian). For counting, use `DistributedAtomicInteger` instead.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type EventName, type ListenerOf, shareClasses } from 'zookeeper-client-ts/internal';
+import { type EventName, Listenable, type ListenerOf, removable, shareClasses } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
@@ -25,13 +25,14 @@ export interface SharedCountEvents extends ErrorEvents {
  * await limit.setCount(20);
  * ```
  */
-export class SharedCount implements AsyncDisposable, SharedCountReader {
+export class SharedCount extends Listenable<SharedCountEvents> implements AsyncDisposable, SharedCountReader {
   readonly #value: SharedValue<number>;
   readonly #seed: number;
   readonly #events: RecipeEvents<SharedCountEvents>;
 
   /** @param seed the 32-bit integer to store if the znode has no value yet */
   constructor(client: CuratorFramework, path: string, seed: number) {
+    super();
     int32.serialize(seed);
     this.#seed = seed;
     this.#events = new RecipeEvents(client, { recipe: 'SharedCount', path }, ['change']);
@@ -64,7 +65,7 @@ export class SharedCount implements AsyncDisposable, SharedCountReader {
     name: EventName<SharedCountEvents, Name>,
     listener: ListenerOf<SharedCountEvents, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /** As {@link SharedValue.start}. */

@@ -23,3 +23,15 @@ export interface QueueErrorContext {
 export interface QueueEvents {
   readonly error: readonly [error: unknown, context: QueueErrorContext];
 }
+
+/** What `work` and `onMessage` return. It stops that one consumer, and leaves the queue open. */
+export interface ConsumerHandle extends AsyncDisposable {
+  /** Takes no more work, and waits for the running calls as the queue's `close` does. May be called twice. */
+  close(options?: CloseQueueOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export const toConsumerHandle = <Stop extends object>(
+  stop: Stop,
+  close: ConsumerHandle['close'],
+): Stop & ConsumerHandle => Object.assign(stop, { close, [Symbol.asyncDispose]: () => close() });

@@ -6,7 +6,15 @@
  * of the servers stay listed ({@link SteadyChildren}).
  */
 import { type CuratorFramework, InvalidArgumentError, joinPath, nameOf } from 'zookeeper-client-ts';
-import { checkOptions, type EventName, type ListenerOf, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  type EventName,
+  Listenable,
+  type ListenerOf,
+  optionNames,
+  removable,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
 import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../call/limited-call.ts';
@@ -45,7 +53,7 @@ export interface GroupMemberEvents<T> extends ErrorEvents {
  * member.on('membersChanged', (members) => balance([...members.keys()]));
  * ```
  */
-export class GroupMember<T = Uint8Array> implements AsyncDisposable {
+export class GroupMember<T = Uint8Array> extends Listenable<GroupMemberEvents<T>> implements AsyncDisposable {
   readonly path: string;
   readonly id: string;
   readonly #client: CuratorFramework;
@@ -69,6 +77,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     id: string,
     ...[options = {}]: OptionsFor<T, GroupMemberOptions<T>>
   ) {
+    super();
     checkRecipe(client, path);
     checkOptions('new GroupMember(client, path, id, options)', options, OPTIONS);
     const { data, serializer } = options;
@@ -108,7 +117,7 @@ export class GroupMember<T = Uint8Array> implements AsyncDisposable {
     name: EventName<GroupMemberEvents<T>, Name>,
     listener: ListenerOf<GroupMemberEvents<T>, Name>,
   ): () => void {
-    return this.#events.on(name, listener);
+    return removable(this, name, listener, this.#events.on(name, listener));
   }
 
   /**

@@ -14,8 +14,10 @@ import {
   checkOptions,
   type EventName,
   inBackground,
+  Listenable,
   type ListenerOf,
   optionNames,
+  removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../call/limited-call.ts';
@@ -59,7 +61,7 @@ const TTL_MS_MAX = 0xff_ffff_ffff;
  * await node.waitForInitialCreate();
  * ```
  */
-export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
+export class PersistentTtlNode<T = Uint8Array> extends Listenable<PersistentNodeEvents> implements AsyncDisposable {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #node: PersistentNode<T>;
@@ -70,6 +72,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
   readonly #closing = new AbortController();
 
   constructor(client: CuratorFramework, path: string, ...[options]: NeededOptionsFor<T, PersistentTtlNodeOptions<T>>) {
+    super();
     checkRecipe(client, path);
     checkOptions('new PersistentTtlNode(client, path, options)', options, OPTIONS);
     const { ttlMs, touchFactor = 2, childNodeName = 'touch', ...nodeOptions } = options;
@@ -102,7 +105,7 @@ export class PersistentTtlNode<T = Uint8Array> implements AsyncDisposable {
     name: EventName<PersistentNodeEvents, Name>,
     listener: ListenerOf<PersistentNodeEvents, Name>,
   ): () => void {
-    return this.#node.on(name, listener);
+    return removable(this, name, listener, this.#node.on(name, listener));
   }
 
   /** As {@link PersistentNode.start}. */
