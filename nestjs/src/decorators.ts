@@ -84,7 +84,7 @@ export function Cron(cron: string, options: CronOptions): MethodDecorator {
 }
 
 /**
- * Calls a method whenever this instance becomes the leader of all instances, as a `LeaderSelector` with `autoRequeue` does.
+ * Calls a method whenever this instance becomes the leader of all instances, as `lead` does.
  * It gets the leadership, and must stop its work when `leadership.signal` fires. That also fires when a shutdown begins.
  *
  * If the method returns earlier, the instance still leads. If it throws, the error is logged, and another instance leads.

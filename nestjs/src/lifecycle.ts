@@ -12,7 +12,7 @@ import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
 import { closeAtExit, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
-import type { LeaderSelector } from 'zookeeper-recipes-ts';
+import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
 import { startWork } from './start-work.ts';
@@ -31,7 +31,7 @@ export class WorkHooks {
   readonly #client: CuratorFramework;
   readonly #options: CuratorModuleOptions;
   readonly #container: ModulesContainer;
-  #selectors: readonly LeaderSelector[] = [];
+  #leaders: readonly LeaderHandle[] = [];
 
   constructor(client: CuratorFramework, options: CuratorModuleOptions, container: ModulesContainer) {
     this.#client = client;
@@ -43,7 +43,7 @@ export class WorkHooks {
   async onApplicationBootstrap(): Promise<void> {
     if (!(this.#options.workers ?? true)) return;
     try {
-      this.#selectors = startWork(this.#client, findDecorated(this.#container));
+      this.#leaders = startWork(this.#client, findDecorated(this.#container));
     } catch (error) {
       // Nest calls no further hook, and the connection would keep the process alive.
       await this.#client.close();
@@ -56,8 +56,8 @@ export class WorkHooks {
     const { shutdownTimeoutMs: timeoutMs = JOBS_MS } = this.#options;
     const workload = workloadOf(this.#client);
     workload?.stopTaking(timeoutMs);
-    const resigned = this.#selectors.map((selector) =>
-      selector.close({ timeoutMs }).catch((error: unknown) => {
+    const resigned = this.#leaders.map((leader) =>
+      leader.close({ timeoutMs }).catch((error: unknown) => {
         // The drain gives that leader up, and logs it.
         if (!hasCode(error, 'OPERATION_TIMEOUT')) throw error;
       }),

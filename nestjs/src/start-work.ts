@@ -1,7 +1,6 @@
 /** Starts the recipes that the decorators ask for. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
-import { type ActiveJob, JobQueue, LeaderSelector, type Ownership, schedule } from 'zookeeper-recipes-ts';
+import { type ActiveJob, JobQueue, type LeaderHandle, lead, schedule } from 'zookeeper-recipes-ts';
 import type { Decorated } from './discovery.ts';
 import { pathOf } from './paths.ts';
 import type { Role } from './roles.ts';
@@ -9,11 +8,11 @@ import type { Role } from './roles.ts';
 type RoleOf<Kind> = Extract<Role, { readonly kind: Kind }>;
 
 /**
- * @returns the elections. A drain ends the other work, but waits for a leader
+ * @returns the elections. Their signals must fire before the drain, which begins after the hooks of all other modules
  * @throws InvalidArgumentError naming the method whose decorator is wrong
  */
-export function startWork(client: CuratorFramework, all: readonly Decorated[]): LeaderSelector[] {
-  const selectors: LeaderSelector[] = [];
+export function startWork(client: CuratorFramework, all: readonly Decorated[]): LeaderHandle[] {
+  const leaders: LeaderHandle[] = [];
   const takenBy = new Map<string, string>();
   for (const decorated of all) {
     for (const role of decorated.roles) {
@@ -34,13 +33,13 @@ export function startWork(client: CuratorFramework, all: readonly Decorated[]): 
         if (role.kind === 'processor') startWorker(client, decorated, role);
         else if (role.kind === 'listener') checkListener(decorated);
         else if (role.kind === 'leader')
-          selectors.push(elect(client, take(pathOf('leader', role.name)), decorated, role));
+          leaders.push(elect(client, take(pathOf('leader', role.name)), decorated, role));
         else if (!role.disabled)
           schedule(client, take(pathOf('cron', role.name)), role.options, (...args) => decorated.call(role, ...args));
       });
     }
   }
-  return selectors;
+  return leaders;
 }
 
 /** The recipes know only the option, and an application has many decorators with it. */
@@ -85,12 +84,8 @@ function startWorker(client: CuratorFramework, decorated: Decorated, role: RoleO
   );
 }
 
-function elect(client: CuratorFramework, path: string, decorated: Decorated, role: RoleOf<'leader'>): LeaderSelector {
-  const takeLeadership = async (_client: CuratorFramework, leadership: Ownership): Promise<void> => {
-    await decorated.call(role, leadership);
-    // It may have left work running. And the instances would elect and call it again without a pause.
-    const { signal } = leadership;
-    if (!signal.aborted) await new Promise<void>((resolve) => onAbort(signal, resolve));
-  };
-  return new LeaderSelector(client, path, { takeLeadership }, role.options).autoRequeue().start();
+function elect(client: CuratorFramework, path: string, decorated: Decorated, role: RoleOf<'leader'>): LeaderHandle {
+  // With an empty id, the znode has the client's default data, or else `host:pid`.
+  const options = { ...role.options, id: role.options.id ?? '' };
+  return lead(client, path, (leadership) => decorated.call(role, leadership), options);
 }

@@ -1,4 +1,5 @@
 /** The entry point `…/rx`. Only programs that import it need `rxjs`. */
+export { leadership$ } from './election/leadership-observable.ts';
 export { watchLeader } from './election/watch-leader.ts';
 export { type JobEvent, jobEvents$, watchJob$ } from './jobs/job-observables.ts';
 export { values$ } from './model/values-observable.ts';

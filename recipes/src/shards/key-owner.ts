@@ -14,9 +14,6 @@ import type { Admission } from './admission.ts';
 import { lockPathOf } from './layout.ts';
 import type { RunEnd, RunLog } from './run-log.ts';
 
-/** After a run of this length, the pauses begin anew. It is longer than the longest pause. */
-const STEADY_MS = 60_000;
-
 /** What the keys of an instance share. */
 export interface KeyScope {
   readonly client: CuratorFramework;
@@ -101,7 +98,7 @@ export class KeyOwner {
       (error: unknown) => (isInterruption(ownership.signal, error) ? undefined : { error }),
     );
     this.#ownership = undefined;
-    if (client.clock.now() - startedAt >= STEADY_MS) this.#pauses.reset();
+    this.#pauses.resetIfSteady(client.clock.now() - startedAt);
     const end: RunEnd = failure === undefined ? { outcome: outcomeOf(reason) } : { outcome: 'failed', ...failure };
     log.onEnd(this.#key, end, this.#pauses.failures + 1);
     return end.outcome === 'failed' || end.outcome === 'returned';

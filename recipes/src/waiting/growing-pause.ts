@@ -2,6 +2,8 @@
 
 const FIRST_PAUSE_MS = 100;
 const PAUSE_MS_MAX = 30_000;
+/** It is longer than the longest pause. */
+const STEADY_MS = 60_000;
 
 export class GrowingPause {
   #failures = 0;
@@ -19,6 +21,11 @@ export class GrowingPause {
   /** After a success. */
   reset(): void {
     this.#failures = 0;
+  }
+
+  /** For work that has no end of its own: a long run is its success. */
+  resetIfSteady(runMs: number): void {
+    if (runMs >= STEADY_MS) this.reset();
   }
 }
 

@@ -1,0 +1,191 @@
+/** The election for services: a `LeaderSelector` whose turn lasts until its signal fires, or its work throws. */
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import {
+  CLEAN_UP_MS,
+  checkOptions,
+  type EventName,
+  Listenable,
+  type ListenerOf,
+  nameOfKind,
+  optionNames,
+  removable,
+  workloadOf,
+} from 'zookeeper-client-ts/internal';
+import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { checkRecipe } from '../call/recipe-arguments.ts';
+import { type ErrorEvents, toEntry } from '../lifecycle/error-events.ts';
+import type { RecipeState } from '../lifecycle/recipe-state.ts';
+import { type Ownership, whenEnded } from '../ownership/ownership.ts';
+import type { PlainNameOption } from '../ownership/plain-contender.ts';
+import { pause } from '../waiting/pause.ts';
+import type { LeaderLatchStatus } from './leader-latch.ts';
+import { LeaderSelector, OWN_RECIPE } from './leader-selector.ts';
+import { LEADERSHIPS, type Leaderships } from './leaderships.ts';
+import type { Participant } from './participant.ts';
+
+/** @inline */
+interface LeadOptions extends PlainNameOption {
+  /** This instance's name, which `getLeader` gives to all participants. `host:pid` by default. */
+  readonly id?: string | undefined;
+}
+
+const OPTIONS = optionNames<keyof LeadOptions>({ id: true, plainName: true });
+const USAGE = 'write lead(client, path, work, options)';
+
+/**
+ * Joins an election, and calls `work` each time that this instance becomes the leader. The work must stop when
+ * `leadership.signal` fires. The next leader starts when it has returned, unless the session has ended.
+ *
+ * - If the work returns earlier, this instance goes on leading.
+ * - If it throws, that is an `error` event, and the next instance leads. This one joins again after a pause, which
+ *   doubles from 100 ms to 30 s, and begins anew after a leadership of a minute. The signal's reason is no failure.
+ * - After an outage or `leadership.release()`, it joins again behind the others.
+ * - It stops with its client's shutdown, so `closeOnSignals` needs only the client.
+ *
+ * A `LeaderSelector` can share the path, also one of Java's Curator.
+ *
+ * ```ts
+ * const leader = lead(client, '/billing/leader', async ({ signal, token }) => {
+ *   while (!signal.aborted) await step(token, signal);
+ * });
+ * ```
+ * @throws InvalidArgumentError
+ */
+export function lead(
+  client: CuratorFramework,
+  path: string,
+  work: (leadership: Ownership) => unknown,
+  options: LeadOptions = {},
+): LeaderHandle {
+  checkRecipe(client, path, USAGE);
+  if (typeof work !== 'function')
+    throw new InvalidArgumentError('work', `a function is needed, not ${nameOfKind(work)}: ${USAGE}`);
+  checkOptions('lead(client, path, work, options)', options, OPTIONS);
+  const { id = client.processName ?? '', plainName } = options;
+  if (typeof id !== 'string') throw new InvalidArgumentError('id', `a text is needed, not ${nameOfKind(id)}`);
+  return new LeaderHandle(client, path, work, { id, plainName });
+}
+
+/** What {@link lead} returns. */
+export class LeaderHandle extends Listenable<ErrorEvents> implements AsyncDisposable {
+  readonly path: string;
+  /** This instance's name. */
+  readonly id: string;
+  readonly #client: CuratorFramework;
+  readonly #selector: LeaderSelector;
+  readonly #work: (leadership: Ownership) => unknown;
+  readonly #removeTaker: (() => void) | undefined;
+  #isWorking = false;
+
+  /** @internal For {@link lead}. */
+  constructor(client: CuratorFramework, path: string, work: (leadership: Ownership) => unknown, options: LeadOptions) {
+    super();
+    const listener = {
+      [OWN_RECIPE]: 'lead',
+      takeLeadership: (_client: unknown, leadership: Ownership) => this.#lead(leadership),
+    };
+    this.#client = client;
+    this.#work = work;
+    this.#selector = new LeaderSelector(client, path, listener, options).autoRequeue().start();
+    this.path = path;
+    this.id = this.#selector.id;
+    // The selector leaves the line by itself.
+    this.#removeTaker = workloadOf(client)?.addTaker({ stopTaking: () => undefined, close: () => void this.#stop() });
+  }
+
+  /** `CLOSED` after `close`, a drain, or the close of its client. */
+  get state(): RecipeState {
+    return this.#selector.state;
+  }
+
+  /** Whether it leads at this moment, see {@link Ownership.isHeld}. */
+  get hasLeadership(): boolean {
+    return this.#selector.hasLeadership;
+  }
+
+  /** For health checks and logs: plain values, safe for JSON. It costs no request. */
+  get status(): Omit<LeaderLatchStatus, 'isPaused'> {
+    const { path, id, state } = this;
+    return { path, id, state, ...this[LEADERSHIPS].status };
+  }
+
+  /** @internal */
+  get [LEADERSHIPS](): Leaderships {
+    return this.#selector[LEADERSHIPS];
+  }
+
+  /**
+   * `error`: the work threw, a server refused a request, or the path has unknown children. Without a listener it goes to
+   * the client's `error` listeners, or to the log. Returns a function that removes the listener.
+   */
+  on<Name extends PropertyKey>(
+    name: EventName<ErrorEvents, Name>,
+    listener: ListenerOf<ErrorEvents, Name>,
+  ): () => void {
+    return removable(this, name, listener, this.#selector.on(name, listener));
+  }
+
+  /** Reads who leads; undefined if nobody takes part. */
+  getLeader(options: CallLimit = {}): Promise<Participant | undefined> {
+    return this.#selector.getLeader(options);
+  }
+
+  /** Reads all participants, the leader first. */
+  getParticipants(options: CallLimit = {}): Promise<Participant[]> {
+    return this.#selector.getParticipants(options);
+  }
+
+  /**
+   * Leaves the election: fires the signal, and hands over when the work has returned. May be called twice.
+   *
+   * Without `timeoutMs`, it waits for the work as a drain does: for 4 s, or until the shutdown's deadline. It then logs a
+   * line and resolves. A limit ends only the wait. Inside the work, call it without `await`.
+   */
+  close(options?: CallLimit): Promise<void> {
+    const closed = this.#stop();
+    const awaited = options?.timeoutMs === undefined ? this.#unlessWorkLasts(closed) : closed;
+    return new LimitedCalls(this.#client, this.path).close(options, awaited);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #lead(leadership: Ownership): Promise<void> {
+    // The work runs until its signal fires, so that fires as soon as a drain waits for it, also with a deadline.
+    const endWork = workloadOf(this.#client)?.add({
+      kind: 'callback',
+      describe: () => `the leader of ${this.path}`,
+      finish: () => void this.#stop(),
+    });
+    this.#isWorking = true;
+    try {
+      await this.#work.call(undefined, leadership);
+      await whenEnded(leadership);
+    } finally {
+      this.#isWorking = false;
+      endWork?.();
+    }
+  }
+
+  /** Never rejects. */
+  #stop(): Promise<void> {
+    this.#removeTaker?.();
+    return this.#selector.close();
+  }
+
+  /** Without an async context, nothing shows whether the caller is the work, which would wait for itself. */
+  async #unlessWorkLasts(closed: Promise<void>): Promise<void> {
+    const workload = workloadOf(this.#client);
+    const { runMs, cleanUpMs } = workload?.hasDeadline
+      ? workload.timeForJobs
+      : { runMs: 0, cleanUpMs: CLEAN_UP_MS.callback };
+    const waiting = new AbortController();
+    void closed.then(() => waiting.abort());
+    await pause(this.#client.clock, runMs + cleanUpMs, waiting.signal);
+    if (!this.#isWorking) return await closed;
+    const what =
+      'close() waits no longer for the work, which must return when its signal fires, and must not await close()';
+    this.#client.log('notice', () => toEntry({ recipe: 'lead', path: this.path }, { what }));
+  }
+}
