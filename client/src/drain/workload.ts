@@ -20,7 +20,7 @@ import { type Demand, isOfProgram, type Taker, type Work, type WorkKind } from '
 /** The member of a client that holds its {@link Workload}. */
 export const WORKLOAD: unique symbol = Symbol.for('curator-ts.workload');
 
-type Newer = 'addDemand' | 'askForLock' | 'serveResource' | 'describeRunning';
+type Newer = 'addDemand' | 'addLastWrite' | 'askForLock' | 'serveResource' | 'describeRunning';
 /** The client may be of another copy of the package. One of 0.2.0 lacks some members. */
 export type SharedWorkload = Omit<Workload, Newer> & Partial<Pick<Workload, Newer>>;
 
@@ -69,6 +69,7 @@ export class Workload {
   readonly #lateLocks = new LateLocks();
   readonly #drained: Promise<void>;
   #onDrained: (() => void) | undefined;
+  readonly #lastWrites = new Set<Promise<void>>();
   readonly #awaitingJobs: (() => void)[] = [];
 
   constructor(clock: Clock, log: (level: 'info' | 'warn', line: string) => void) {
@@ -116,6 +117,17 @@ export class Workload {
   /** Returns a function that removes it. */
   addDemand(demand: Demand): () => void {
     return this.#takers.addDemand(demand);
+  }
+
+  /** A write that the program can't await, and that closing the client must not cut off. It resolves within a second. */
+  addLastWrite(written: Promise<void>): void {
+    this.#lastWrites.add(written);
+    void written.then(() => this.#lastWrites.delete(written));
+  }
+
+  /** Undefined if none is under way. */
+  get lastWrites(): Promise<unknown> | undefined {
+    return this.#lastWrites.size === 0 ? undefined : Promise.all(this.#lastWrites);
   }
 
   /** Returns a function that says that the work has ended. Calling it twice is harmless. */

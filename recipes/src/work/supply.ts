@@ -2,6 +2,7 @@
 import type { CuratorFramework, SessionScope } from 'zookeeper-client-ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import type { Next } from '../waiting/recipe-loop.ts';
+import type { Leavable } from './left-items.ts';
 
 /**
  * Opens the supply of one consumer in one session. The previous one has been closed.
@@ -52,6 +53,8 @@ export interface Taken<Message> {
   readonly messages: readonly Message[];
   /** Messages are handed out only while it is held. Undefined if the item is already deleted. */
   readonly held: Ownership | undefined;
+  /** Undefined if its messages need no settling. */
+  readonly leavable?: Leavable | undefined;
   /** Resolves when the item is settled, given back or lost. Never rejects. */
   readonly ended: Promise<unknown>;
   /**

@@ -24,6 +24,8 @@ export interface JobRecord {
   readonly error?: JobFailure | undefined;
   /** At its last crash the job was not alone in its process, so another may have been the cause. */
   readonly crashedInCompany?: true | undefined;
+  /** How often loops have left it unsettled, without using an attempt: see `work/left-items.ts`. */
+  readonly left?: LeftCounts | undefined;
   readonly end?: { readonly state: 'done' | 'failed'; readonly at: number } | undefined;
   /** As JSON. */
   readonly result?: string | undefined;
@@ -44,6 +46,11 @@ export interface JobRecord {
   readonly cancelledRun?: string | undefined;
   /** The header's other fields. */
   readonly unknown?: object | undefined;
+}
+
+export interface LeftCounts {
+  readonly peeks: number;
+  readonly trials: number;
 }
 
 /** The end of a job whose id was used again, for the callers that still wait for its result. */
@@ -89,6 +96,7 @@ export function encodeRecord(record: JobRecord): Uint8Array {
     worker: record.worker,
     error: record.error,
     crashedInCompany: record.crashedInCompany,
+    left: record.left,
     startedAt: record.startedAt,
     end: record.end,
     earlier,
@@ -138,6 +146,7 @@ export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | unde
       worker,
       error,
       crashedInCompany,
+      left: header.left ? { peeks: header.left.peeks >>> 0, trials: header.left.trials >>> 0 } : undefined,
       end,
       result,
       earlier,
@@ -157,7 +166,7 @@ export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | unde
 
 const FIELDS: ReadonlySet<string> = new Set([
   ...['ticket', 'addedAt', 'dataBytes', 'worker', 'error', 'crashedInCompany', 'end', 'earlier'],
-  ...['startedAt', 'progress', 'options', 'schedule', 'seat', 'isCancelled', 'cancelledRun'],
+  ...['startedAt', 'progress', 'options', 'schedule', 'seat', 'isCancelled', 'cancelledRun', 'left'],
 ]);
 
 function unknownOf(header: object): object | undefined {

@@ -12,6 +12,7 @@ const LESS_THAN: Partial<Record<Ending['kind'], Partial<Record<Kept, Kept>>>> = 
   done: { all: 'result', result: 'nothing' },
   retry: { all: 'data' },
   snoozed: { all: 'data' },
+  left: { all: 'data' },
 };
 const ROOM_WAIT_MS = 500;
 

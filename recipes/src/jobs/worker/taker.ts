@@ -339,7 +339,8 @@ export class Taker<T, Result> implements AttemptScope<T> {
     void ended.then(() => this.#running.delete(running));
     if (this.#isLost) held.end('NODE_DELETED');
     const onHandOut = () => running.onHandOut();
-    return { kind: 'taken', messages: [running], held, ended, giveBack: () => void held.release(), onHandOut };
+    const giveBack = () => void held.release();
+    return { kind: 'taken', messages: [running], held, leavable: running, ended, giveBack, onHandOut };
   }
 
   /** The job fails without an attempt. */

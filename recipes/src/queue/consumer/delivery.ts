@@ -1,6 +1,7 @@
 /** The interface between `ItemSupply` and the two delivery modes. */
 import { type CuratorFramework, joinPath, type SessionId, type TransactionOp } from 'zookeeper-client-ts';
 import type { Ownership } from '../../ownership/ownership.ts';
+import type { Leavable, Leaving } from '../../work/left-items.ts';
 import type { AttemptLimit } from '../item/attempts.ts';
 import { encodeItems } from '../item/item-format.ts';
 import { ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
@@ -60,12 +61,12 @@ export interface WonItem<T> {
 }
 
 /** Our lock on an item. */
-export interface HeldLock {
+export interface HeldLock extends Pick<Leavable, 'hasLimit' | 'trials' | 'peeks' | 'leave'> {
   readonly held: Ownership;
   /** Resolves when the lock is no longer ours. */
   readonly ended: Promise<ClaimEnd>;
   /** Called when `held` is released. Returns what has been settled so far, if anything. */
-  onRelease: (() => Settlement | undefined) | undefined;
+  onRelease: ((leftAs: Leaving | undefined) => Settlement | undefined) | undefined;
 }
 
 /** An item that has crashed before. It was left in the queue, because the consumer holds others. */

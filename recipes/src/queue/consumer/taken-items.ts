@@ -2,6 +2,7 @@
 import type { Clock } from 'zookeeper-client-ts';
 import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
+import type { Leavable, Leaving } from '../../work/left-items.ts';
 import type { Place, Taken } from '../../work/supply.ts';
 import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
 import { type Claim, type Claims, REMOVED } from '../view/claims.ts';
@@ -16,13 +17,20 @@ export interface TakenScope {
 }
 
 /** `at-least-once`: the messages of a znode share its lock, and are settled together. */
-export class LockedItem<T> implements Taken<QueueMessage<T>> {
+export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
   readonly kind = 'taken';
   readonly messages: readonly QueueMessage<T>[];
   readonly held: Ownership;
   readonly ended: Promise<void>;
+  readonly leavable: Leavable = this;
+  readonly hasLimit: boolean;
+  readonly trials: number;
+  readonly peeks: number;
+  onSettled: (() => void) | undefined;
   readonly #scope: TakenScope;
+  readonly #lock: HeldLock;
   readonly #znode: ZnodeInHand<T>;
+  #handedOut = 0;
   #handedOutAt = 0;
 
   constructor(
@@ -44,17 +52,31 @@ export class LockedItem<T> implements Taken<QueueMessage<T>> {
     };
     this.#scope = scope;
     const { path, items, failed } = won;
-    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, hasErrorPath, calls });
+    const onProgress = () => this.onSettled?.();
+    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, onProgress, hasErrorPath, calls });
+    this.#lock = lock;
+    this.hasLimit = lock.hasLimit;
+    this.trials = lock.trials;
+    this.peeks = lock.peeks;
     this.messages = this.#znode.messages;
     this.held = held;
     this.ended = lock.ended.then((end) => claims.release(claim, end));
-    lock.onRelease = () => {
+    lock.onRelease = (leftAs) => {
       place.mark('returning');
-      return this.#znode.progress;
+      return leftAs === 'attempt' ? this.#znode.requeuing(this.#handedOut) : this.#znode.progress;
     };
   }
 
+  get unsettled(): number {
+    return this.#handedOut - this.#znode.settled;
+  }
+
+  leave(as: Leaving): void {
+    this.#lock.leave(as);
+  }
+
   onHandOut(index: number): void {
+    this.#handedOut = index + 1;
     if (index === 0) this.#handedOutAt = this.#scope.clock.now();
   }
 

@@ -6,7 +6,8 @@
  *     02                                       the end; what follows doesn't count
  *     ( 03  failed: int32  retryAt: int64 )?   ours: `Attempts`
  *     ( 04  length: int32  id: UTF-8 )?        ours: see `stored-ids.ts`
- *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone
+ *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone.
+ *                                              Without a run, 2 + `trials` stands there, which 0.2.0 reads as none
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
@@ -23,21 +24,25 @@ const ITEM_HEADER_BYTES = 5;
 const ATTEMPTS_BYTES = 13;
 const CRASHES_BYTES = 6;
 const RUNS = ['none', 'shared', 'alone'] as const;
+const LAST_RUN = RUNS.length - 1;
 
 /** What we store after the end, where Curator does not look. */
 export interface ItemNotes {
   readonly attempts: Attempts;
   readonly id: string | undefined;
   readonly crashes: Crashes;
+  /** See `work/left-items.ts`. */
+  readonly trials?: number | undefined;
 }
 
 export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crashes: NO_CRASHES };
 
 /** The data of a znode that holds these items. */
 export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {
-  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES } = notes;
+  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, trials = 0 } = notes;
   const id = notes.id === undefined ? undefined : Buffer.from(notes.id);
-  const hasCrashes = crashes.count > 0 || crashes.run !== 'none';
+  const run = crashes.run === 'none' && trials > 0 ? LAST_RUN + trials : RUNS.indexOf(crashes.run);
+  const hasCrashes = crashes.count > 0 || run > 0;
   const attemptsAt = payloads.reduce((sum, { length }) => sum + ITEM_HEADER_BYTES + length, 5);
   const idAt = attemptsAt + (attempts.failed > 0 ? ATTEMPTS_BYTES : 0);
   const crashesAt = idAt + (id === undefined ? 0 : ITEM_HEADER_BYTES + id.length);
@@ -65,7 +70,7 @@ export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<Item
   if (hasCrashes) {
     view.setUint8(crashesAt, CRASHES);
     view.setInt32(crashesAt + 1, crashes.count);
-    view.setUint8(crashesAt + 5, RUNS.indexOf(crashes.run));
+    view.setUint8(crashesAt + 5, run);
   }
   return data;
 }
@@ -85,7 +90,7 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
   if (at === data.length) return NO_NOTES;
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const isNext = (tag: number, size: number) => bytes[at] === tag && at + size <= bytes.length;
-  let { attempts, id, crashes } = NO_NOTES;
+  let { attempts, id, crashes, trials } = NO_NOTES;
   if (isNext(ATTEMPTS, ATTEMPTS_BYTES) && bytes.readInt32BE(at + 1) > 0) {
     attempts = { failed: bytes.readInt32BE(at + 1), retryAt: Number(bytes.readBigInt64BE(at + 5)) };
     at += ATTEMPTS_BYTES;
@@ -96,10 +101,12 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
     at = end;
   }
   if (isNext(CRASHES, CRASHES_BYTES) && bytes.readInt32BE(at + 1) >= 0) {
-    crashes = { count: bytes.readInt32BE(at + 1), run: RUNS[bytes.readUInt8(at + 5)] ?? 'none' };
+    const run = bytes.readUInt8(at + 5);
+    crashes = { count: bytes.readInt32BE(at + 1), run: RUNS[run] ?? 'none' };
+    if (run > LAST_RUN) trials = run - LAST_RUN;
     at += CRASHES_BYTES;
   }
-  return at === bytes.length ? { attempts, id, crashes } : NO_NOTES;
+  return at === bytes.length ? { attempts, id, crashes, trials } : NO_NOTES;
 }
 
 function decode(data: Uint8Array): { readonly payloads: Uint8Array[]; readonly end: number } {

@@ -72,6 +72,8 @@ export interface ZnodeInHandOptions<T> {
   readonly failed?: number | undefined;
   /** Without it, the messages ignore limits. */
   readonly calls?: LimitedCalls | undefined;
+  /** Called when a message is settled, and others are not. */
+  readonly onProgress?: (() => void) | undefined;
   /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
@@ -113,6 +115,18 @@ export class ZnodeInHand<T> {
     return size > 0 && size < this.#options.items.length ? this.#settlement() : undefined;
   }
 
+  /** How many messages have a verdict. */
+  get settled(): number {
+    return this.#verdicts.size;
+  }
+
+  /** The verdicts so far, as if the unsettled ones among the first `count` messages were requeued. */
+  requeuing(count: number): Settlement {
+    const { requeued, rejected, kept = [] } = this.#settlement();
+    const unsettled = count - this.settled;
+    return { requeued: [...requeued, ...kept.slice(0, unsettled)], rejected, kept: kept.slice(unsettled) };
+  }
+
   /** Only the first `count` messages were delivered. Returns whether some of those are still to be settled. */
   expectOnly(count: number): boolean {
     this.#expected = count;
@@ -132,7 +146,7 @@ export class ZnodeInHand<T> {
     if (verdict === 'reject' && !hasErrorPath)
       throw new RecipeStateError(`the queue has no errorPath for what is rejected: ${path}`, { path });
     this.#verdicts.set(index, verdict);
-    if (this.#verdicts.size < this.#expected) return;
+    if (this.#verdicts.size < this.#expected) return this.#options.onProgress?.();
     this.#settling ??= settle(this.#settlement());
     try {
       await this.#settling;
