@@ -36,12 +36,7 @@ export {
   type EventArguments,
   EventSource,
   isPromise,
-} from './event-source.ts';
-export { describeFailure, readFailure } from './failure.ts';
-export { toFailureEntry } from './failure-line.ts';
-export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
-export { closeAtExit } from './framework/close-at-exit.ts';
-export { getOrCreate } from './get-or-create.ts';
+} from './events/event-source.ts';
 export {
   type EventArgumentsOf,
   type EventName,
@@ -49,7 +44,12 @@ export {
   type ListenerMethods,
   type ListenerOf,
   removable,
-} from './listenable.ts';
+} from './events/listenable.ts';
+export { describeFailure, readFailure } from './failure.ts';
+export { toFailureEntry } from './failure-line.ts';
+export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
+export { closeAtExit } from './framework/close-at-exit.ts';
+export { getOrCreate } from './get-or-create.ts';
 export { debugLogger, isLogging } from './logger.ts';
 export { type Habits, habits, withHabits } from './name-suggestions.ts';
 export { onAbort } from './on-abort.ts';

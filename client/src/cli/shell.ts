@@ -6,7 +6,7 @@
  */
 import { EventType, KeeperState } from 'zookeeper-protocol-ts';
 import { ConnectionLossError, hasCode } from '../errors.ts';
-import { EventSource } from '../event-source.ts';
+import { EventSource } from '../events/event-source.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import type { SessionState } from '../session/session.ts';
 import type { Ports } from '../session/transport.ts';

@@ -9,7 +9,7 @@ import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-prot
 import { rejectAtCallSite } from '../call-site.ts';
 import { publishCaught } from '../channels/story-channels.ts';
 import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
-import { callListener, listenerOf } from '../event-source.ts';
+import { callListener, listenerOf } from '../events/event-source.ts';
 import { type AbortSignalWith, onAbort } from '../on-abort.ts';
 import { type OperationOptions, operationOptionNames } from '../operations/operation-options.ts';
 import { checkOptions } from '../usage-warnings.ts';

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
 import { InvalidArgumentError, InvalidConnectStringError } from '../errors.ts';
-import { EventSource } from '../event-source.ts';
+import { EventSource } from '../events/event-source.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
 import {
   BoundedExponentialBackoffRetry,

@@ -9,7 +9,7 @@
  *   missed something.
  */
 import { EventType, KeeperState, type WatcherEvent, WatcherType } from 'zookeeper-protocol-ts';
-import { callListener, type Hearing } from '../event-source.ts';
+import { callListener, type Hearing } from '../events/event-source.ts';
 import type { Chroot } from './chroot.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { RemovedWatches, WatchedEvent, Watcher, WatchRegistry } from './watch-registry.ts';

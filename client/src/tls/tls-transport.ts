@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { askingTransport } from '../asking-transport.ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
-import { isPromise } from '../event-source.ts';
+import { isPromise } from '../events/event-source.ts';
 import { SocketConnection, simulatedPorts, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';

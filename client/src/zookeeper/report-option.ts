@@ -1,7 +1,7 @@
 /** Where a session reports what the program's listeners and watchers throw. */
 
 import { publishCaught } from '../channels/story-channels.ts';
-import { callListener, logFailure } from '../event-source.ts';
+import { callListener, logFailure } from '../events/event-source.ts';
 import type { Origin } from '../failure-line.ts';
 import type { Logger } from '../logger.ts';
 

@@ -121,7 +121,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'check-methods',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'failure-line',
-    'event-source features schema',
+    'events features schema',
     'session',
     'asking-transport test-time',
     'drain',

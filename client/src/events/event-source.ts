@@ -3,14 +3,14 @@
  * and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { outsideLocks } from './async-scopes.ts';
-import { publishCaught } from './channels/story-channels.ts';
-import { InvalidArgumentError } from './errors.ts';
-import { type Origin, toFailureEntry } from './failure-line.ts';
+import { outsideLocks } from '../async-scopes.ts';
+import { publishCaught } from '../channels/story-channels.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { type Origin, toFailureEntry } from '../failure-line.ts';
+import { ListenerList } from '../listener-list.ts';
+import { debugLogger, type Logger, log } from '../logger.ts';
+import { checkEventName } from '../usage-warnings.ts';
 import { type EventArgumentsOf, type EventName, Listenable, type ListenerOf, removable } from './listenable.ts';
-import { ListenerList } from './listener-list.ts';
-import { debugLogger, type Logger, log } from './logger.ts';
-import { checkEventName } from './usage-warnings.ts';
 
 const defaultLogger = debugLogger('zookeeper:listener');
 
