@@ -8,6 +8,7 @@ import {
   InterProcessReadWriteLock,
   InterProcessSemaphoreMutex,
   LeaderLatch,
+  lead,
   lockManager,
 } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
@@ -18,6 +19,7 @@ it('the async context is on only while a re-entrant lock is held, or a leader li
   const [on, off] = [vi.spyOn(AsyncLocalStorage.prototype, 'run'), vi.spyOn(AsyncLocalStorage.prototype, 'disable')];
   const counts = () => [on.mock.calls.length, off.mock.calls.length];
   expect(await lockManager(client, '/locks').request('a', counts)).toEqual([0, 0]);
+  expect(await new Promise((resolve) => lead(client, '/lead', () => resolve(counts())))).toEqual([0, 0]);
   const options = { reentrant: false };
   for (const lock of [
     new InterProcessMutex(client, '/mutex', options),

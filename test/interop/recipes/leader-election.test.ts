@@ -8,7 +8,7 @@ import { type AddressInfo, createConnection, createServer, type Socket } from 'n
 import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { CuratorFramework, connect, ExponentialBackoffRetry, type FrameworkOptions } from 'zookeeper-client-ts';
-import { LeaderLatch, LeaderSelector, type Ownership } from 'zookeeper-recipes-ts';
+import { LeaderLatch, LeaderSelector, lead, type Ownership } from 'zookeeper-recipes-ts';
 import {
   type ApacheZooKeeper,
   OUTLASTS_RESTART_MS,
@@ -341,6 +341,34 @@ describe.skipIf(missing !== undefined)('leader election', () => {
         for (const other of theirs) expect(mine.to <= other.from || other.to <= mine.from).toBe(true);
       }
       finish();
+      await java.line('BYE');
+    });
+
+    it('lead: it hands over to a LeaderSelector when its work throws, and leads on when the work returns', async () => {
+      const path = newPath();
+      const client = await newClient();
+      const starts: number[] = [];
+      let fail: (error: Error) => void = () => undefined;
+      const work = () => starts.push(Date.now()) === 1 && new Promise((_, reject) => (fail = reject));
+      await using leader = lead(client, path, work, { id: 'ours' });
+      leader.on('error', () => undefined);
+      await expect.poll(() => leader.hasLeadership, POLL).toBe(true);
+
+      const java = startPeer('selector', path, 'java', '2000', '2');
+      await untilChildren(client, path, 2);
+      const failedAt = Date.now();
+      fail(new Error('planned'));
+      expect((await java.line('LEADER')).at).toBeGreaterThanOrEqual(failedAt);
+      expect(await leader.getLeader()).toEqual({ id: 'java', isLeader: true });
+      const yieldedAt = (await java.line('YIELD')).at;
+      await expect.poll(() => starts.length, POLL).toBe(2);
+      expect(starts[1]).toBeGreaterThanOrEqual(yieldedAt);
+
+      await untilChildren(client, path, 2);
+      expect((await leader.getParticipants()).map(({ id }) => id)).toEqual(['ours', 'java']);
+      const closedAt = Date.now();
+      await leader.close();
+      expect((await java.line('LEADER')).at).toBeGreaterThanOrEqual(closedAt);
       await java.line('BYE');
     });
   });

@@ -162,6 +162,13 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       const report = recipes.schedule(client, '/b', { everyMs: 1 }, (_, tick) => tick.getTime());
       const tenants = recipes.shards(client, '/c', { keys: ['a'] }, async (key, { token }) => console.log(key.length, token + 1n));
       zk.closeOnSignals(client, stop, report, tenants, { timeoutMs: 1 });`,
+    'has objects of its own with only `on`, and passes the stop of a consumer as a listener': `
+      import { ownedKeys$ } from 'curator-ts/rx';
+      const on = () => () => undefined;
+      const close = async () => undefined;
+      ownedKeys$({ id: '', state: 'STARTED', ownedKeys: new Set<string>(), ownerOf: () => '', setKeys() {}, on, close, [Symbol.asyncDispose]: close });
+      const latch: Pick<recipes.LeaderLatch, 'on'> = { on };
+      process.on('SIGTERM', new recipes.DistributedQueue(client, '/a').onMessage(() => 1));`,
     'mounts the console, also with requests of its own type': `
       import { createServer, type IncomingMessage } from 'node:http';
       import { consoleHandler } from 'curator-ts/console';

@@ -214,13 +214,12 @@ export const JOB_ROWS: readonly Row[] = [
     }),
     closing('JobQueue', { kind: stopping }),
   ),
-  // The call is that of the returned function.
   ...rowsOf<Awaited<ReturnType<typeof working.make>>>(working, {
-    'JobQueue.work': {
+    'ConsumerHandle.close of work': {
       kind: stopping,
       call: ({ work, stop }, options) => {
         work.abort();
-        return stop(options);
+        return stop.close(options);
       },
       outlastsAbort: true,
       isThin: true,

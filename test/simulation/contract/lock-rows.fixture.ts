@@ -13,6 +13,7 @@ import {
   InterProcessSemaphoreV2,
   LeaderLatch,
   LeaderSelector,
+  lead,
   lockManager,
   type Ownership,
   oncePerPeriod,
@@ -352,6 +353,31 @@ const elections = [
         gives: hasLeader,
       },
       'LeaderSelector.close of a follower': { kind: closure, call: (selector, options) => selector.close(options) },
+    },
+  ),
+  ...rowsOf(
+    closable(({ client }) => lead(client, PATH, untilAborted)),
+    closing('LeaderHandle'),
+  ),
+  ...rowsOf(
+    closable(async (stage) => {
+      selectorOf(stage.other, leader.id);
+      await stage.sleep(50);
+      return lead(stage.client, PATH, untilAborted);
+    }),
+    {
+      'LeaderHandle.getLeader': {
+        kind: query,
+        call: (handle, options) => handle.getLeader(options),
+        gives: leader,
+        isThin: true,
+      },
+      'LeaderHandle.getParticipants': {
+        kind: query,
+        call: (handle, options) => handle.getParticipants(options),
+        gives: hasLeader,
+        isThin: true,
+      },
     },
   ),
   ...rowsOf(

@@ -224,11 +224,20 @@ const consumers = [
       },
     },
     {
-      'ItemQueue.onMessage': {
+      'ConsumerHandle.close of onMessage': {
+        kind: { ...closure, limit: ['result'] },
+        call: ({ work, stop }, options) => {
+          work.abort();
+          return stop.close(options);
+        },
+        outlastsAbort: true,
+        isThin: true,
+      },
+      'ConsumerHandle[Symbol.asyncDispose]': {
         kind: bookkeeping,
         call: ({ work, stop }) => {
           work.abort();
-          return stop();
+          return stop[Symbol.asyncDispose]();
         },
         applied: isEmpty,
         isVolatile: true,

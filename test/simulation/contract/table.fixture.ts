@@ -35,4 +35,5 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'GzipCompressionProvider.decompress': LOCAL,
   jobEvents$: LOCAL,
   ownedKeys$: LOCAL,
+  leadership$: LOCAL,
 };

@@ -287,7 +287,7 @@ describe('consuming', () => {
     expect(results).toEqual(Array(4).fill('second'));
   });
 
-  it('a loop settles its jobs, and gives back the one that it leaves', async () => {
+  it('a loop settles its jobs, and the one that it leaves uses its attempt', async () => {
     const { run, jobs, counts } = await withJobs();
     await run.perform(() => jobs.addBulk(['complete', 'fail', 'leave'].map((data) => ({ data }))));
     await run.perform(async () => {
@@ -296,7 +296,7 @@ describe('consuming', () => {
         await (data === 'fail' ? fail(new Error(data)) : complete(data));
       }
     });
-    expect(await counts()).toEqual({ ...NO_JOBS, done: 1, failed: 1, waiting: 1 });
+    expect(await counts()).toEqual({ ...NO_JOBS, done: 1, failed: 2 });
   });
 
   it('an Observable has at most `concurrency` jobs, and close waits for them', async () => {

@@ -162,6 +162,7 @@ export const LISTENER_PLACES: Place[] = [
       ...['GroupMember', 'PersistentNode', 'PersistentTtlNode', 'ServiceCache', 'ServiceProvider', 'ServiceDiscovery'],
       ...['FairLock', 'InterProcessSemaphoreV2', 'LeaderLatch', 'LeaderSelector', 'ItemQueue', 'JobQueue'],
       'ShardsHandle',
+      'LeaderHandle',
     ].map((recipe) => `${recipe}.on(error)`),
     kind: 'listener',
     names: ['CuratorCache', PATH, 'event error'],

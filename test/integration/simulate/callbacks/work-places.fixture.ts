@@ -9,6 +9,7 @@ import {
   JobQueue,
   LeaderLatch,
   LeaderSelector,
+  lead,
   lockManager,
   migrate,
   type OnMessageOptions,
@@ -160,6 +161,19 @@ export const WORK_PLACES: Place[] = [
       selector.start();
       // A leader may run for ever. It hangs if it ignores its signal.
       if (behaviour === 'hangs') setTimeout(() => selector.interruptLeadership(), 5000);
+    },
+  },
+  {
+    ...leader,
+    name: 'the work of lead',
+    covers: ['lead(work)'],
+    names: ['lead', PATH, 'the work threw', 'attempt 1'],
+    told: { hangs: /lead \/shop: the work must return/, kills: BY_MANAGER },
+    steady: { ...leader.steady, throws: 'somebody must lead, so the pause of each instance grows only to 30 s' },
+    start(client, code, { behaviour }) {
+      const handle = lead(client, PATH, code);
+      // A leader may run for ever. It hangs if it ignores its signal.
+      if (behaviour === 'hangs') setTimeout(() => handle.close(), 5000);
     },
   },
   {
