@@ -1,7 +1,7 @@
 /** The programs of the guides, and a reader who runs them against a server of their own. */
 
 import { randomUUID } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { expect, inject, type TestContext } from 'vitest';
@@ -14,10 +14,12 @@ import { eventually, type Program, startProgram } from '../support/process/progr
 import { root, run, write } from '../support/process/user.fixture.ts';
 
 const folder = inject('folder');
-const project = join(folder, 'guides');
+/** Each test file has its own. */
+const project = join(folder, `guides-${randomUUID()}`);
 const installed = createRequire(join(folder, 'package.json'));
 const { connect }: typeof Client = installed('curator-ts');
-export const { InterProcessReadWriteLock, JobQueue }: typeof Recipes = installed('curator-ts');
+export const { DistributedQueue, InterProcessReadWriteLock, JobQueue, string }: typeof Recipes =
+  installed('curator-ts');
 const { TestingServer }: typeof Testing = installed('curator-ts/testing');
 
 export interface GuideProgram {
@@ -36,10 +38,24 @@ export async function programsOfGuide(guide: string): Promise<GuideProgram[]> {
   });
 }
 
-/** `npx tsx` is a chain of processes, and each loads this. Only the last one is the program. */
-const NOTE_PID = `
-if (require('node:worker_threads').isMainThread && process.argv[1]?.endsWith('.mts'))
-  require('node:fs').writeFileSync(process.env.PID_FILE, String(process.pid));`;
+/**
+ * `npx tsx` is a chain of processes, and each loads this. Only the last one is the program. Its callbacks print, so a
+ * `console.log` that throws makes them fail as they stand.
+ */
+const PRELOAD = `
+const fs = require('node:fs');
+if (require('node:worker_threads').isMainThread && process.argv[1]?.endsWith('.mts')) {
+  fs.writeFileSync(process.env.PID_FILE, String(process.pid));
+  const { log } = console;
+  console.log = (...words) => {
+    try {
+      fs.unlinkSync(process.env.THROW_FILE);
+    } catch {
+      return log(...words);
+    }
+    throw new Error('planned failure');
+  };
+}`;
 
 /** The JavaScript files that a program loads, by their names. */
 const modulesIn = (text: string): [string, string][] =>
@@ -63,7 +79,7 @@ export async function saveAndCheck(programs: readonly GuideProgram[]): Promise<v
   };
   await write(project, {
     'tsconfig.json': { compilerOptions, include: ['*.mts'] },
-    'note-pid.cjs': NOTE_PID,
+    'preload.cjs': PRELOAD,
     ...Object.fromEntries(programs.map(({ name, code }) => [`${name}.mts`, code])),
     ...Object.fromEntries(programs.flatMap(({ rest }) => modulesIn(rest))),
   });
@@ -85,6 +101,8 @@ export interface Reader {
   start(...words: string[]): Instance;
   /** Runs it to its end, and resolves to its standard output. */
   finish(...words: string[]): Promise<string>;
+  /** The next `console.log` of any of the programs throws `planned failure`. */
+  throwOnce(): Promise<void>;
   /** Runs a line of the page's shell block, which calls `npx zkcli`. */
   zkcli(line: number): Promise<void>;
   /** The first block of that language behind the program. */
@@ -105,7 +123,8 @@ export async function play(
   await using server = await TestingServer.start();
   await using client = await connect(server.connectString);
   const programs: Program[] = [];
-  const env = { CONNECT: server.connectString, NODE_OPTIONS: '--require ./note-pid.cjs' };
+  const THROW_FILE = join(project, `${randomUUID()}.throw`);
+  const env = { CONNECT: server.connectString, NODE_OPTIONS: '--require ./preload.cjs', THROW_FILE };
 
   const start = (...words: string[]): Instance => {
     const PID_FILE = join(project, `${randomUUID()}.pid`);
@@ -132,6 +151,7 @@ export async function play(
     client,
     start,
     block,
+    throwOnce: () => writeFile(THROW_FILE, ''),
     async finish(...words) {
       const { program } = start(...words);
       expect(await program.exited, program.stderr).toBe(0);

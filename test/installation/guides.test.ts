@@ -28,7 +28,7 @@ const found = ({ stdout }: Program, pattern: RegExp): string[] =>
 const tokenOf = (program: Program): number => Number(found(program, /token (\d+)/g)[0]);
 
 /** A program is on the page of its name, unless it is listed here. */
-const PAGES: Record<string, string> = { primes: 'jobs' };
+const PAGES: Record<string, string> = { catalog: 'locks', stream: 'jobs', primes: 'jobs', balancer: 'watching' };
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
 /** By the names of the programs, in the order of their pages. */
@@ -108,13 +108,14 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     {
       shows: 'begins the second import when the first has ended',
       async run({ start }) {
-        const [one, two] = [start().program, start().program];
+        const instances = [start(), start()];
+        const [one, two] = instances.map(({ program }) => program);
         const hasBegun = ({ stdout }: Program) => stdout.includes('importing');
         const first = await eventually(() => [one, two].find(hasBegun) ?? expect.unreachable());
         const second = first === one ? two : one;
         await second.prints('importing');
         expect(first.stdout).toContain('imported');
-        expect([await first.exited, await second.exited]).toEqual([0, 0]);
+        await Promise.all(instances.map((instance) => instance.terminate()));
         expect(tokenOf(second)).toBeGreaterThan(tokenOf(first));
       },
     },
@@ -129,6 +130,25 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await holder.program.prints('importing');
         await holder.terminate();
         expect(waiter.program.stdout).not.toContain('importing');
+      },
+    },
+  ],
+
+  catalog: [
+    {
+      shows: 'reads beside another reader, and lets a writer wait for both, and a later reader for the writer',
+      async run({ start, client, hasChildren }) {
+        const held = await new InterProcessReadWriteLock(client, '/locks/catalog').readLock.acquire();
+        const reader = start().program;
+        expect([await reader.exited, reader.stdout]).toEqual([0, 'reading\ndone\n']);
+        const writer = start('write').program;
+        await hasChildren('/locks/catalog', 2);
+        const later = start().program;
+        await hasChildren('/locks/catalog', 3);
+        expect(writer.stdout + later.stdout).toBe('');
+        await held.release();
+        await later.prints('reading');
+        expect([writer.stdout, await writer.exited, await later.exited]).toEqual(['writing\ndone\n', 0, 0]);
       },
     },
   ],
@@ -165,6 +185,23 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         const worker = start();
         expect(await finish('nobody')).toMatch(/^JobFailedError: .*nobody is no address/);
         await worker.terminate();
+      },
+    },
+  ],
+
+  stream: [
+    {
+      shows: 'fails a bad job, goes on, and finishes a running job before it completes',
+      stderr: /^(job \w+, attempt \d: Error: nobody is no address\n){3}$/,
+      async run({ start, client }) {
+        const worker = start();
+        await using mails = new JobQueue<string, string>(client, '/jobs/mail');
+        await expect((await mails.add('nobody')).result()).rejects.toThrow('nobody is no address');
+        const job = await mails.add('ann@example.org');
+        await worker.program.prints('sending to ann');
+        await worker.terminate();
+        expect(await mails.getJob(job.id)).toMatchObject({ state: 'done' });
+        expect(worker.program.stdout).toBe('sending to ann@example.org\nstopped\n');
       },
     },
   ],
@@ -283,6 +320,23 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await client.setData('/routes/shop', '10.0.0.8');
         await program.prints('shop goes to 10.0.0.8');
         await terminate();
+      },
+    },
+  ],
+
+  balancer: [
+    {
+      shows: 'goes on after a plan has failed, and follows both znodes',
+      async run({ start, zkcli }) {
+        const { program, terminate } = start();
+        await program.prints('no plan');
+        await zkcli(0);
+        await zkcli(1);
+        await program.prints('balancing');
+        await zkcli(2);
+        await program.prints('paused');
+        await terminate();
+        expect(program.stdout).toBe('no plan: Error: there are no workers\nbalancing over a\npaused\n');
       },
     },
   ],

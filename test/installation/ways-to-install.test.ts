@@ -21,14 +21,14 @@ const tools = [
   ['zktxnlog', 'data/version-2/log.1'],
   ['zksnapshot', 'data/version-2/snapshot.0'],
 ];
-const LEADING = /^leading, with fencing token \d+; Ctrl-C ends it\nleading no more\n$/;
+const LEADING = /^((leading, with fencing token \d+|importing|sending to \S+|greeting: hello)\n){4}$/;
 
-/** Runs the README's program until it prints, and presses Ctrl-C. */
+/** Runs the README's program until it has printed its four lines, and presses Ctrl-C. */
 async function runFirstProgram(node: string, cwd: string, uid: number | undefined): Promise<string> {
   const child = spawn(node, ['main.mjs'], { cwd, uid, gid: uid });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
-  child.stdout.once('data', () => child.kill('SIGINT'));
+  child.stdout.on('data', () => output.split('\n').length > 4 && child.kill('SIGINT'));
   await once(child, 'close');
   return output;
 }

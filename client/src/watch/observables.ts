@@ -44,7 +44,7 @@ export interface WatchedZnode {
    */
   values$<T>(read: (node: Znode) => T, options: { readonly default: T }): Observable<T>;
   values$<T>(read: (node: Znode) => T, options?: { readonly default?: T | undefined }): Observable<T | undefined>;
-  /** Whether the znode exists. Reads no data. */
+  /** Changes whose member `exists` says whether the znode is there. Reads no data. */
   readonly exists$: Observable<ExistenceChange>;
   /** The names of its children. */
   readonly children$: Observable<ChildrenChange>;

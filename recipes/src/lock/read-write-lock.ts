@@ -46,7 +46,10 @@ export class InterProcessReadWriteLock {
   readonly path: string;
   /** The shared lock. The owner of the write lock acquires it at once. */
   readonly readLock: FairLock;
-  /** The exclusive lock. It rejects the owner of the read lock with {@link LockUpgradeError}. */
+  /**
+   * The exclusive lock. A reader that asks for it waits for itself, unless it is recognized as for re-entering: then it
+   * gets {@link LockUpgradeError}. With `recommended`, that takes `{ owner }`.
+   */
   readonly writeLock: FairLock;
   readonly #client: CuratorFramework;
   readonly #data: Uint8Array | string | undefined;

@@ -7,7 +7,7 @@ import { blocksOf } from '../../support/manual/blocks.fixture.ts';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
 const installed = installExamples();
-const [program, addedLines] = blocksOf('ts', await readFile(new URL('../../../README.md', import.meta.url), 'utf8'));
+const [program] = blocksOf('ts', await readFile(new URL('../../../README.md', import.meta.url), 'utf8'));
 
 function start() {
   const child = spawn(process.execPath, ['main.mjs'], { cwd: installed('.'), env: { ...process.env, DEBUG: '' } });
@@ -17,7 +17,7 @@ function start() {
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
   return {
     pid: child.pid,
-    prints: (pattern) => expect.poll(() => output).toMatch(pattern),
+    prints: (...patterns) => Promise.all(patterns.map((pattern) => expect.poll(() => output).toMatch(pattern))),
     async end(signal) {
       child.kill(signal);
       expect(await closed).toEqual([null, signal]);
@@ -26,41 +26,29 @@ function start() {
   };
 }
 
-it('the first program closes on Ctrl-C, and names the killed process that it waits for', {
-  tags: ['long'],
-}, async () => {
+const LEADING = /^leading, with fencing token \d+$/m;
+const OTHERS = [/^importing$/m, /^sending to ann@example.org$/m, /^greeting: hello$/m];
+
+it('the first program leads, takes a lock, runs a job and watches a value, also in a second run', async () => {
   await writeFile(installed('main.mjs'), program);
-
-  const first = start();
-  await first.prints(/^leading/);
-  expect(await first.end('SIGINT')).toMatch(/^leading, with fencing token \d+; Ctrl-C ends it\nleading no more\n$/);
-
-  // The first one left nothing to wait for.
-  const killed = start();
-  await killed.prints(/^leading/);
-  await killed.end('SIGKILL');
-
-  const waitsForKilled = new RegExp(`^zookeeper:recipe waiting at /master for .* data "process ${killed.pid}".*\\n$`);
-  const impatient = start();
-  await impatient.prints(waitsForKilled);
-  expect(await impatient.end('SIGINT')).toMatch(waitsForKilled);
-
-  const heir = start();
-  await heir.prints(/^leading/m);
-  await heir.end('SIGINT');
-});
-
-it('the added lines take a lock, run a job and watch a value, also in a second run', async () => {
-  await writeFile(installed('main.mjs'), program + addedLines);
   for (let run = 1; run <= 2; run++) {
     const main = start();
-    for (const line of [
-      /^leading,/m,
-      /^importing with token \d+$/m,
-      /^sending to ann@example.org$/m,
-      /^greeting: hello$/m,
-    ])
-      await main.prints(line);
-    expect(await main.end('SIGINT')).toMatch(/^((leading|importing|sending|greeting).*\n)+$/);
+    await main.prints(LEADING, ...OTHERS);
+    expect(await main.end('SIGINT')).toMatch(/^(.+\n){4}$/);
   }
+});
+
+it('the first program names the killed process that it waits for', { tags: ['long'] }, async () => {
+  await writeFile(installed('main.mjs'), program);
+  const killed = start();
+  await killed.prints(LEADING, ...OTHERS);
+  await killed.end('SIGKILL');
+
+  const impatient = start();
+  await impatient.prints(new RegExp(`^zookeeper:recipe waiting at /master for .* data ".+:${killed.pid}"`, 'm'));
+  expect(await impatient.end('SIGINT')).toMatch(/^((importing|sending|greeting|zookeeper:recipe waiting).*\n)+$/);
+
+  const heir = start();
+  await heir.prints(LEADING);
+  await heir.end('SIGINT');
 });

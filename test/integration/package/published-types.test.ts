@@ -32,6 +32,13 @@ latch.on('notLeader', (held) => {
 // @ts-expect-error
 await client.withSession(async ({ signal }) => signal.reason.nothing);
 const jobs = new JobQueue<string, number>(client, '/e');
+import { fromEvent } from 'rxjs';
+import { lead, shards } from './index.js';
+for (const source of [client, client.zookeeper, latch, cache, queue, jobs, lead(client, '/f', () => 1), shards(client, '/g', { keys: [] }, () => 1)])
+  fromEvent(source, 'error');
+jobs.once('done', (job, result) => job.data?.length === result);
+// @ts-expect-error
+latch.off('leeder', () => {});
 jobs.on('done', (job, result) => job.data?.length === result);
 // @ts-expect-error
 jobs.on('done', (_job, result: string) => result);

@@ -1,0 +1,107 @@
+/** The first programs of the guides to the four main uses, as printed. Each has the same bad day, in three processes. */
+import { beforeAll, expect, it } from 'vitest';
+import { eventually } from '../support/process/program.fixture.ts';
+import {
+  DistributedQueue,
+  type Instance,
+  JobQueue,
+  play,
+  programsOfGuide,
+  type Reader,
+  saveAndCheck,
+  string,
+} from './guides.fixture.ts';
+
+interface Use {
+  /** What the callback prints when it does the work of this name. */
+  line(name: string): string;
+  /** Causes that work, and waits until the servers know it as done. The other programs work by themselves. */
+  cause?(reader: Reader, name: string): Promise<unknown>;
+  /** Whether each process does it. */
+  readonly isForAll?: true;
+}
+
+const USES: Record<string, Use> = {
+  leader: { line: () => 'sending invoices' },
+  locks: { line: () => 'importing with token' },
+  jobs: {
+    line: (name) => `sending to ${name}@`,
+    async cause({ client }, name) {
+      await using mails = new JobQueue(client, '/jobs/mail');
+      await (await mails.add(`${name}@example.org`)).result({ timeoutMs: 60_000 });
+    },
+  },
+  queues: {
+    line: (name) => `shipping ${name}`,
+    async cause({ client, hasChildren }, name) {
+      await using orders = new DistributedQueue(client, '/queues/orders', { serializer: string });
+      await orders.put(name);
+      await hasChildren('/queues/orders', 0);
+    },
+  },
+  watching: {
+    line: (name) => `shop goes to ${name}`,
+    cause: ({ client }, data) => client.create('/routes/shop', { data, parents: true, orSetData: true }),
+    isForAll: true,
+  },
+};
+
+const programs = await Promise.all(Object.keys(USES).map(async (guide) => (await programsOfGuide(guide))[0]));
+
+beforeAll(() => saveAndCheck(programs));
+
+async function badDay(use: Use, reader: Reader): Promise<void> {
+  const { server, start, throwOnce } = reader;
+  const all = [start(), start(), start()];
+  const alive = new Set(all);
+  const hasSessions = () => eventually(() => expect(server.sessions).toHaveLength(alive.size + 1));
+  const failures = () => all.flatMap(({ program }) => program.stderr.match(/Error: planned failure/g) ?? []);
+
+  /** Resolves to a process that has done new work. */
+  async function goesOn(name: string): Promise<Instance> {
+    const from = new Map([...alive].map((each) => [each, each.program.stdout.length]));
+    await use.cause?.(reader, name);
+    return await eventually(() => {
+      const workers = [...alive].filter((each) => each.program.stdout.includes(use.line(name), from.get(each)));
+      expect(workers.length, `the processes that work ${name}`).toBeGreaterThanOrEqual(use.isForAll ? alive.size : 1);
+      return workers[0];
+    });
+  }
+
+  async function shutDown(instance: Instance): Promise<void> {
+    const [startedAt, sessions] = [performance.now(), server.sessions.length];
+    await instance.terminate();
+    expect(performance.now() - startedAt).toBeLessThan(2_000);
+    expect(server.sessions).toHaveLength(sessions - 1);
+    alive.delete(instance);
+  }
+
+  await hasSessions();
+  await goesOn('at-first');
+
+  await throwOnce();
+  await goesOn('with-a-throw');
+  await eventually(() => expect(failures()).toHaveLength(1));
+  await goesOn('after-the-throw');
+
+  await Promise.all([reader.client.waitForState('RECONNECTED'), server.restart()]);
+  await goesOn('after-the-restart');
+
+  await shutDown(await goesOn('before-sigterm'));
+  const killed = await goesOn('after-sigterm');
+
+  await killed.crash();
+  alive.delete(killed);
+  const last = await goesOn('after-the-kill');
+  await hasSessions();
+  await shutDown(last);
+  expect(failures()).toHaveLength(1);
+}
+
+/** The planned failure with its stack, and the client's lines about the restart. */
+const stderr = /^((.*planned failure.*|\s+at .*|zookeeper:\w+ .*(connect|SUSPENDED).*)\n)*$/;
+
+for (const program of programs) {
+  it.concurrent(`${program.name}.mts goes on after a throw, a restart of the server, SIGTERM and kill -9`, (test) =>
+    play(program, (reader) => badDay(USES[program.name], reader), { test, stderr }));
+}
