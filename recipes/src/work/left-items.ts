@@ -4,7 +4,8 @@
  *
  * What must always hold:
  * - No item fails of this unless the program has given a limit.
- * - A stream holds several items when one of them throws. They lose no attempt, and each gets a trial: it is delivered alone.
+ * - A stream holds several items when one of them throws. So an item that had company loses no attempt. It gets a trial:
+ *   it is delivered alone.
  * - A program may wait for more items before it settles any. So a trial ends after a time, and the trials have a number.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
@@ -32,16 +33,10 @@ export interface Leavable {
 
 /** When an item is left for this time, the log names it, and a job lets the others pass. */
 export const PEEKS_MAX = 3;
-/** How long an item's first, second and third trial can hold up its consumer. */
-const TRIAL_MS = [1_000, 8_000, 64_000];
-
-export function leaveAll(items: readonly Leavable[]): void {
-  const isAlone = items.length === 1 && items[0]?.unsettled === 1;
-  for (const item of items) {
-    if (!item.hasLimit) item.leave('peek');
-    else item.leave(isAlone || item.trials > TRIAL_MS.length ? 'attempt' : 'suspect');
-  }
-}
+/** For each item: it is the last chance to spare a healthy one. */
+const LAST_TRIAL_MS = 64_000;
+/** How long trials can hold up a consumer. Most errors pass, so the first and the second time are for all items together. */
+const TRIAL_MS = [1_000, 8_000, LAST_TRIAL_MS];
 
 /** The error of such an attempt. @param methods those that settle the item */
 export const toLeftError = (path: string, methods: string): RecipeStateError =>
@@ -49,49 +44,61 @@ export const toLeftError = (path: string, methods: string): RecipeStateError =>
 
 const trialMsOf = (item: Leavable | undefined): number => (item?.hasLimit && TRIAL_MS[item.trials - 1]) || 0;
 
-/** Keeps the suspects of one consumer apart from its other items. */
+/** Keeps the suspects of one consumer apart. `hasCompany` says whether the program holds an unsettled message. */
 export class Trials {
   readonly #client: CuratorFramework;
-  readonly #hasUnsettled: () => boolean;
+  readonly #path: string;
   readonly #wake: () => void;
-  /** The item that was handed out last, if it is a suspect. */
-  #suspect: Leavable | undefined;
-  /** The longest time that has passed in vain. Other trials of that length would only add their waits. */
-  #outlastedMs = 0;
-  #waiting: AbortController | undefined;
+  /** The item that was handed out last, unless it had company. */
+  #alone: Leavable | undefined;
+  /** The trials of up to this length have had their time. */
+  #spentMs = 0;
+  #timer: { readonly trialMs: number; readonly stopping: AbortController } | undefined;
+  #isLogged = false;
 
-  constructor(client: CuratorFramework, hasUnsettled: () => boolean, wake: () => void) {
+  constructor(client: CuratorFramework, path: string, wake: () => void) {
     this.#client = client;
-    this.#hasUnsettled = hasUnsettled;
+    this.#path = path;
     this.#wake = wake;
   }
 
   /** Whether the next item must wait. Ask again when an item has ended, and at `wake`. */
-  holdsBack(next: Leavable | undefined): boolean {
-    const trialMs = Math.max(trialMsOf(next), this.#suspect?.unsettled ? trialMsOf(this.#suspect) : 0);
-    if (trialMs <= this.#outlastedMs || !this.#hasUnsettled()) return false;
-    if (this.#waiting === undefined) void this.#wait(trialMs);
+  holdsBack(next: Leavable | undefined, hasCompany: boolean): boolean {
+    const trialMs = Math.max(trialMsOf(next), trialMsOf(this.#alone));
+    if (!hasCompany || trialMs <= this.#spentMs) return false;
+    if (this.#timer === undefined) void this.#limit(trialMs);
+    if (!this.#isLogged) {
+      const line = `a loop or stream has left several items of ${this.#path} unsettled: they come one at a time for a while`;
+      this.#client.log('notice', () => ({ line, path: this.#path }));
+    }
+    this.#isLogged = true;
     return true;
   }
 
-  onHandOut(item: Leavable | undefined): void {
-    this.stopWaiting();
-    this.#suspect = trialMsOf(item) > 0 ? item : undefined;
-    if (this.#suspect !== undefined) this.#suspect.onSettled = this.#wake;
+  onHandOut(item: Leavable | undefined, hasCompany: boolean): void {
+    if (this.#timer?.trialMs === LAST_TRIAL_MS) this.stopTimer();
+    this.#alone = hasCompany ? undefined : item;
+    if (item?.trials) item.onSettled = this.#wake;
   }
 
-  stopWaiting(): void {
-    this.#waiting?.abort();
-    this.#waiting = undefined;
+  /** What follows if the program leaves this item now. */
+  judge(item: Leavable): Leaving {
+    if (!item.hasLimit) return 'peek';
+    return item === this.#alone || item.trials > TRIAL_MS.length ? 'attempt' : 'suspect';
   }
 
-  async #wait(trialMs: number): Promise<void> {
-    this.#waiting = new AbortController();
-    const { signal } = this.#waiting;
+  stopTimer(): void {
+    this.#timer?.stopping.abort();
+    this.#timer = undefined;
+  }
+
+  async #limit(trialMs: number): Promise<void> {
+    this.#timer = { trialMs, stopping: new AbortController() };
+    const { signal } = this.#timer.stopping;
     await pauseWhileOpen(this.#client, trialMs, signal);
     if (signal.aborted) return;
-    this.#waiting = undefined;
-    this.#outlastedMs = trialMs;
+    this.#timer = undefined;
+    this.#spentMs = trialMs;
     this.#wake();
   }
 }

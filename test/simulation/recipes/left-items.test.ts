@@ -1,10 +1,10 @@
 /** Jobs and messages that a loop or a stream leaves unsettled, in each kind of queue. */
-import { concatMap, lastValueFrom, mergeMap, retry } from 'rxjs';
+import { catchError, concatMap, EMPTY, lastValueFrom, mergeMap, retry, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { moreClients } from '../../support/recipes/queue.fixture.ts';
+import { moreClients, numbers } from '../../support/recipes/queue.fixture.ts';
 
 const jobs = {
   open: (client) => new JobQueue(client, '/queue', { partitions: 4 }),
@@ -125,6 +125,38 @@ describe.each(KINDS)('%s', (_, kind) => {
     expect([thrown.length, await outcome()]).toEqual([2, { done: [], failed: ['bad'] }]);
   });
 
+  it('a stream counts it, although catchError closes the queue', async () => {
+    const { run, queue, handle, failed } = await setUp(kind, ['bad']);
+    messages$(queue, kind.attempts(1))
+      .pipe(
+        mergeMap(handle),
+        catchError(() => queue.close() && EMPTY),
+      )
+      .subscribe();
+    await run.runFor(1_000);
+    expect(await failed()).toEqual(['bad']);
+  });
+
+  it('one that waits in an operator does not fail when its stream has had enough', async () => {
+    const { run, queue, handle, outcome } = await setUp(kind, GOOD);
+    messages$(queue, { ...kind.attempts(1), ...kind.atOnce(2) })
+      .pipe(concatMap(handle), take(3))
+      .subscribe();
+    await run.runFor(2_000);
+    expect(await outcome()).toEqual({ done: ['a', 'b', 'c'], failed: [] });
+  });
+
+  it('one passing error costs a stream a second, however many it held', async () => {
+    const { run, queue, handle, outcome } = await setUp(kind, numbers(30), 800);
+    let calls = 0;
+    const failOnce = (item) => (++calls === 30 ? Promise.reject(new Error('once')) : handle(item));
+    messages$(queue, { ...kind.attempts(1), ...kind.atOnce(30) })
+      .pipe(mergeMap(failOnce), retry())
+      .subscribe();
+    await run.runFor(2_500);
+    expect(await outcome()).toEqual({ done: numbers(30).sort(), failed: [] });
+  });
+
   it('a loop that collects gets its batch again after a second, and at last fails a batch that it never settles', async () => {
     const { run, queue, failed } = await setUp(kind, GOOD);
     const waits: number[] = [];
@@ -176,6 +208,13 @@ describe.each(KINDS)('%s', (_, kind) => {
     await supervise(() => loop(queue, {}, ignore), 340_000);
     expect(lines.filter((line) => /has not settled the work of \/queue \(.+\) for 3\d\d s/.test(line))).toHaveLength(1);
   });
+});
+
+it('a healthy job does not fail beside one whose handler fails it, and then throws', async () => {
+  const { queue, handle, supervise, outcome } = await setUp(jobs, ['a', 'bad']);
+  const rethrow = (job) => handle(job).catch((error) => job.fail(error).then(() => Promise.reject(error)));
+  await supervise(() => merged(queue, { attempts: 1, concurrency: 2 }, rethrow));
+  expect(await outcome()).toEqual({ done: ['a'], failed: ['bad'] });
 });
 
 describe('without a limit', () => {

@@ -1,0 +1,82 @@
+/** What a consumer needs if the program iterates itself, in a loop or a stream, and so may fail to settle an item. */
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { workloadOf } from 'zookeeper-client-ts/internal';
+import { doneUnlessSlow } from '../waiting/closing.ts';
+import { canWrite } from '../waiting/outage.ts';
+import { SLOW_MS, SlowCalls } from '../waiting/slow-calls.ts';
+import { PEEKS_MAX, Trials } from './left-items.ts';
+import type { Slots } from './slots.ts';
+import type { Taken } from './supply.ts';
+
+interface Consumer<Message> {
+  readonly path: string;
+  readonly slots: Slots<Taken<Message>>;
+  readonly describe: (items: readonly Taken<Message>[]) => string;
+  /** {@link ProgramLoop.holdsBack} may have changed. */
+  readonly wake: () => void;
+}
+
+export class ProgramLoop<Message> {
+  readonly #client: CuratorFramework;
+  readonly #consumer: Consumer<Message>;
+  readonly #trials: Trials;
+  readonly #slow: SlowCalls;
+
+  constructor(client: CuratorFramework, consumer: Consumer<Message>) {
+    this.#client = client;
+    this.#consumer = consumer;
+    this.#trials = new Trials(client, consumer.path, consumer.wake);
+    this.#slow = new SlowCalls(client, SLOW_MS.work);
+  }
+
+  /** Whether the next message must wait for a trial. */
+  holdsBack(item: Taken<Message>): boolean {
+    return this.#trials.holdsBack(item.leavable, this.#hasCompany(item));
+  }
+
+  beforeHandOut(item: Taken<Message>, index: number): void {
+    if (item.leavable === undefined) return;
+    this.#trials.onHandOut(item.leavable, this.#hasCompany(item));
+    if (index > 0) return;
+    const { path, describe } = this.#consumer;
+    // A program that catches an error, and forgets the item, holds it and its room for good.
+    void this.#slow.follow(item.ended, (duration) => ({
+      line: `a loop or stream has not settled ${describe([item])} for ${duration}`,
+      path,
+    }));
+  }
+
+  /** The program leaves a consumer that has not ended. The consumer then gives all items back. */
+  onLeave(): void {
+    const client = this.#client;
+    const { path, slots, describe } = this.#consumer;
+    const workload = workloadOf(client);
+    if (workload?.isStopped || !canWrite(client)) return;
+    const ends: Promise<unknown>[] = [];
+    const stuck: Taken<Message>[] = [];
+    for (const item of slots.all().flatMap(({ state }) => ('item' in state ? [state.item] : []))) {
+      const { leavable, held, ended } = item;
+      if (!leavable?.unsettled || !held?.isHeld()) continue;
+      const leaving = this.#trials.judge(leavable);
+      if (leaving === 'peek' && leavable.peeks + 1 >= PEEKS_MAX) stuck.push(item);
+      leavable.leave(leaving);
+      ends.push(ended);
+    }
+    if (ends.length === 0) return;
+    const stored = Promise.all(ends).then(() => undefined);
+    // Nobody can await an unsubscription, and a program whose stream has failed may close its client at once.
+    workload?.addLastWrite?.(doneUnlessSlow(client, stored));
+    if (stuck.length === 0) return;
+    const line = `loops or streams keep leaving ${describe(stuck)} unsettled: catch their errors, or limit the attempts`;
+    client.log('notice', () => ({ line, path }));
+  }
+
+  close(): void {
+    this.#trials.stopTimer();
+    this.#slow.close();
+  }
+
+  #hasCompany({ leavable }: Taken<Message>): boolean {
+    return this.#consumer.slots.delivered > 0 || Boolean(leavable?.unsettled);
+  }
+}
