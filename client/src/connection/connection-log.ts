@@ -5,7 +5,7 @@
 import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
 import type { ConnectionState, ConnectionStateInput } from '../connection-state.ts';
 import { toReasons } from '../errors.ts';
-import { type LogEntry, type Logger, type LogLevel, log } from '../logger.ts';
+import { debugLogger, type LogEntry, type Logger, type LogLevel, log } from '../logger.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /** The client's handle and state when a line is logged. */
@@ -16,20 +16,23 @@ interface Present {
 
 export class ConnectionLog {
   readonly #logger: Logger;
+  /** Its warnings reach a program without a logger too. */
+  readonly #alerts: Logger;
   readonly #present: () => Present;
   /** The server of the latest connection. The lines of an outage name it. */
   #server: string | undefined;
   #loss: LogEntry = { line: 'LOST' };
 
-  constructor(logger: Logger, present: () => Present) {
-    this.#logger = logger;
+  constructor(logger: Logger | undefined, present: () => Present) {
+    this.#logger = logger ?? debugLogger('zookeeper:framework');
+    this.#alerts = logger ?? debugLogger('zookeeper:framework', 'warn');
     this.#present = present;
   }
 
-  write(level: LogLevel, { line, ...fields }: LogEntry): void {
+  write(level: LogLevel, { line, ...fields }: LogEntry, logger = this.#logger): void {
     const { handle, state } = this.#present();
     this.#server = handle?.server ?? this.#server;
-    log(this.#logger, level, line, {
+    log(logger, level, line, {
       session: toHex(handle?.sessionId ?? NO_SESSION),
       server: this.#server,
       state,
@@ -50,8 +53,11 @@ export class ConnectionLog {
     switch (state) {
       case 'SUSPENDED':
         return this.write('warn', { line: `SUSPENDED${toReasons(handle.connectFailures)}`, state });
-      case 'LOST':
-        return this.write('warn', { ...this.#loss, state });
+      case 'LOST': {
+        // Recipes wait for a connection without a limit, so nothing else would show a wrong address.
+        const hasReachedNone = this.#server === undefined && handle.state !== 'AUTH_FAILED';
+        return this.write('warn', { ...this.#loss, state }, hasReachedNone ? this.#alerts : this.#logger);
+      }
       default:
         return this.write('info', {
           line: `${state}: ${handle.server ?? handle.connectString}, session ${toHex(handle.sessionId)}`,

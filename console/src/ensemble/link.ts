@@ -12,6 +12,7 @@ import {
   type Transport,
   type ZooKeeper,
 } from 'zookeeper-client-ts';
+import { debugLogger } from 'zookeeper-client-ts/internal';
 import { parseConnectString, toHostList, withTls } from 'zookeeper-client-ts/tools';
 import { Refusal } from '../refusal.ts';
 import { messageOf } from '../wording.ts';
@@ -66,6 +67,8 @@ export class Link {
       .replyBytesMax(REPLY_BYTES_MAX)
       .authorization(authorization)
       .aclProvider({ getDefaultAcl: () => OPEN_ACL, getAclForPath: (path) => this.#aclFor(path) })
+      // The page shows an outage. A line about it would mix with the log of the server that has the console.
+      .logger(debugLogger('zookeeper:framework', []))
       .ports({ ...systemPorts(), transport });
     if (tls !== undefined) builder.tls(tls);
     if (sasl !== undefined) builder.sasl(sasl);
