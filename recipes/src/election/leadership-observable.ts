@@ -11,7 +11,7 @@ import { LEADERSHIPS, type Leaderships } from './leaderships.ts';
  * This instance's leadership, or undefined while it has none: the present one, then each change. It completes when the
  * participant or its client is closed, and never fails. Subscribing and unsubscribing don't change the election.
  *
- *     leadership$(leader).pipe(switchMap((leadership) => (leadership ? interval(1_000) : EMPTY))).subscribe(poll);
+ *     leadership$(leader).subscribe((leadership) => gauge.set(leadership ? 1 : 0));
  */
 export function leadership$(leader: LeaderHandle | LeaderLatch | LeaderSelector): Observable<Ownership | undefined> {
   const leaderships: Leaderships | undefined = leader?.[LEADERSHIPS];

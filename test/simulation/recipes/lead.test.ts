@@ -68,6 +68,36 @@ describe('lead', () => {
     expect(pauses).toEqual([0, 100, 200, 400, 100, 200]);
   });
 
+  it.each([
+    [0, [0, 100, 200, 400]],
+    [2_000, [0, 0, 0, 0]],
+  ])('follows a release after %i ms with the pauses %j', async (turnMs, expected) => {
+    const { run, join, clock, sleep } = await setUp();
+    const pauses: number[] = [];
+    let releasedAt = clock.now();
+    await join(run.client, async (leadership) => {
+      pauses.push(Math.floor((clock.now() - releasedAt) / 100) * 100);
+      if (pauses.length === 4) return;
+      await sleep(turnMs);
+      await leadership.release();
+      releasedAt = clock.now();
+    });
+    await run.runFor(10_000);
+    expect(pauses).toEqual(expected);
+  });
+
+  it('lets nobody work beside work that outlasts its signal, and names that work', async () => {
+    const { run, join, sleep, lines } = await setUp();
+    await join(run.client, () => sleep(60_000));
+    const next = await join(run.other, untilSignal);
+    run.wire.breakAll();
+    await run.runFor(59_000);
+    expect(next.hasLeadership).toBe(false);
+    expect(lines).toContainEqual(expect.stringContaining('lead /leader: the work must return'));
+    await run.runFor(2_000);
+    expect(next.hasLeadership).toBe(true);
+  });
+
   it("leads again after an outage, and does not report its signal's reason", async () => {
     const { run, join } = await setUp();
     const seen: unknown[] = [];
