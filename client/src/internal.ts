@@ -41,7 +41,6 @@ export {
   type EventArgumentsOf,
   type EventName,
   Listenable,
-  type ListenerMethods,
   type ListenerOf,
   removable,
 } from './events/listenable.ts';

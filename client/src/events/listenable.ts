@@ -102,9 +102,3 @@ export abstract class Listenable<Events extends EventArgumentsOf<Events>> {
     return remove;
   }
 }
-
-/**
- * The methods that {@link Listenable} adds, for a handle whose interface programs may implement.
- * @inline
- */
-export type ListenerMethods<Events extends EventArgumentsOf<Events>> = Omit<Listenable<Events>, 'on'>;

@@ -3,7 +3,7 @@ import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts
 import {
   checkOptions,
   type EventName,
-  type ListenerMethods,
+  type Listenable,
   type ListenerOf,
   nameOfKind,
   optionNames,
@@ -35,7 +35,7 @@ export interface ShardsOptions {
   readonly settleMs?: number | undefined;
 }
 
-/** What {@link shards} returns. */
+/** One instance of {@link shards}. */
 export interface ShardsHandle extends AsyncDisposable {
   /** This instance's name. */
   readonly id: string;
@@ -75,6 +75,9 @@ export interface ShardsHandle extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
+/** What {@link shards} returns. An object of your own needs only the members of {@link ShardsHandle}. */
+export interface ListenableShardsHandle extends ShardsHandle, Omit<Listenable<ShardsEvents>, 'on'> {}
+
 const OPTIONS = optionNames<keyof ShardsOptions>({ keys: true, id: true, settleMs: true });
 
 const SETTLE_MS = 500;
@@ -107,7 +110,7 @@ export function shards(
   path: string,
   options: ShardsOptions,
   work: (key: string, ownership: Ownership) => unknown,
-): ShardsHandle & ListenerMethods<ShardsEvents> {
+): ListenableShardsHandle {
   checkRecipe(client, path);
   checkOptions('shards(client, path, options, work)', options, OPTIONS);
   const { id = Buffer.from(client.lockData).toString().slice(0, ID_LENGTH_MAX), settleMs = SETTLE_MS } = options;

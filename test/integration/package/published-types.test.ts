@@ -36,6 +36,7 @@ import { fromEvent } from 'rxjs';
 import { lead, shards } from './index.js';
 for (const source of [client, client.zookeeper, latch, cache, queue, jobs, lead(client, '/f', () => 1), shards(client, '/g', { keys: [] }, () => 1)])
   fromEvent(source, 'error');
+export const handles = [lead(client, '/f', () => 1), shards(client, '/g', { keys: [] }, () => 1), jobs.work(() => 1), queue.onMessage(() => 1), client.getState()] as const;
 jobs.once('done', (job, result) => job.data?.length === result);
 // @ts-expect-error
 latch.off('leeder', () => {});
@@ -56,6 +57,7 @@ const service = ts.createLanguageService({
   getCompilationSettings: () => ({
     module: ts.ModuleKind.NodeNext,
     strict: true,
+    declaration: true,
     types: ['node'],
     lib: ['lib.esnext.d.ts'],
   }),
@@ -102,6 +104,14 @@ it('no method `on` accepts every event name', () => {
 
 it('the compiler refuses a misspelt event or reason, and accepts one listener for several recipes', () => {
   expect(service.getSemanticDiagnostics(MAIN).map(({ messageText }) => messageText)).toEqual([]);
+});
+
+it('a library can export our handles, because their types have public names', () => {
+  const [{ text }] = service.getEmitOutput(MAIN, true).outputFiles;
+  const names = [...text.matchAll(/import\(".*?"\)\.(\w+)/g)].map(([, name]) => name);
+  const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(`${dist}index.d.ts`)));
+  expect(names).toContain('LeaderHandle');
+  expect(names.filter((name) => !exported.some((each) => each.name === name))).toEqual([]);
 });
 
 it('an editor marks the leaked names as deprecated', () => {
