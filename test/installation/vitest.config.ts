@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     name: 'installation',
-    include: ['test/installation/*.test.ts'],
+    include: ['test/installation/*.test.ts', 'test/installation/guides/*.test.ts'],
     globalSetup: 'test/installation/shared-folder.setup.ts',
     maxWorkers: 2,
     // Says of each tool whether it works, or why it wasn't tried.

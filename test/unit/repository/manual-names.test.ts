@@ -50,7 +50,7 @@ describe('each name exists in the sources', () => {
 
   /** Names of other software, and a file name with a placeholder. */
   const FOREIGN = new Set([
-    ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'concatMap', 'enableShutdownHooks'],
+    ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'concatMap', 'fromEvent', 'enableShutdownHooks'],
     ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN'],
   ]);
 

@@ -8,10 +8,10 @@ import { expect, inject, type TestContext } from 'vitest';
 import type * as Client from 'zookeeper-client-ts';
 import type * as Recipes from 'zookeeper-recipes-ts';
 import type * as Testing from 'zookeeper-server-ts/testing';
-import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
-import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
-import { eventually, type Program, startProgram } from '../support/process/program.fixture.ts';
-import { root, run, write } from '../support/process/user.fixture.ts';
+import { blocksOf, programsOf } from '../../support/manual/blocks.fixture.ts';
+import { TUTORIAL_OPTIONS } from '../../support/manual/pages.fixture.ts';
+import { eventually, type Program, startProgram } from '../../support/process/program.fixture.ts';
+import { root, run, write } from '../../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 /** Each test file has its own. */

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import { programsOf } from '../support/manual/blocks.fixture.ts';
-import { USER_PAGES } from '../support/manual/pages.fixture.ts';
-import { freePorts } from '../support/process/free-ports.fixture.ts';
-import { eventually, type Program } from '../support/process/program.fixture.ts';
-import { root } from '../support/process/user.fixture.ts';
+import { programsOf } from '../../support/manual/blocks.fixture.ts';
+import { USER_PAGES } from '../../support/manual/pages.fixture.ts';
+import { freePorts } from '../../support/process/free-ports.fixture.ts';
+import { eventually, type Program } from '../../support/process/program.fixture.ts';
+import { root } from '../../support/process/user.fixture.ts';
 import {
   InterProcessReadWriteLock,
   JobQueue,

@@ -1,6 +1,8 @@
 /** The first programs of the guides to the four main uses, as printed. Each has the same bad day, in three processes. */
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { beforeAll, expect, it } from 'vitest';
-import { eventually } from '../support/process/program.fixture.ts';
+import { eventually } from '../../support/process/program.fixture.ts';
 import {
   DistributedQueue,
   type Instance,
@@ -50,6 +52,12 @@ const programs = await Promise.all(Object.keys(USES).map(async (guide) => (await
 
 beforeAll(() => saveAndCheck(programs));
 
+async function connectedSessions({ server }: Reader): Promise<string[]> {
+  const socket = connect(server.port, '127.0.0.1');
+  socket.write('cons');
+  return (await text(socket)).match(/sid=0x\w+/g) ?? [];
+}
+
 async function badDay(use: Use, reader: Reader): Promise<void> {
   const { server, start, throwOnce } = reader;
   const all = [start(), start(), start()];
@@ -85,6 +93,7 @@ async function badDay(use: Use, reader: Reader): Promise<void> {
   await goesOn('after-the-throw');
 
   await Promise.all([reader.client.waitForState('RECONNECTED'), server.restart()]);
+  await eventually(async () => expect(await connectedSessions(reader)).toHaveLength(alive.size + 1));
   await goesOn('after-the-restart');
 
   await shutDown(await goesOn('before-sigterm'));
