@@ -40,7 +40,7 @@ const USAGE = 'write lead(client, path, work, options)';
  * - If it throws, that is an `error` event, and the next instance leads. This one joins again after a pause, which
  *   doubles from 100 ms to 30 s, and begins anew after a leadership of a minute. The signal's reason is no failure.
  * - After an outage, it joins again behind the others.
- * - `leadership.release()` hands over at once, even while the work runs. In the first second, the same pause follows.
+ * - `leadership.release()` hands over at once, even while the work runs. In the first 100 ms, the same pause follows.
  * - It stops with its client's shutdown, so `closeOnSignals` needs only the client.
  *
  * A `LeaderSelector` can share the path, also one of Java's Curator.

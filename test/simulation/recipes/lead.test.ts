@@ -70,7 +70,7 @@ describe('lead', () => {
 
   it.each([
     [0, [0, 100, 200, 400]],
-    [2_000, [0, 0, 0, 0]],
+    [500, [0, 0, 0, 0]],
   ])('follows a release after %i ms with the pauses %j', async (turnMs, expected) => {
     const { run, join, clock, sleep } = await setUp();
     const pauses: number[] = [];
