@@ -27,6 +27,8 @@ export interface Leavable {
   readonly peeks: number;
   /** Called when one of several messages is settled, which does not end the item. */
   onSettled?: (() => void) | undefined;
+  /** Called when the program's work on it has failed, before its room is free. */
+  onFailure?: (() => void) | undefined;
   /** Says what is stored when the item is given back. */
   leave(as: Leaving): void;
 }
@@ -82,9 +84,10 @@ export class Trials {
   }
 
   /** What follows if the program leaves this item now. */
-  judge(item: Leavable): Leaving {
+  judge(item: Leavable, hasOtherSuspect: boolean): Leaving {
     if (!item.hasLimit) return 'peek';
-    return item === this.#alone || item.trials > TRIAL_MS.length ? 'attempt' : 'suspect';
+    const isAtFault = item === this.#alone && !hasOtherSuspect;
+    return isAtFault || item.trials > TRIAL_MS.length ? 'attempt' : 'suspect';
   }
 
   stopTimer(): void {

@@ -21,6 +21,8 @@ export class ProgramLoop<Message> {
   readonly #consumer: Consumer<Message>;
   readonly #trials: Trials;
   readonly #slow: SlowCalls;
+  /** A stream may throw that item's error at any later time, when it holds only a healthy one. */
+  #hasFailedOne = false;
 
   constructor(client: CuratorFramework, consumer: Consumer<Message>) {
     this.#client = client;
@@ -38,6 +40,7 @@ export class ProgramLoop<Message> {
     if (item.leavable === undefined) return;
     this.#trials.onHandOut(item.leavable, this.#hasCompany(item));
     if (index > 0) return;
+    item.leavable.onFailure = this.#onFailure;
     const { path, describe } = this.#consumer;
     // A program that catches an error, and forgets the item, holds it and its room for good.
     void this.#slow.follow(item.ended, (duration) => ({
@@ -46,8 +49,11 @@ export class ProgramLoop<Message> {
     }));
   }
 
-  /** The program leaves a consumer that has not ended. The consumer then gives all items back. */
-  onLeave(): void {
+  /**
+   * The program leaves a consumer that has not ended. The consumer then gives all items back.
+   * @param isStream whether it has already asked for the next message, as the body of a loop can't
+   */
+  onLeave(isStream: boolean): void {
     const client = this.#client;
     const { path, slots, describe } = this.#consumer;
     const workload = workloadOf(client);
@@ -57,7 +63,7 @@ export class ProgramLoop<Message> {
     for (const item of slots.all().flatMap(({ state }) => ('item' in state ? [state.item] : []))) {
       const { leavable, held, ended } = item;
       if (!leavable?.unsettled || !held?.isHeld()) continue;
-      const leaving = this.#trials.judge(leavable);
+      const leaving = this.#trials.judge(leavable, isStream && this.#hasFailedOne);
       if (leaving === 'peek' && leavable.peeks + 1 >= PEEKS_MAX) stuck.push(item);
       leavable.leave(leaving);
       ends.push(ended);
@@ -75,6 +81,10 @@ export class ProgramLoop<Message> {
     this.#trials.stopTimer();
     this.#slow.close();
   }
+
+  readonly #onFailure = (): void => {
+    this.#hasFailedOne = true;
+  };
 
   #hasCompany({ leavable }: Taken<Message>): boolean {
     return this.#consumer.slots.delivered > 0 || Boolean(leavable?.unsettled);

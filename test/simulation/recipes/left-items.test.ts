@@ -1,5 +1,5 @@
 /** Jobs and messages that a loop or a stream leaves unsettled, in each kind of queue. */
-import { catchError, concatMap, EMPTY, lastValueFrom, mergeMap, retry, take } from 'rxjs';
+import { catchError, concatMap, EMPTY, fromEvent, lastValueFrom, mergeMap, retry, take, takeUntil } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
@@ -78,7 +78,7 @@ async function setUp(kind, values = ['a', 'bad', 'b', 'c', 'd'], workMs = 200) {
     });
   const failed = () => run.performElsewhere(() => kind.failed(others, run));
   const outcome = async () => ({ done: [...done].sort(), failed: await failed() });
-  return { run, queue, lines, thrown, handle, supervise, peek, failed, outcome };
+  return { run, queue, lines, thrown, sleep, handle, supervise, peek, failed, outcome };
 }
 
 describe.each(KINDS)('%s', (_, kind) => {
@@ -146,6 +146,35 @@ describe.each(KINDS)('%s', (_, kind) => {
     expect(await outcome()).toEqual({ done: ['a', 'b', 'c'], failed: [] });
   });
 
+  it.each([
+    [1, 50],
+    [2, 0],
+    [2, 150],
+  ])(
+    'with %i at once, no healthy one fails if a handler fails the bad one, and throws after %i ms',
+    async (count, ms) => {
+      const { queue, handle, sleep, supervise, outcome } = await setUp(kind);
+      const rethrow = (item) =>
+        handle(item).catch(async (error) => {
+          await (item.requeue?.() ?? item.fail(error));
+          await sleep(ms);
+          throw error;
+        });
+      await supervise(() => merged(queue, { ...kind.attempts(1), ...kind.atOnce(count) }, rethrow));
+      expect(await outcome()).toEqual({ done: GOOD, failed: ['bad'] });
+    },
+  );
+
+  it("a stream's signal counts nothing, although takeUntil hears it first", async () => {
+    const { run, queue, failed, peek } = await setUp(kind, ['a']);
+    const aborting = new AbortController();
+    messages$(queue, { ...kind.attempts(1), signal: aborting.signal })
+      .pipe(takeUntil(fromEvent(aborting.signal, 'abort')))
+      .subscribe(() => aborting.abort());
+    await run.runFor(1_000);
+    expect([aborting.signal.aborted, await failed(), await peek()]).toEqual([true, [], 'a']);
+  });
+
   it('one passing error costs a stream a second, however many it held', async () => {
     const { run, queue, handle, outcome } = await setUp(kind, numbers(30), 800);
     let calls = 0;
@@ -208,13 +237,6 @@ describe.each(KINDS)('%s', (_, kind) => {
     await supervise(() => loop(queue, {}, ignore), 340_000);
     expect(lines.filter((line) => /has not settled the work of \/queue \(.+\) for 3\d\d s/.test(line))).toHaveLength(1);
   });
-});
-
-it('a healthy job does not fail beside one whose handler fails it, and then throws', async () => {
-  const { queue, handle, supervise, outcome } = await setUp(jobs, ['a', 'bad']);
-  const rethrow = (job) => handle(job).catch((error) => job.fail(error).then(() => Promise.reject(error)));
-  await supervise(() => merged(queue, { attempts: 1, concurrency: 2 }, rethrow));
-  expect(await outcome()).toEqual({ done: ['a'], failed: ['bad'] });
 });
 
 describe('without a limit', () => {

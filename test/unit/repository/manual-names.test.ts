@@ -50,7 +50,8 @@ describe('each name exists in the sources', () => {
 
   /** Names of other software, and a file name with a placeholder. */
   const FOREIGN = new Set([
-    ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'concatMap', 'fromEvent', 'enableShutdownHooks'],
+    ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'enableShutdownHooks'],
+    ...['concatMap', 'fromEvent', 'bufferTime', 'bufferCount'],
     ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN'],
   ]);
 

@@ -27,6 +27,7 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
   readonly trials: number;
   readonly peeks: number;
   onSettled: (() => void) | undefined;
+  onFailure: (() => void) | undefined;
   readonly #scope: TakenScope;
   readonly #lock: HeldLock;
   readonly #znode: ZnodeInHand<T>;
@@ -53,7 +54,8 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
     this.#scope = scope;
     const { path, items, failed } = won;
     const onProgress = () => this.onSettled?.();
-    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, onProgress, hasErrorPath, calls });
+    const onFailure = () => this.onFailure?.();
+    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, onProgress, onFailure, hasErrorPath, calls });
     this.#lock = lock;
     this.hasLimit = lock.hasLimit;
     this.trials = lock.trials;

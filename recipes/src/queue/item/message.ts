@@ -74,6 +74,8 @@ export interface ZnodeInHandOptions<T> {
   readonly calls?: LimitedCalls | undefined;
   /** Called when a message is settled, and others are not. */
   readonly onProgress?: (() => void) | undefined;
+  /** Called when a message is requeued or rejected. */
+  readonly onFailure?: (() => void) | undefined;
   /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
@@ -146,6 +148,7 @@ export class ZnodeInHand<T> {
     if (verdict === 'reject' && !hasErrorPath)
       throw new RecipeStateError(`the queue has no errorPath for what is rejected: ${path}`, { path });
     this.#verdicts.set(index, verdict);
+    if (verdict !== 'ack') this.#options.onFailure?.();
     if (this.#verdicts.size < this.#expected) return this.#options.onProgress?.();
     this.#settling ??= settle(this.#settlement());
     try {
