@@ -1,4 +1,5 @@
 /** The names with which Curator's programs begin. */
+import { shareClasses } from 'zookeeper-protocol-ts';
 import type { Lifecycle } from '../connection/framework-connection.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { RetryPolicy } from '../retry.ts';
@@ -41,3 +42,5 @@ export class CuratorFrameworkFactory {
     throw new InvalidArgumentError('newClient', `it takes ${forms}: pass other options to builder(options)`);
   }
 }
+
+shareClasses({ CuratorFrameworkFactory });
