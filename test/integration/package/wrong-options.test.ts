@@ -31,7 +31,7 @@ const NOT_CALLED = [
   // Their second argument is that of JavaScript's `Error`.
   /^new \w+Error$/,
   // Only the library constructs these, from its own parts.
-  /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|TestingFault|CertificateAuthority)$/,
+  /^new (\w+Builder|ServiceProvider|ServiceCache|Server|MemoryDisk|Znode|Ownership|LeaderHandle|TestingFault|CertificateAuthority)$/,
   // Their argument is a record that the library has made.
   /\.(nextDelayMs|restore|onAppended|reportError|__@REPORT@\d+)$/,
   // Interfaces and base classes: their implementations are called.
@@ -140,6 +140,8 @@ const optionsOf = ({ required, owner }: Call) => ({
 
 const acquireGroup = () => new recipes.InterProcessMultiLock(client, [newPath()]).acquire();
 
+const newShards = () => recipes.shards(client, newPath(), { keys: [] }, nothing);
+
 const newJobQueue = () => new recipes.JobQueue(client, newPath(), { partitions: 1 });
 
 async function takeJob() {
@@ -176,7 +178,10 @@ const INSTANCES: Record<string, () => unknown> = {
   TypedChildren: () => recipes.model(`${newPath()}/{id}`, recipes.bytes).all(client),
   WatchedZnode: () => clientRx.watch(client, newPath()),
   ScheduleHandle: () => recipes.schedule(client, newPath(), { cron: '@yearly' }, () => undefined),
-  ShardsHandle: () => recipes.shards(client, newPath(), { keys: [] }, nothing),
+  ShardsHandle: newShards,
+  ListenableShardsHandle: newShards,
+  LeaderHandle: () => recipes.lead(client, newPath(), nothing),
+  ConsumerHandle: () => newJobQueue().work(nothing),
   JobQueue: newJobQueue,
   AddedJob: () => newJobQueue().add('a'),
   Job: takeJob,
@@ -208,6 +213,8 @@ async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'war
   const result = (async () => {
     if (call.kind === 'constructor') return new target(...given);
     const returned = call.kind === 'function' ? target(...given) : target[call.method](...given);
+    // A setter may still replace a value, so a builder checks them last.
+    if (call.method === 'builder') return returned.connectString(server.connectString).build();
     // A stream does nothing before its first step.
     if (isObservable(returned)) return firstValueFrom(returned);
     return returned?.[Symbol.asyncIterator]?.().next() ?? returned;
@@ -243,7 +250,9 @@ it.each(CALLS.map((call) => [call.title, call] as const))('%s', async (_, call) 
     await check('misspelt', { ...optionsOf(call), [`misspelt${count++}`]: 1 }, 'refuses', 'warns');
   }
   for (const name of call.flags) await check(name, { ...optionsOf(call), [name]: 'false' }, 'refuses');
-  for (const name of call.numbers.filter((each) => !READ_AS_TEXT.includes(each)))
+  // A builder warns of any `timeoutMs`, but only once in a process.
+  const unchecked = call.method === 'builder' ? ['timeoutMs'] : READ_AS_TEXT;
+  for (const name of call.numbers.filter((each) => !unchecked.includes(each)))
     await check(name, { ...optionsOf(call), [name]: '2' }, 'refuses', 'warns');
   expect(silent.join(', ')).toBe('');
 });
