@@ -38,7 +38,7 @@ export function takesClients(lastZxidSeen: Zxid, answerMsMax: number): Question 
   return { bytes: writer.take(), isYes: () => true, answerMsMax, intervalMsMax: answerMsMax / 4 };
 }
 
-interface Search {
+export interface Search {
   readonly question: Question;
   readonly nextHost: () => HostAddress;
   /** Called once, with a server that says yes. */

@@ -4,6 +4,7 @@ import type { Xid } from 'zookeeper-protocol-ts';
 import type { ByteQueue } from './byte-queue.ts';
 import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
+import type { LivenessMonitor } from './liveness-monitor.ts';
 import type { ReplyReader } from './reply-reader.ts';
 import type { Credential, EndReason, SessionRequest } from './session-request.ts';
 import type { Connection, HostAddress } from './transport.ts';
@@ -30,16 +31,7 @@ export interface Connected {
   /** `host:port`. */
   readonly server: string;
   readonly readOnly: boolean;
-  readonly since: number;
-  /** When a reply, or a part of one, arrived last. Kept only in a session that wants a grace. */
-  lastAnswered: number | undefined;
-  /** When the last bytes arrived. */
-  lastHeard: number;
-  /** Until then silence is no reason to drop the connection: the process has stalled, and has sent a ping. */
-  excusedUntil: number;
-  /** When the last bytes were sent. */
-  lastSent: number;
-  lastPinged: number;
+  readonly liveness: LivenessMonitor;
   /** Requests without an answer, in the order in which they were sent. */
   readonly inFlight: ByteQueue<InFlight>;
   /** Whether reading has stopped, because too much waits for its delivery. */

@@ -1,0 +1,185 @@
+/**
+ * Watches over one connection of a session: it pings, looks for a better server, and says when to leave. The session's
+ * timer drives it, and traffic only postpones its deadlines.
+ *
+ * What must always hold: the connection is overdue when its lease has ended.
+ */
+import type { Zxid } from 'zookeeper-protocol-ts';
+import { hostName } from './connect-string.ts';
+import type { Lease } from './lease.ts';
+import { HAS_QUORUM, type Search, type ServerProbe, takesClients } from './server-probe.ts';
+import type { Patience } from './timing/patience.ts';
+import { graceAfterStallMs, pingAfterMs, readTimeoutMs, STALL_MS_MIN } from './timing/reconnect-and-ping-timing.ts';
+import type { Clock, HostAddress } from './transport.ts';
+
+/** What the monitor knows of its connection and session, and can ask of them. */
+export interface Monitored {
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly patience: Patience;
+  /** `host:port`. */
+  readonly server: string;
+  readonly readOnly: boolean;
+  lastZxid(): Zxid;
+  nextHost(): HostAddress;
+  probe(search: Search): Pick<ServerProbe, 'stop'>;
+  ping(): void;
+  /** A deadline has changed. */
+  arm(): void;
+  /** Drops the connection, and tries that host at once. */
+  move(to: HostAddress, reason: Error): void;
+}
+
+export class LivenessMonitor {
+  readonly #it: Monitored;
+  readonly #since: number;
+  /** When the last bytes arrived. */
+  #lastHeard: number;
+  /** When a reply, or a part of one, arrived last. */
+  #lastAnswered: number | undefined;
+  #lastSent: number;
+  #lastPinged = Number.NEGATIVE_INFINITY;
+  /** Until then silence is no reason to leave: the process has stalled, and has sent a ping. */
+  #excusedUntil: number;
+  /** Present while the server is read-only, or has been silent for longer than the session's patience. */
+  #probe: Pick<ServerProbe, 'stop'> | undefined;
+
+  constructor(monitored: Monitored) {
+    const now = monitored.clock.now();
+    this.#it = monitored;
+    this.#since = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
+    if (monitored.readOnly) this.#lookForQuorum();
+  }
+
+  /** When the server's silence began. */
+  get silentSince(): number {
+    return this.#lastHeard;
+  }
+
+  get nextDeadline(): number {
+    return Math.min(this.#pingAt(), this.#probeAt(), this.#silenceEnd(), this.#leaseEnd());
+  }
+
+  onSent(): void {
+    this.#lastSent = this.#it.clock.now();
+  }
+
+  onBytes(now: number): void {
+    this.#lastHeard = now;
+  }
+
+  /** Events and handshakes don't count here: they arrive also when no request reaches the server. */
+  onAnswering(): void {
+    const [now, before] = [this.#lastHeard, this.#lastAnswered];
+    if (before === now) return;
+    this.#lastAnswered = now;
+    if (this.#it.readOnly) return;
+    this.#it.patience.onWaited(now - (before ?? now), now);
+    this.stop();
+  }
+
+  onTimer(now: number): void {
+    if (now >= this.#pingAt()) this.ping();
+    if (now >= this.#probeAt()) this.#lookForAnswers();
+  }
+
+  /**
+   * Why the connection must be dropped now, if it must. Call it on the timer, and before bytes are read.
+   * @param stalledMs by how much the timer is late
+   */
+  whyOverdue(now: number, stalledMs: number): Error | undefined {
+    const hasStalled = stalledMs > STALL_MS_MIN;
+    if (hasStalled) this.#pingAfterStall(now, stalledMs);
+    const reason = this.#reasonToLeave(now);
+    if (reason === undefined) return undefined;
+    return new Error(hasStalled ? `${reason}; the event loop was blocked for at least ${stalledMs} ms` : reason);
+  }
+
+  ping(): void {
+    this.#lastPinged = this.#it.clock.now();
+    this.#it.ping();
+  }
+
+  /** Ends the search for a better server. */
+  stop(): void {
+    this.#probe?.stop();
+    this.#probe = undefined;
+  }
+
+  #reasonToLeave(now: number): string | undefined {
+    if (now >= this.#silenceEnd()) return `nothing heard from the server for ${Math.round(now - this.silentSince)} ms`;
+    // An answer that is read after the end of the lease must not extend it.
+    return now >= this.#leaseEnd() ? 'the server may have expired the session' : undefined;
+  }
+
+  /** When the server has been silent for too long. */
+  #silenceEnd(): number {
+    return Math.max(this.silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
+  }
+
+  /** A read-only server remains useful for reads even after the lease ends. */
+  #leaseEnd(): number {
+    return this.#it.readOnly ? Number.POSITIVE_INFINITY : this.#it.lease.end;
+  }
+
+  /** With a grace, only an answered request replaces a ping: writes may wait for a slow disk, and pings don't. */
+  #pingAt(): number {
+    const { lease, patience } = this.#it;
+    if (!this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
+    return Math.max(lease.end - lease.timeoutMs, this.#lastPinged) + patience.pingAfterMs(lease.timeoutMs);
+  }
+
+  /** When to begin looking for a server that answers. */
+  #probeAt(): number {
+    if (this.#probe !== undefined || !this.#hasGrace()) return Number.POSITIVE_INFINITY;
+    const { lease, patience } = this.#it;
+    // Only the answer to its first request extends the grace, so a new connection has little time.
+    const waitMs =
+      this.#lastAnswered === undefined ? patience.pingAfterMs(lease.timeoutMs) : patience.silenceMs(lease.timeoutMs);
+    return Math.max((this.#lastAnswered ?? this.#since) + waitMs, this.#excusedUntil);
+  }
+
+  #hasGrace(): boolean {
+    return !this.#it.readOnly && Number.isFinite(this.#it.lease.graceEnd);
+  }
+
+  /** A stalled process sends no pings, so the server's silence proves nothing. While the lease lasts, a ping decides. */
+  #pingAfterStall(now: number, stalledMs: number): void {
+    const sessionTimeoutMs = this.#it.lease.timeoutMs;
+    const graceMs = graceAfterStallMs({ stalledMs, leaseLeftMs: this.#leaseEnd() - now, sessionTimeoutMs });
+    if (graceMs <= 0) return;
+    this.#excusedUntil = now + graceMs;
+    this.ping();
+    this.#it.arm();
+  }
+
+  #lookForQuorum(): void {
+    const { probe, nextHost, move } = this.#it;
+    const onFound = (address: HostAddress) => move(address, new Error(`${hostName(address)} has a quorum`));
+    this.#probe = probe({ question: HAS_QUORUM, nextHost, onFound });
+  }
+
+  /** Leaving makes the writes in flight uncertain, and risks the ownerships. So it needs a server that answers. */
+  #lookForAnswers(): void {
+    const { lease, patience, server, probe, nextHost, lastZxid } = this.#it;
+    this.#probe = probe({
+      question: takesClients(lastZxid(), patience.attemptMs(lease.timeoutMs, 1)),
+      nextHost: () => {
+        const address = nextHost();
+        return hostName(address) === server ? nextHost() : address;
+      },
+      onFound: (address) => this.#onOtherServer(address),
+    });
+  }
+
+  #onOtherServer(address: HostAddress): void {
+    const { clock, lease, patience, move } = this.#it;
+    const now = clock.now();
+    const left = { graceMs: lease.graceEnd - now, silenceMs: this.#silenceEnd() - now };
+    if (!patience.mayMove(left, lease.timeoutMs)) return;
+    const silentMs = now - (this.#lastAnswered ?? this.#since);
+    patience.onWaited(silentMs, now);
+    const reason = `no answer from the server for ${Math.round(silentMs)} ms, and ${hostName(address)} answers`;
+    move(address, new Error(reason));
+  }
+}
