@@ -2,7 +2,9 @@
  * Watches over one connection of a session: it pings, looks for a better server, and says when to leave. The session's
  * timer drives it, and traffic only postpones its deadlines.
  *
- * What must always hold: the connection is overdue when its lease has ended.
+ * What must always hold:
+ * - The connection is overdue when its lease has ended.
+ * - Only answers end a silence. Events arrive also when no request reaches the server.
  */
 import type { Zxid } from 'zookeeper-protocol-ts';
 import { hostName } from './connect-string.ts';
@@ -32,7 +34,9 @@ export interface Monitored {
 
 export class LivenessMonitor {
   readonly #it: Monitored;
-  readonly #since: number;
+  /** The latest answer or the handshake, moved on by the time that the connection was behind since. */
+  #silentSince: number;
+  #isBehind = false;
   /** When the last bytes arrived. */
   #lastHeard: number;
   /** When a reply, or a part of one, arrived last. */
@@ -47,13 +51,13 @@ export class LivenessMonitor {
   constructor(monitored: Monitored) {
     const now = monitored.clock.now();
     this.#it = monitored;
-    this.#since = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
+    this.#silentSince = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
     if (monitored.readOnly) this.#lookForQuorum();
   }
 
   /** When the server's silence began. */
   get silentSince(): number {
-    return this.#lastHeard;
+    return this.#silentSince;
   }
 
   get nextDeadline(): number {
@@ -65,14 +69,24 @@ export class LivenessMonitor {
   }
 
   onBytes(now: number): void {
+    if (this.#isBehind) this.#silentSince += now - this.#lastHeard;
+    this.#isBehind = false;
     this.#lastHeard = now;
   }
 
-  /** Events and handshakes don't count here: they arrive also when no request reaches the server. */
+  /**
+   * The bytes have ended inside an event. A server writes whole events, so they queue up in the network or in this
+   * process, and an answer may wait behind them. The time until the next bytes is no silence.
+   */
+  onBehind(): void {
+    this.#isBehind = true;
+  }
+
+  /** The latest bytes belong to an answer. */
   onAnswering(): void {
     const [now, before] = [this.#lastHeard, this.#lastAnswered];
     if (before === now) return;
-    this.#lastAnswered = now;
+    this.#lastAnswered = this.#silentSince = now;
     if (this.#it.readOnly) return;
     this.#it.patience.onWaited(now - (before ?? now), now);
     this.stop();
@@ -107,14 +121,17 @@ export class LivenessMonitor {
   }
 
   #reasonToLeave(now: number): string | undefined {
-    if (now >= this.#silenceEnd()) return `nothing heard from the server for ${Math.round(now - this.silentSince)} ms`;
+    if (now >= this.#silenceEnd()) {
+      const what = this.#lastHeard > this.#silentSince ? 'only watch events' : 'nothing';
+      return `${what} heard from the server for ${Math.round(now - this.#silentSince)} ms`;
+    }
     // An answer that is read after the end of the lease must not extend it.
     return now >= this.#leaseEnd() ? 'the server may have expired the session' : undefined;
   }
 
   /** When the server has been silent for too long. */
   #silenceEnd(): number {
-    return Math.max(this.silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
+    return Math.max(this.#silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
   }
 
   /** A read-only server remains useful for reads even after the lease ends. */
@@ -136,7 +153,7 @@ export class LivenessMonitor {
     // Only the answer to its first request extends the grace, so a new connection has little time.
     const waitMs =
       this.#lastAnswered === undefined ? patience.pingAfterMs(lease.timeoutMs) : patience.silenceMs(lease.timeoutMs);
-    return Math.max((this.#lastAnswered ?? this.#since) + waitMs, this.#excusedUntil);
+    return Math.max(this.#silentSince + waitMs, this.#excusedUntil);
   }
 
   #hasGrace(): boolean {
@@ -177,7 +194,7 @@ export class LivenessMonitor {
     const now = clock.now();
     const left = { graceMs: lease.graceEnd - now, silenceMs: this.#silenceEnd() - now };
     if (!patience.mayMove(left, lease.timeoutMs)) return;
-    const silentMs = now - (this.#lastAnswered ?? this.#since);
+    const silentMs = now - this.#silentSince;
     patience.onWaited(silentMs, now);
     const reason = `no answer from the server for ${Math.round(silentMs)} ms, and ${hostName(address)} answers`;
     move(address, new Error(reason));

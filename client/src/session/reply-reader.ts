@@ -33,6 +33,11 @@ export class ReplyReader {
     return this.#skipping > 0 || (this.#frames.peekInt(4) ?? SpecialXid.notification) !== SpecialXid.notification;
   }
 
+  /** Whether anything has arrived in part. */
+  get isWithinFrame(): boolean {
+    return this.#frames.buffered > 0;
+  }
+
   push(bytes: Uint8Array): void {
     this.#frames.push(bytes);
   }

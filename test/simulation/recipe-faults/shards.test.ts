@@ -109,15 +109,6 @@ class Runs {
   }
 }
 
-/**
- * Whether its requests vanish. A client counts watch events as signs of life, and the other instances cause many. So it
- * may stay on such a connection until its lease has ended.
- */
-function isUnheard({ wire, party }: Actor): boolean {
-  const last = wire.struck.findLast(({ direction }) => direction === 'request');
-  return party.isConnected && last?.kind === 'one way';
-}
-
 async function work(world: RecipeWorld, runs: Runs, run: Run): Promise<void> {
   const { actor, key, held } = run;
   runs.onStart(run);
@@ -126,9 +117,6 @@ async function work(world: RecipeWorld, runs: Runs, run: Run): Promise<void> {
     const { reason } = held.signal.reason;
     if (DELIBERATE.includes(reason)) return activity.finish();
     world.mark('lost');
-    if (reason !== 'LEASE_ENDED' || !isUnheard(actor)) return;
-    world.mark('lost while only events arrive');
-    activity.finish();
   });
   const activity = world.harm.owns(actor.party, key, held.signal);
   if (actor.chance(0.2)) world.perhapsFreeze(actor);
