@@ -194,6 +194,15 @@ export class FrameTooLargeError extends ZooKeeperError {
   override readonly code = 'FRAME_TOO_LARGE';
 }
 
+/**
+ * A recipe did not create an ephemeral znode, because Apache's servers could not read the end of its session then. The
+ * paths of a session's ephemeral znodes may have about twice `frameBytesMax`. There is room again when some are deleted.
+ */
+export class EphemeralLimitError extends ZooKeeperError {
+  override readonly name = 'EphemeralLimitError';
+  override readonly code = 'EPHEMERAL_LIMIT';
+}
+
 // Outcome unknown.
 
 export interface ConnectionLossDetails extends ErrorDetails {
@@ -278,6 +287,7 @@ shareClasses({
   InvalidArgumentError,
   InvalidConnectStringError,
   FrameTooLargeError,
+  EphemeralLimitError,
   ConnectionLossError,
   OperationTimeoutError,
   SessionExpiredError,
@@ -292,6 +302,7 @@ export type FailureCode =
   | 'INVALID_ARGUMENT'
   | 'INVALID_CONNECT_STRING'
   | 'FRAME_TOO_LARGE'
+  | 'EPHEMERAL_LIMIT'
   | 'SCHEMA_VIOLATION'
   | 'ILLEGAL_STATE'
   | 'SESSION_FAILED'

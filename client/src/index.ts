@@ -63,6 +63,7 @@ export {
   ClientClosedError,
   type ConnectionLossDetails,
   ConnectionLossError,
+  EphemeralLimitError,
   EphemeralOnLocalSessionError,
   type ErrorDetails,
   errorFromCode,
@@ -103,7 +104,7 @@ export {
   type Ensemble,
   type FrameworkOptions,
 } from './framework/options.ts';
-export { recommended } from './framework/recommended.ts';
+export { recommended, recommendedForApache } from './framework/recommended.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
 // Released by accident. They stay for the programs that use them.
 export {

@@ -14,6 +14,7 @@ import type { OperationScope } from './operations/operation-scope.ts';
 import { deleteProtected } from './operations/protection.ts';
 import { isRefused } from './retry.ts';
 import { CALLER, type Caller } from './zookeeper/call.ts';
+import { CREATOR } from './zookeeper/ephemeral-writes.ts';
 import { bytesOfOperations, type MultiOperation } from './zookeeper/multi.ts';
 import type { ZooKeeper } from './zookeeper/zookeeper.ts';
 
@@ -30,6 +31,8 @@ export interface NewChild {
   /** What follows `_c_<id>-`. */
   readonly name: string;
   readonly data: Uint8Array | string | undefined;
+  /** Default: `recipe`. */
+  readonly creator?: 'recipe' | 'shards' | undefined;
 }
 
 export interface CreatedTogether {
@@ -59,7 +62,7 @@ export class Together {
   async create(children: readonly NewChild[]): Promise<CreatedTogether> {
     const scope = this.#scope;
     const creates: Create[] = [];
-    for (const { folder, makesFolder, id, name, data } of children) {
+    for (const { folder, makesFolder, id, name, data, creator = 'recipe' } of children) {
       const parent = scope.namespace.toServer(folder);
       if (makesFolder) creates.push(this.#toFolder(parent));
       const given = `${folder}/${name}`;
@@ -68,7 +71,14 @@ export class Together {
       const acl = aclFor(scope.aclProvider, path);
       scope.schemaSet?.checkCreate({ path: given, data: toGiven(scope, data), acl }, mode);
       const stored = toStored(scope, given, { data });
-      creates.push({ kind: 'create', path, mode, acl, data: stored instanceof Uint8Array ? stored : await stored });
+      creates.push({
+        kind: 'create',
+        path,
+        mode,
+        acl,
+        [CREATOR]: creator,
+        data: stored instanceof Uint8Array ? stored : await stored,
+      });
     }
     let isSent = false;
     try {

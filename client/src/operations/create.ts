@@ -15,6 +15,7 @@ import { isRefused } from '../retry.ts';
 import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
+import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { PROTECTED_ID } from './call-fate.ts';
@@ -159,7 +160,7 @@ function send(
   caller: Caller | undefined,
 ): Promise<CreatedZnode> {
   const acl = options.acl ?? aclFor(scope.aclProvider, path);
-  return zk.create(path, { acl, ttlMs: options.ttlMs, mode, data, [CALLER]: caller });
+  return zk.create(path, { acl, ttlMs: options.ttlMs, mode, data, [CREATOR]: options[CREATOR], [CALLER]: caller });
 }
 
 /** Goes on after a create has failed: makes missing parents, or uses the existing znode, as far as the options allow. */

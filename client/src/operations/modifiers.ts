@@ -1,5 +1,7 @@
 /** The modifiers that the fluent forms of operations share. Each one sets an option; their order doesn't matter. */
 import type { Acl, CreateMode, CreateModeName } from 'zookeeper-protocol-ts';
+import type { Creator } from '../session/session-request.ts';
+import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 
 /** Collects options, call by call. */
 export abstract class Modifiers<Options extends object> {
@@ -46,6 +48,8 @@ export interface NewZnodeOptions extends DataOptions {
   readonly acl?: readonly Acl[] | undefined;
   /** For the modes with a time to live, ms. */
   readonly ttlMs?: number | undefined;
+  /** @internal */
+  readonly [CREATOR]?: Creator | undefined;
 }
 
 /** The options of every setData, alone or in a transaction. */

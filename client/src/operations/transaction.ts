@@ -11,6 +11,7 @@ import { hasCode, InvalidArgumentError } from '../errors.ts';
 import { checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
+import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
 import { bytesOfOperations } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -155,6 +156,7 @@ function toMultiOperation(
         acl,
         data,
         ttlMs: op.ttlMs,
+        [CREATOR]: op[CREATOR],
       }));
     }
     case 'setData': {

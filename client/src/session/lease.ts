@@ -1,49 +1,128 @@
 /**
- * What a session knows about the time that it has left, across its connections. Requests are timed by {@link Lease.now},
- * which counts the machine's sleep. The ends are times of the monotonic clock.
+ * What a session knows about the time that it has left, across its connections.
+ *
+ * - The **lease** counts from the latest answered request. It decides when the session is given up.
+ * - The **grace** counts from the latest confirmed request, and is a third of the timeout shorter. Under the error policy
+ *   `lease`, it decides when ownerships end. Every answer confirms if the server has promised leases. Otherwise only
+ *   `heartbeats.ts` does.
+ *
+ * Requests are timed by {@link Lease.now}, which counts the machine's sleep. The ends are times of the monotonic clock.
  */
-
-import type { Grace } from './grace.ts';
+import type { ServerFeatures } from '../features/server-features.ts';
 import { LeaseClock } from './lease-clock.ts';
+import type { LeasePromise } from './lease-promise.ts';
+import { readTimeoutMs } from './timing/reconnect-and-ping-timing.ts';
 import type { Clock } from './transport.ts';
+
+/** `promised`: only where the servers promise leases. `proven`: elsewhere too, by heartbeats. */
+export type GraceKind = 'promised' | 'proven';
+
+interface LeaseOptions {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly grace: GraceKind | undefined;
+  readonly promise: Pick<LeasePromise, 'state'>;
+  readonly features: Pick<ServerFeatures, 'product'> | undefined;
+}
+
+const NEVER = Number.NEGATIVE_INFINITY;
 
 export class Lease {
   /** The requested timeout, replaced by the granted one when a server answers. */
   timeoutMs: number;
+  readonly #options: LeaseOptions;
   readonly #clock: LeaseClock;
-  readonly #grace: Grace | undefined;
   /** The send time of the latest answered request. */
-  #lastContact = Number.NEGATIVE_INFINITY;
+  #lastContact = NEVER;
+  #graceEnd = NEVER;
+  /** See {@link giveUpAt}. Each answer ends it. */
+  #stuck: { readonly sentAt: number; hasReachedServer: boolean } | undefined;
 
-  constructor(clock: Clock, timeoutMs: number, grace: Grace | undefined) {
-    this.#clock = new LeaseClock(clock);
-    this.timeoutMs = timeoutMs;
-    this.#grace = grace;
+  constructor(options: LeaseOptions) {
+    this.#options = options;
+    this.#clock = new LeaseClock(options.clock);
+    this.timeoutMs = options.timeoutMs;
   }
 
   now(): number {
     return this.#clock.now();
   }
 
-  /** See `ZooKeeper.leaseEnd`. */
-  get end(): number {
-    return this.#lastContact + this.timeoutMs - this.#clock.sleptMs();
+  toMonotonic(time: number): number {
+    return time - this.#clock.sleptMs();
   }
 
-  /** Until when ownerships outlast a lost connection. -Infinity without the servers' promise. */
+  /** See `ZooKeeper.leaseEnd`. */
+  get end(): number {
+    return this.toMonotonic(this.#lastContact + this.timeoutMs);
+  }
+
+  /**
+   * When to give the session up: as a rule at {@link end}. But a heartbeat waits for the leader, while a server without
+   * one would have answered pings until it noticed. If servers are within reach, the session gets that time too.
+   */
+  get giveUpAt(): number {
+    if (!this.#stuck?.hasReachedServer) return this.end;
+    return Math.max(this.end, this.toMonotonic(this.#stuck.sentAt + readTimeoutMs(this.timeoutMs) + this.timeoutMs));
+  }
+
+  /** -Infinity if no request is confirmed. */
   get graceEnd(): number {
-    return this.#grace === undefined ? Number.NEGATIVE_INFINITY : this.#grace.end - this.#clock.sleptMs();
+    if (this.#graceEnd === NEVER) return NEVER;
+    // A later server may have granted a shorter timeout.
+    return this.toMonotonic(Math.min(this.#graceEnd, this.#graceAfter(this.#lastContact)));
   }
 
   /** Whether a lost connection would cost no ownership now. */
   get isInGrace(): boolean {
-    return this.#grace !== undefined && this.now() < this.#grace.end;
+    return this.#options.clock.now() < this.graceEnd;
+  }
+
+  /** Whether a connection alone keeps no ownership. ClickHouse Keeper resumes no session, so a grace gains nothing there. */
+  get needsProof(): boolean {
+    const { grace, promise, features } = this.#options;
+    return grace === 'proven' && promise.state !== 'made' && features?.product?.name !== 'Keeper';
+  }
+
+  /** As {@link needsProof}, once the server has said what it is. */
+  get needsHeartbeats(): boolean {
+    const { promise, features } = this.#options;
+    return this.needsProof && promise.state === 'missing' && features?.product !== undefined;
   }
 
   /** The server saw the session at `sentAt` or later. */
   onContact(sentAt: number): void {
     if (sentAt <= this.#lastContact) return;
     this.#lastContact = sentAt;
-    this.#grace?.onContact(sentAt, this.timeoutMs);
+    this.#stuck = undefined;
+    if (this.#options.promise.state === 'made') this.confirm(sentAt);
+  }
+
+  /** The server has made the promise, or has not. Until it says so, the grace of earlier connections lasts. */
+  onStatement(): void {
+    if (this.#options.promise.state === 'made') this.confirm(this.#lastContact);
+    else if (!this.needsProof) this.cancelGrace();
+  }
+
+  /** No leader can expire the session within a timeout of `sentAt`. */
+  confirm(sentAt: number): void {
+    if (this.#options.grace !== undefined) this.#graceEnd = Math.max(this.#graceEnd, this.#graceAfter(sentAt));
+  }
+
+  cancelGrace(): void {
+    this.#graceEnd = NEVER;
+  }
+
+  /** A connection has ended before the answer to the heartbeat of that time. */
+  onStuck(sentAt: number): void {
+    this.#stuck = { sentAt, hasReachedServer: false };
+  }
+
+  onReachedServer(): void {
+    if (this.#stuck !== undefined) this.#stuck.hasReachedServer = true;
+  }
+
+  #graceAfter(sentAt: number): number {
+    return sentAt + readTimeoutMs(this.timeoutMs);
   }
 }

@@ -5,13 +5,19 @@
  * What must always hold:
  * - The connection is overdue when its lease has ended.
  * - Only answers end a silence. Events arrive also when no request reaches the server.
+ * - Where the lease needs a proof, a ready connection has a grace, or its session owns nothing. So the end of the grace
+ *   is an outage like any other, and no recipe needs to know of the proof.
  */
-import type { Zxid } from 'zookeeper-protocol-ts';
+import { ErrorCode, requestKindOf, type Zxid } from 'zookeeper-protocol-ts';
+import { SENT_BYTES_MAX } from '../limits.ts';
 import { hostName } from './connect-string.ts';
+import { Heartbeats, type Holdings } from './heartbeats.ts';
 import type { Lease } from './lease.ts';
 import { HAS_QUORUM, type Search, type ServerProbe, takesClients } from './server-probe.ts';
+import type { InFlight, SessionRequest } from './session-request.ts';
 import type { Patience } from './timing/patience.ts';
 import { graceAfterStallMs, pingAfterMs, readTimeoutMs, STALL_MS_MIN } from './timing/reconnect-and-ping-timing.ts';
+import { SendWindow } from './timing/send-window.ts';
 import type { Clock, HostAddress } from './transport.ts';
 
 /** What the monitor knows of its connection and session, and can ask of them. */
@@ -22,10 +28,17 @@ export interface Monitored {
   /** `host:port`. */
   readonly server: string;
   readonly readOnly: boolean;
+  /** When the handshake was sent, by the lease's clock. */
+  readonly handshakeAt: number;
+  readonly holdings: Holdings;
+  isClosing(): boolean;
   lastZxid(): Zxid;
   nextHost(): HostAddress;
   probe(search: Search): Pick<ServerProbe, 'stop'>;
   ping(): void;
+  /** Sends it now, past the requests that wait. */
+  send(request: SessionRequest): void;
+  onReady(): void;
   /** A deadline has changed. */
   arm(): void;
   /** Drops the connection, and tries that host at once. */
@@ -34,6 +47,9 @@ export interface Monitored {
 
 export class LivenessMonitor {
   readonly #it: Monitored;
+  readonly #heartbeats: Heartbeats;
+  readonly #window: SendWindow;
+  #isReady: boolean;
   /** The latest answer or the handshake, moved on by the time that the connection was behind since. */
   #silentSince: number;
   #isBehind = false;
@@ -52,6 +68,9 @@ export class LivenessMonitor {
     const now = monitored.clock.now();
     this.#it = monitored;
     this.#silentSince = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
+    this.#heartbeats = new Heartbeats(monitored.lease, monitored.holdings, monitored.handshakeAt);
+    this.#window = new SendWindow(monitored.lease.timeoutMs);
+    this.#isReady = !this.#needsProof();
     if (monitored.readOnly) this.#lookForQuorum();
   }
 
@@ -61,7 +80,17 @@ export class LivenessMonitor {
   }
 
   get nextDeadline(): number {
-    return Math.min(this.#pingAt(), this.#probeAt(), this.#silenceEnd(), this.#leaseEnd());
+    return Math.min(this.#pingAt(), this.#probeAt(), this.#silenceEnd(), this.#proofEnd(), this.#leaseEnd());
+  }
+
+  /** See `Session.isReady`. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  /** The limit for the requests in flight. */
+  get sentBytesMax(): number {
+    return this.#needsProof() ? this.#window.bytesMax(this.#it.clock.now()) : SENT_BYTES_MAX;
   }
 
   onSent(): void {
@@ -89,7 +118,19 @@ export class LivenessMonitor {
     this.#lastAnswered = this.#silentSince = now;
     if (this.#it.readOnly) return;
     this.#it.patience.onWaited(now - (before ?? now), now);
-    this.stop();
+    this.#stopProbe();
+  }
+
+  /** Call it after the request has had its reply. */
+  onReply({ request, sentAt, bytes }: InFlight, code: number): void {
+    const { lease, holdings } = this.#it;
+    if (this.#needsProof()) {
+      this.#window.onAnswered(bytes, this.#lastHeard);
+      if (code === ErrorCode.OK && requestKindOf(request.opCode) === 'write') this.#heartbeats.onCommitted(sentAt);
+    }
+    if (this.#isReady) return;
+    this.#isReady = !lease.needsProof || (lease.needsHeartbeats && (holdings.isEmpty || lease.isInGrace));
+    if (this.#isReady) this.#it.onReady();
   }
 
   onTimer(now: number): void {
@@ -111,11 +152,19 @@ export class LivenessMonitor {
 
   ping(): void {
     this.#lastPinged = this.#it.clock.now();
-    this.#it.ping();
+    if (!this.#needsHeartbeats()) return this.#it.ping();
+    const heartbeat = this.#heartbeats.next();
+    if (heartbeat !== undefined) this.#it.send(heartbeat);
   }
 
-  /** Ends the search for a better server. */
+  /** The connection has ended. */
   stop(): void {
+    const { underWaySince } = this.#heartbeats;
+    if (underWaySince !== undefined) this.#it.lease.onStuck(underWaySince);
+    this.#stopProbe();
+  }
+
+  #stopProbe(): void {
     this.#probe?.stop();
     this.#probe = undefined;
   }
@@ -125,6 +174,7 @@ export class LivenessMonitor {
       const what = this.#lastHeard > this.#silentSince ? 'only watch events' : 'nothing';
       return `${what} heard from the server for ${Math.round(now - this.#silentSince)} ms`;
     }
+    if (now >= this.#proofEnd()) return "the servers' leader has not confirmed the session in time";
     // An answer that is read after the end of the lease must not extend it.
     return now >= this.#leaseEnd() ? 'the server may have expired the session' : undefined;
   }
@@ -132,6 +182,20 @@ export class LivenessMonitor {
   /** When the server has been silent for too long. */
   #silenceEnd(): number {
     return Math.max(this.#silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
+  }
+
+  #proofEnd(): number {
+    const { lease, holdings } = this.#it;
+    return this.#needsProof() && this.#isReady && !holdings.isEmpty ? lease.graceEnd : Number.POSITIVE_INFINITY;
+  }
+
+  /** A read-only server can prove nothing, and a closing session has given up what it owned. */
+  #needsProof(): boolean {
+    return this.#it.lease.needsProof && !this.#it.readOnly && !this.#it.isClosing();
+  }
+
+  #needsHeartbeats(): boolean {
+    return this.#needsProof() && this.#it.lease.needsHeartbeats;
   }
 
   /** A read-only server remains useful for reads even after the lease ends. */
@@ -142,17 +206,20 @@ export class LivenessMonitor {
   /** With a grace, only an answered request replaces a ping: writes may wait for a slow disk, and pings don't. */
   #pingAt(): number {
     const { lease, patience } = this.#it;
+    if (this.#needsHeartbeats()) return lease.toMonotonic(this.#heartbeats.dueAt);
     if (!this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
     return Math.max(lease.end - lease.timeoutMs, this.#lastPinged) + patience.pingAfterMs(lease.timeoutMs);
   }
 
   /** When to begin looking for a server that answers. */
   #probeAt(): number {
-    if (this.#probe !== undefined || !this.#hasGrace()) return Number.POSITIVE_INFINITY;
+    if (this.#probe !== undefined || !(this.#hasGrace() || this.#needsHeartbeats())) return Number.POSITIVE_INFINITY;
     const { lease, patience } = this.#it;
     // Only the answer to its first request extends the grace, so a new connection has little time.
     const waitMs =
-      this.#lastAnswered === undefined ? patience.pingAfterMs(lease.timeoutMs) : patience.silenceMs(lease.timeoutMs);
+      this.#lastAnswered === undefined
+        ? patience.pingAfterMs(lease.timeoutMs)
+        : patience.silenceMs(lease.timeoutMs, this.#needsHeartbeats());
     return Math.max(this.#silentSince + waitMs, this.#excusedUntil);
   }
 
@@ -193,7 +260,8 @@ export class LivenessMonitor {
     const { clock, lease, patience, move } = this.#it;
     const now = clock.now();
     const left = { graceMs: lease.graceEnd - now, silenceMs: this.#silenceEnd() - now };
-    if (!patience.mayMove(left, lease.timeoutMs)) return;
+    // With heartbeats, the connection would end with the grace anyway.
+    if (!this.#needsHeartbeats() && !patience.mayMove(left, lease.timeoutMs)) return;
     const silentMs = now - this.#silentSince;
     patience.onWaited(silentMs, now);
     const reason = `no answer from the server for ${Math.round(silentMs)} ms, and ${hostName(address)} answers`;

@@ -9,6 +9,7 @@ import type {
 } from 'zookeeper-protocol-ts';
 import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
+import type { GraceKind } from './lease.ts';
 import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
 import type { Connection, HostAddress, Ports, Transport } from './transport.ts';
 
@@ -27,10 +28,13 @@ export interface SessionHandler {
   onState(state: KeeperState): void;
   /** Every connection, and every attempt to make one, that has failed. */
   onConnectionFailure(address: HostAddress, error: Error): void;
-  /** A server has not promised that all members keep leases, or has ceased to. */
+  /** A server has not promised that all members keep leases, or has ceased to. So there is no grace. */
   onNoPromise?(server: string | undefined): void;
   /** A server has lost its data, so the grace has ended before its time. */
   onGraceCancelled?(): void;
+  /** A connection has become ready, after it was reported. See `Session.isReady`. */
+  onReady?(): void;
+  onWarning?(line: string): void;
   onEvent(event: WatcherEvent): void;
   /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
@@ -95,8 +99,8 @@ export interface SessionOptions {
   readonly replyBytesMax?: number | undefined;
   /** A server without a quorum will do, until one with a quorum is found. False by default. */
   readonly canBeReadOnly?: boolean | undefined;
-  /** Asks each server whether all members keep leases. False by default. */
-  readonly wantsGrace?: boolean | undefined;
+  /** None by default. `proven` needs `features`. */
+  readonly grace?: GraceKind | undefined;
   readonly ports: Ports;
   /** Authenticates each connection before it is used. */
   readonly login?: Readonly<Login> | undefined;

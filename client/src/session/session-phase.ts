@@ -1,12 +1,11 @@
 /** The phases of a session, each with its own state. */
 
-import type { Xid } from 'zookeeper-protocol-ts';
 import type { ByteQueue } from './byte-queue.ts';
 import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { LivenessMonitor } from './liveness-monitor.ts';
 import type { ReplyReader } from './reply-reader.ts';
-import type { Credential, EndReason, SessionRequest } from './session-request.ts';
+import type { Credential, EndReason, InFlight } from './session-request.ts';
 import type { Connection, HostAddress } from './transport.ts';
 
 /** A stream to one host, and what has arrived of its next reply. */
@@ -14,15 +13,6 @@ export interface Link {
   readonly address: HostAddress;
   readonly connection: Connection;
   readonly replies: ReplyReader;
-}
-
-export interface InFlight {
-  readonly xid: Xid;
-  readonly request: SessionRequest;
-  /** When the request was sent. The server cannot have received it earlier. */
-  readonly sentAt: number;
-  /** What it counts for in the limit for sent requests. */
-  readonly bytes: number;
 }
 
 export interface Connected {

@@ -22,6 +22,7 @@ export interface SessionRequest {
   readonly path: string | undefined;
   /** The size of the data that it holds. Undefined for the session's own requests, which no limit refuses. */
   readonly dataBytes?: number;
+  readonly newEphemerals?: NewEphemerals | undefined;
   /** Present while somebody traces requests. */
   readonly trace?: RequestTrace | undefined;
   /** Raises the session's limit for the reply to this request. */
@@ -39,6 +40,32 @@ export interface SessionRequest {
   onReply(err: number, body: JuteReader): void;
   onFailure(error: ZooKeeperError): void;
 }
+
+export interface InFlight {
+  readonly xid: Xid;
+  readonly request: SessionRequest;
+  /** When the request was sent. The server cannot have received it earlier. */
+  readonly sentAt: number;
+  /** What it counts for in the limit for sent requests. */
+  readonly bytes: number;
+}
+
+/** The ephemeral znodes that a request would create. */
+export interface NewEphemerals {
+  readonly znodes: readonly NewEphemeral[];
+  /** What their paths take. */
+  readonly bytes: number;
+  readonly creator: Creator;
+}
+
+export interface NewEphemeral {
+  /** As it is sent. */
+  readonly path: string;
+  readonly isSequential: boolean;
+}
+
+/** `shards` stands for the locks of its keys. */
+export type Creator = 'program' | 'recipe' | 'shards';
 
 /** Wire details of one request, for tracing. The session fills them in as the request proceeds. */
 

@@ -19,7 +19,9 @@ import {
 import { InvalidArgumentError } from '../errors.ts';
 import type { ZookeeperCompatibility } from '../features/server-features.ts';
 import type { Chroot } from '../session/chroot.ts';
+import type { Creator } from '../session/session-request.ts';
 import type { Watcher } from '../session/watch-registry.ts';
+import { CREATOR } from './ephemeral-writes.ts';
 
 /** How a znode is created. */
 export interface CreateOptions {
@@ -34,6 +36,8 @@ export interface CreateOptions {
   readonly acl?: readonly Acl[] | undefined;
   /** For the TTL modes only: how long an unmodified znode without children survives, ms. The server must allow TTLs. */
   readonly ttlMs?: number | undefined;
+  /** @internal */
+  readonly [CREATOR]?: Creator | undefined;
 }
 
 /** A change of the ensemble: either joining and leaving servers, or a complete list of members. */

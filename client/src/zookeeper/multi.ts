@@ -1,9 +1,7 @@
 /** Converts the operations and results of `multi` and `multiRead` to and from the wire format. */
 import {
-  type CreateMode,
   ErrorCode,
   errorCodeName,
-  isEphemeral,
   OpCode,
   type Stat,
   type MultiOperation as WireOperation,
@@ -84,10 +82,6 @@ export function toWireOperation(operation: MultiOperation, index: number, chroot
       throw new InvalidArgumentError(`${at}.kind`, 'no operation that a multi can hold');
   }
 }
-
-export const createsEphemeral = (operation: WireOperation): boolean =>
-  // `toWireCreate` has checked the mode.
-  operation.type === OpCode.create && isEphemeral(operation.request.flags as CreateMode);
 
 /**
  * The results of a multi that was applied.

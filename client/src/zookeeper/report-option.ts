@@ -8,6 +8,9 @@ import type { Logger } from '../logger.ts';
 /** The key of an option that only `CuratorFramework` sets. It replaces `onListenerError`, and also learns what has failed. */
 export const REPORT: unique symbol = Symbol('report');
 
+/** The key of another such option. It receives the warnings that a program must see. */
+export const WARN: unique symbol = Symbol('warn');
+
 export type Report = (error: unknown, origin: Origin) => void;
 
 interface ReportOptions {

@@ -7,6 +7,7 @@ function holding() {
   const client = {
     sessionId: 1n,
     leaseEnd: 6000,
+    proofEnd: Number.POSITIVE_INFINITY,
     clock: { now: () => time.now },
     zookeeper: { sessionTimeoutMs: 6000 },
   };
@@ -43,4 +44,10 @@ it.each(['LOST', 'LEASE_ENDED', 'NODE_DELETED'])('after %s no time is left', (re
   const { lost, deadlines } = holding();
   lost.abort({ reason });
   expect(deadlines.read()).toEqual({ danger: expect.any(String), killInMs: 0 });
+});
+
+it('the deadlines follow a proven lease, although later requests have their answers', () => {
+  const { time, client, deadlines } = holding();
+  [time.now, client.proofEnd] = [3000, 3000];
+  expect(deadlines.read()).toEqual({ danger: 'no server has answered in time', killInMs: 1000 });
 });

@@ -26,7 +26,9 @@ export class Deadlines {
 
   /** `danger` says why the command must end. Once it is set it stays, and the time of SIGKILL no longer moves away. */
   read(): { readonly danger: string | undefined; readonly killInMs: number } {
-    const { leaseEnd, sessionId, clock, zookeeper } = this.#client;
+    const { proofEnd, sessionId, clock, zookeeper } = this.#client;
+    // A proven lease is older than the latest answer.
+    const leaseEnd = Math.min(this.#client.leaseEnd, proofEnd + zookeeper.sessionTimeoutMs / 3);
     const { signal } = this.#held;
     const now = clock.now();
     const reason = signal.aborted ? signal.reason.reason : undefined;

@@ -1,10 +1,11 @@
-/** Reads the arguments of `zkcli lock`. The flags are those of `flock`. */
+/** Reads the arguments of `zkcli lock`. The flags are those of `flock`, and `-p`. */
 import { CommandError, parseArguments } from 'zookeeper-client-ts/zkcli/internal';
 import { LOCK_USAGE } from './usage.ts';
 
 export interface LockRequest {
   readonly path: string;
   readonly isShared: boolean;
+  readonly proveLease: boolean;
   /** How long to wait for the holders. Infinity without `-n` and `-w`. */
   readonly waitMs: number;
   readonly conflictCode: number;
@@ -16,7 +17,13 @@ export interface LockRequest {
 export function toRequest(typed: readonly string[]): LockRequest {
   // Without the `--`, a flag of the command could be taken for ours.
   const end = typed.includes('--') ? typed.indexOf('--') : typed.length;
-  const { words, flags } = parseArguments(typed.slice(0, end), { n: 'switch', s: 'switch', w: 'value', E: 'value' });
+  const { words, flags } = parseArguments(typed.slice(0, end), {
+    n: 'switch',
+    s: 'switch',
+    p: 'switch',
+    w: 'value',
+    E: 'value',
+  });
   const [path] = words;
   const command = typed.slice(end + 1);
   if (path === undefined || words.length > 1) throw new CommandError(`lock ${LOCK_USAGE}`);
@@ -28,5 +35,15 @@ export function toRequest(typed: readonly string[]): LockRequest {
   if (!/^\d+$/.test(code) || Number(code) > 255)
     throw new CommandError(`-E takes an exit code from 0 to 255, not ${code}`);
   const waitMs = flags.has('n') ? 0 : Number(seconds ?? Number.POSITIVE_INFINITY) * 1000;
-  return { path, isShared: flags.has('s'), waitMs, conflictCode: Number(code), command };
+  return { path, isShared: flags.has('s'), proveLease: flags.has('p'), waitMs, conflictCode: Number(code), command };
+}
+
+/** The session timeout without `-timeout`. With `-p` it is that of `recommendedForApache`, which outlasts an election. */
+export function defaultTimeoutMs(typed: readonly string[]): number {
+  try {
+    if (toRequest(typed).proveLease) return 40_000;
+  } catch {
+    // The command itself reports the mistake.
+  }
+  return 10_000;
 }

@@ -15,12 +15,13 @@ export interface Wait {
 /** Tries for as long as the wait lasts, so that a standby can start before the servers. It reports the first failure. */
 export async function reachServers(
   { options, report }: ProgramAccess,
+  { proveLease }: LockRequest,
   { until, signal }: Wait,
 ): Promise<CuratorFramework> {
   const stepMs = connectMsOf(options);
   for (let timeoutMs = stepMs, isFirst = true; ; isFirst = false) {
     try {
-      return await openClient(options, { canBeReadOnly: false, timeoutMs, signal });
+      return await openClient(options, { canBeReadOnly: false, proveLease, timeoutMs, signal });
     } catch (error) {
       timeoutMs = Math.ceil(Math.min(until - performance.now(), stepMs));
       if (!hasCode(error, 'CONNECTION_LOSS') || timeoutMs <= 0) throw error;

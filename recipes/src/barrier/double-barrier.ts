@@ -27,7 +27,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../call/acquire-timeout.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
@@ -197,6 +197,7 @@ export class DistributedDoubleBarrier {
     try {
       const created = await client.create(this.#memberPath, {
         mode: 'EPHEMERAL',
+        ...BY_RECIPE,
         containers: true,
         idempotent: true,
         storingStat: true,

@@ -3,7 +3,7 @@
  * and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
 import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
@@ -190,7 +190,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, data } = this.#parts;
     const { quantity, signal } = this.#request;
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
-    const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
+    const options = { mode, ...BY_RECIPE, data, containers: true, protect: true, storingStat: true, signal } as const;
     for (;;) {
       const making = Array.from({ length: quantity - this.#leases.length }, async () => {
         const made = await bookkeeping(client).create(joinPath(this.#leasesPath, LEASE), options);

@@ -10,7 +10,7 @@
  *   (CURATOR-621), in a transaction that checks the write znode. An upgrade would deadlock, so it is refused at once.
  */
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
-import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
@@ -98,7 +98,11 @@ export class InterProcessReadWriteLock {
       await refuseIfStopped(this.#client, this.path, { refused: 'the writer can not downgrade', signal });
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
     Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
-    const create = writing.op.create(path, { mode: CreateMode.EPHEMERAL, data: this.#data ?? this.#client.lockData });
+    const create = writing.op.create(path, {
+      mode: CreateMode.EPHEMERAL,
+      ...BY_RECIPE,
+      data: this.#data ?? this.#client.lockData,
+    });
     try {
       await writing.transaction([create], { signal }).catch((error: unknown) => {
         // An earlier attempt created it, and its reply was lost.

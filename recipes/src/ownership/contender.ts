@@ -7,7 +7,7 @@
  * thrown), 307 and 211 (not being in the list is a case).
  */
 import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
-import { CLEAN_UP } from 'zookeeper-client-ts/internal';
+import { CLEAN_UP, type NewChild } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
@@ -17,7 +17,10 @@ import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 import { Standing } from './standing.ts';
 
-export interface ContenderOptions extends NamingOptions, Pick<OwnedZnodeOptions, 'id' | 'onData'> {
+export interface ContenderOptions
+  extends NamingOptions,
+    Pick<OwnedZnodeOptions, 'id' | 'onData'>,
+    Pick<NewChild, 'creator'> {
   /** For many paths that come and go: it joins and leaves through the {@link Entrance}. Not with `plainName`. */
   readonly usesEntrance?: boolean | undefined;
   /**

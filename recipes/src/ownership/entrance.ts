@@ -31,7 +31,7 @@ import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 /** A contender that joins one line or several. */
 export interface Joiner {
   readonly lines: readonly { readonly path: string; readonly line: Line; readonly naming: Naming }[];
-  readonly options: OwnedZnodeOptions & { readonly data?: Uint8Array | string | undefined };
+  readonly options: OwnedZnodeOptions & Partial<Pick<NewChild, 'data' | 'creator'>>;
   readonly signal: AbortSignal;
   /** Called when its znodes are no longer new. */
   readonly wake: () => void;
@@ -136,10 +136,19 @@ export class Entrance {
     for (const line of toList) void line.list();
   }
 
-  #toChildren({ lines, options: { data } }: Join): Child[] {
+  #toChildren({ lines, options: { data, creator } }: Join): Child[] {
     return lines.map(({ path, line, naming }) => {
       const known = this.#folders.at(path);
-      return { folder: path, makesFolder: known.enter(), id: naming.newId(), name: naming.lineName, data, line, known };
+      return {
+        folder: path,
+        makesFolder: known.enter(),
+        id: naming.newId(),
+        name: naming.lineName,
+        data,
+        creator,
+        line,
+        known,
+      };
     });
   }
 

@@ -1,12 +1,17 @@
 /**
  * Lets an instance ask for only so many locks in a round trip, and for none in an outage. Thousands at once, at the start
  * or after a reconnect, would block the event loop with their replies, and hold up the program's own requests.
+ *
+ * While the session is full, the keys that have no room wait here, and only a few of them try now and then.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { isOutage } from '../waiting/outage.ts';
-import { AGAIN, done, type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
+import { AGAIN, done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
 
 const LOCKS_MAX = 100;
+/** While the session is full: the pause between two tries, and between two reports. */
+const FULL_PAUSE_MS = 1000;
+const FULL_REPORT_MS = 60_000;
 
 export class Admission {
   readonly #client: CuratorFramework;
@@ -16,9 +21,13 @@ export class Admission {
   readonly #waiting: (() => void)[] = [];
   /** How many may ask before the server has to answer. */
   #room = LOCKS_MAX;
+  readonly #report: (error: unknown) => void;
+  #fullAt = Number.NEGATIVE_INFINITY;
+  #reportedAt = Number.NEGATIVE_INFINITY;
 
   /** @param signal admits all, because the instance leaves */
-  constructor(client: CuratorFramework, path: string, signal: AbortSignal) {
+  constructor(client: CuratorFramework, path: string, signal: AbortSignal, report: (error: unknown) => void) {
+    this.#report = report;
     this.#client = client;
     this.#path = path;
     this.#signal = signal;
@@ -34,7 +43,17 @@ export class Admission {
     });
   }
 
+  /** The session has refused a key's lock. */
+  onFull(error: unknown): void {
+    this.#fullAt = this.#client.clock.now();
+    if (this.#fullAt < this.#reportedAt + FULL_REPORT_MS) return;
+    this.#reportedAt = this.#fullAt;
+    this.#report(error);
+  }
+
   async #step(): Promise<Next<undefined>> {
+    const pauseMs = this.#fullAt + FULL_PAUSE_MS - this.#client.clock.now();
+    if (pauseMs > 0) return sleepFor(Math.ceil(pauseMs));
     if (this.#room === 0) {
       // The server answers in order, so it has caught up by then. A refusal is as good as any answer.
       await this.#client.checkExists(this.#path, { signal: this.#signal }).catch((error: unknown) => {

@@ -27,6 +27,7 @@ import { Waiters } from '../waiting/waiters.ts';
 import { Admission } from './admission.ts';
 import { KeyOwner, type KeyScope } from './key-owner.ts';
 import { checkKey, type Keys, toKeys } from './keys.ts';
+import { warnIfTooMany } from './last-survivor.ts';
 import { fingerprintOf } from './layout.ts';
 import type { Plan } from './plan.ts';
 import { Planner } from './planner.ts';
@@ -70,6 +71,8 @@ export class Instance extends Listenable<ShardsEvents> {
   /** The keys that may have to start or stop, last first. */
   #unreviewed: string[] = [];
   #isSliceScheduled = false;
+  /** How many keys it had when it last asked whether it could hold them all. Infinity once it has warned. */
+  #checkedCount = 0;
 
   /** Starts at once. */
   constructor(client: CuratorFramework, path: string, { id, keys, settleMs, work }: Settings) {
@@ -87,13 +90,14 @@ export class Instance extends Listenable<ShardsEvents> {
       path,
       id,
       report,
-      admission: new Admission(client, path, signal),
+      admission: new Admission(client, path, signal, report),
       log: this.#log,
       work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
       isWanted: (key) => this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
     };
     this.#planner = new Planner(client, path, { id, settleMs, keys: keys.list, signal, report, onPlan: this.#onPlan });
     this.#closed = inBackground(() => this.#run());
+    void inBackground(() => this.#checkRoom());
   }
 
   get state(): RecipeState {
@@ -114,6 +118,7 @@ export class Instance extends Listenable<ShardsEvents> {
     if (this.#phase !== 'taking') return;
     this.#planner.setKeys(this.#keys.list);
     this.#assign();
+    void inBackground(() => this.#checkRoom());
   }
 
   on<Name extends PropertyKey>(
@@ -143,6 +148,15 @@ export class Instance extends Listenable<ShardsEvents> {
     this.#phase = 'closed';
     leaveDrain();
     this.#log.close();
+  }
+
+  /** It measures each key, so it is repeated only for a tenth more. */
+  async #checkRoom(): Promise<void> {
+    const { fingerprints } = this.#keys;
+    if (fingerprints.size <= 1.1 * this.#checkedCount) return;
+    this.#checkedCount = fingerprints.size;
+    if (await warnIfTooMany(this.#client, this.#path, [...fingerprints.keys()], this.#leaving.signal))
+      this.#checkedCount = Number.POSITIVE_INFINITY;
   }
 
   /** The work runs until its signal fires, so that fires as soon as the drain waits for it, also with a deadline. */

@@ -44,7 +44,15 @@ export class KeyOwner {
   async run(): Promise<void> {
     const { client, path, id, admission, report } = this.#scope;
     const { signal } = this.#withdrawn;
-    const options = { lineName: '__WRIT__', neverDowngrades: true, usesEntrance: true, id, data: id, report } as const;
+    const options = {
+      lineName: '__WRIT__',
+      neverDowngrades: true,
+      usesEntrance: true,
+      creator: 'shards',
+      id,
+      data: id,
+      report,
+    } as const;
     while (this.#isWanted) {
       await admission.wait();
       if (!this.#isWanted) return;
@@ -53,7 +61,9 @@ export class KeyOwner {
       try {
         mustPause = await this.#work(await contender.acquire({ signal }));
       } catch (error) {
-        if (error !== signal.reason && !hasCode(error, 'CLIENT_CLOSED')) report(error);
+        mustPause = !hasCode(error, 'EPHEMERAL_LIMIT');
+        if (!mustPause) admission.onFull(error);
+        else if (error !== signal.reason && !hasCode(error, 'CLIENT_CLOSED')) report(error);
       }
       await contender.leave().catch(report);
       if (mustPause) await pauseWhileOpen(client, this.#pauses.next(), signal);

@@ -4,7 +4,7 @@
  * What must always hold: each znode that this instance may have created is deleted when it leaves.
  */
 import { CreateMode, type CuratorFramework, hasCode, joinPath, type Stat } from 'zookeeper-client-ts';
-import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, tryTransaction } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
@@ -108,7 +108,14 @@ export class Roster {
     const own = this.#ownListed.map((each) => each.name);
     const ops = own.filter((each) => each !== name).map((each) => op.delete(joinPath(this.#folder, each)));
     if (!own.includes(name))
-      ops.push(op.create(joinPath(this.#folder, name), { ...PLAIN, mode: CreateMode.EPHEMERAL, data: keys.data }));
+      ops.push(
+        op.create(joinPath(this.#folder, name), {
+          ...PLAIN,
+          mode: CreateMode.EPHEMERAL,
+          ...BY_RECIPE,
+          data: keys.data,
+        }),
+      );
     this.#ownNames.add(name);
     this.#watches.doubt(this.#folder);
     const outcome = await tryTransaction(this.#client, ops, { signal: this.#options.signal });

@@ -20,7 +20,8 @@ import type { ShardsEvents } from './run-log.ts';
 export interface ShardsOptions {
   /**
    * The keys that this instance can work on: up to 100,000 texts of up to 4,096 characters. They are copied. Instances
-   * may know different keys, and a key goes only to one that knows it.
+   * may know different keys, and a key goes only to one that knows it. On Apache's servers, one instance holds
+   * about 18,000 keys of a UUID's length: see `EphemeralLimitError`.
    */
   readonly keys: Iterable<string>;
   /**

@@ -105,7 +105,7 @@ export type Command =
   | (CommandForm & {
       readonly kind: 'program';
       /** The session timeout without `-timeout`, ms. */
-      readonly timeoutMs: number;
+      timeoutMs(words: readonly string[]): number;
       /** Gets its words as they were typed, and resolves to the exit code. */
       readonly run: (words: readonly string[], access: ProgramAccess) => Promise<number>;
     });

@@ -1,5 +1,5 @@
 /**
- * How soon a session with the promise of leases looks for another server, when its own is silent.
+ * How soon a session with a grace looks for another server, when its own is silent.
  *
  * What must always hold: a server that is only slow drives no client to and fro. Each long wait makes the client more
  * patient, and only a time of prompt answers undoes that.
@@ -24,10 +24,13 @@ export class Patience {
   }
 
   /** At most two fifths of the timeout: the grace must leave time for several probes, and for the move. */
-  silenceMs(sessionTimeoutMs: number): number {
+  silenceMs(sessionTimeoutMs: number, hasHeartbeats = false): number {
     // A short session needs the time for a second move.
     const leastMs = Math.min(SILENCE_MS_MIN, sessionTimeoutMs / 4);
-    return Math.min(Math.max(leastMs, 2 * this.#longestWaitMs), 0.4 * sessionTimeoutMs);
+    const wantedMs = Math.max(leastMs, 2 * this.#longestWaitMs);
+    if (!hasHeartbeats) return Math.min(wantedMs, 0.4 * sessionTimeoutMs);
+    // A heartbeat also waits for a slow leader, which no move helps. And its grace is shorter from the start.
+    return Math.min(Math.max(wantedMs, sessionTimeoutMs / 8), sessionTimeoutMs / 4);
   }
 
   /**

@@ -4,7 +4,7 @@
  * at intervals, unless the queue is quiet.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
 import { ANY_LENGTH } from '../../children/listing.ts';
 import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
@@ -124,7 +124,14 @@ export class Repair {
 
   async #takeTurn(layout: JobLayout): Promise<boolean> {
     const { client, store } = this.#scope;
-    const turn = { kind: 'create', path: layout.repair, mode: 'EPHEMERAL', data: '', compressed: false } as const;
+    const turn = {
+      kind: 'create',
+      path: layout.repair,
+      mode: 'EPHEMERAL',
+      ...BY_RECIPE,
+      data: '',
+      compressed: false,
+    } as const;
     const outcome = await tryTransaction(client, [turn]);
     if (outcome.kind === 'applied') return true;
     if (store.lacksRoom(outcome)) await this.#findRoom(layout);

@@ -12,7 +12,7 @@
  * dozer relies on nothing else that another worker does. Without the znode, no worker dozes.
  */
 import { type CuratorFramework, hasCode, type Stat, type TransactionOp, type Zxid } from 'zookeeper-client-ts';
-import { counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, writeOp } from '../../store/layout.ts';
 
@@ -116,7 +116,14 @@ export class Lookout {
   /** Behind the lookout that there is. If there is none, a worker with room tries to become it. */
   async #tryToDoze({ isClear, hasRoom }: View): Promise<void> {
     const since = this.#client.clock.now();
-    const create = { kind: 'create', path: this.#path, mode: 'EPHEMERAL', data: '', compressed: false } as const;
+    const create = {
+      kind: 'create',
+      path: this.#path,
+      mode: 'EPHEMERAL',
+      ...BY_RECIPE,
+      data: '',
+      compressed: false,
+    } as const;
     if (isClear && hasRoom && (await this.#write(create)))
       this.#role = { kind: 'lookout', since, version: 0, renewedAt: since };
     else if (await this.#isVouchedFor()) this.#role = { kind: 'dozer', since };

@@ -1,0 +1,114 @@
+/**
+ * Keeps a session's end readable for Apache's servers. From 3.6 on, they write all its ephemeral paths into one
+ * transaction. They can't read one above twice `jute.maxbuffer`: followers leave, and no server that logged it starts again.
+ *
+ * What must always hold: where such a server may be a member, no create of a recipe is sent that could pass the limit.
+ * Below the limit this sends nothing.
+ */
+import { FRAME_BYTES_MAX_DEFAULT } from 'zookeeper-protocol-ts';
+import { EphemeralLimitError } from '../errors.ts';
+import type { Ephemerals } from './ephemerals.ts';
+import type { Creator, NewEphemerals } from './session-request.ts';
+import type { Clock } from './transport.ts';
+
+/** What each creator leaves to the next, so that one who fills the session stops nobody else. The last is for the header. */
+const RESERVE_BYTES: Readonly<Record<Creator, number>> = { shards: 64 * 1024, recipe: 32 * 1024, program: 1024 };
+
+/** The pause between recounts that find the session as full as before. It doubles. */
+const RECOUNT_PAUSE_MS = { min: 1000, max: 300_000 };
+
+interface BudgetOptions {
+  readonly ephemerals: Ephemerals;
+  readonly frameBytesMax: number;
+  readonly clock: Clock;
+  /** Undefined while the server is being asked. */
+  readonly mayHaveApache: () => boolean | undefined;
+  readonly warn: (line: string) => void;
+}
+
+export class EphemeralBudget {
+  readonly #options: BudgetOptions;
+  readonly #transactionBytesMax: number;
+  /** Of the creates that were sent and have no answer. */
+  #sentBytes = 0;
+  /** The lowest count since the last recount began. */
+  #leastBytes = 0;
+  #recountAt = Number.NEGATIVE_INFINITY;
+  #pauseMs = RECOUNT_PAUSE_MS.min;
+  #hasWarned = false;
+
+  constructor(options: BudgetOptions) {
+    this.#options = options;
+    // A lower `frameBytesMax` may be the program's own choice.
+    this.#transactionBytesMax = 2 * Math.max(options.frameBytesMax, FRAME_BYTES_MAX_DEFAULT);
+  }
+
+  bytesMaxFor(creator: Creator): number {
+    return this.#transactionBytesMax - RESERVE_BYTES[creator];
+  }
+
+  /** `later`: an answer is under way that may change the verdict. */
+  check(created: NewEphemerals): 'send' | 'later' | EphemeralLimitError {
+    const { ephemerals, mayHaveApache, warn } = this.#options;
+    const bytesMax = this.bytesMaxFor(created.creator);
+    this.#leastBytes = Math.min(this.#leastBytes, ephemerals.bytes);
+    if (ephemerals.bytes + this.#sentBytes + created.bytes <= bytesMax) return 'send';
+    const isLimited = created.creator === 'program' && this.#hasWarned ? false : mayHaveApache();
+    if (isLimited === false) {
+      // Without a limit, only this frees the memory of paths that others have deleted.
+      if (ephemerals.isRecounting || ephemerals.bytes <= 4 * Math.max(this.#leastBytes, bytesMax)) return 'send';
+      return this.#recount();
+    }
+    if (isLimited === undefined || this.#sentBytes > 0 || ephemerals.isRecounting) return 'later';
+    if (this.#isRecountDue(bytesMax)) return this.#recount();
+    const path = created.znodes[0]?.path;
+    const problem = `the paths of this session's ephemeral znodes would have more than ${bytesMax} bytes`;
+    if (created.creator !== 'program')
+      return new EphemeralLimitError(`${problem}. ${ADVICE}. Refused: ${path}`, { path });
+    this.#hasWarned = true;
+    warn(`${problem}. ${ADVICE}. Created all the same: ${path}`);
+    return 'send';
+  }
+
+  onSent({ bytes }: NewEphemerals): void {
+    this.#sentBytes += bytes;
+  }
+
+  /** @param isKnown whether the outcome is. The caller adds the znodes that are known to exist. */
+  onSettled({ bytes, znodes }: NewEphemerals, isKnown: boolean): void {
+    this.#sentBytes -= bytes;
+    if (isKnown) return;
+    for (const znode of znodes) this.#options.ephemerals.addPerhaps(znode);
+    this.forgetRecount();
+  }
+
+  /** The last recount may not have ended, or is out of date. */
+  forgetRecount(): void {
+    this.#recountAt = Number.NEGATIVE_INFINITY;
+    this.#pauseMs = RECOUNT_PAUSE_MS.min;
+  }
+
+  /** A recount reads each znode. So many creates must have paid for it, or some time. */
+  #isRecountDue(bytesMax: number): boolean {
+    const { ephemerals, clock } = this.#options;
+    if (ephemerals.bytes - this.#leastBytes > bytesMax / 8) this.forgetRecount();
+    // The pause begins when the recount has ended.
+    if (this.#recountAt === Number.POSITIVE_INFINITY) {
+      this.#recountAt = clock.now() + this.#pauseMs;
+      this.#pauseMs = Math.min(2 * this.#pauseMs, RECOUNT_PAUSE_MS.max);
+    }
+    return clock.now() >= this.#recountAt;
+  }
+
+  #recount(): 'later' {
+    const { ephemerals } = this.#options;
+    this.#leastBytes = ephemerals.bytes;
+    this.#recountAt = Number.POSITIVE_INFINITY;
+    ephemerals.recount();
+    return 'later';
+  }
+}
+
+const ADVICE =
+  "Apache's servers fail at the end of a larger session, and don't start again. Use shorter paths or more clients, or " +
+  'raise jute.maxbuffer on all servers and then frameBytesMax';

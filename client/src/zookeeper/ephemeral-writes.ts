@@ -1,0 +1,50 @@
+/** What a write does to the ephemeral znodes of its session. */
+import {
+  type CreateMode,
+  isEphemeral,
+  isSequential,
+  type MultiOperation,
+  type MultiResult,
+  OpCode,
+} from 'zookeeper-protocol-ts';
+import { bytesOfEphemeral, type Ephemerals } from '../session/ephemerals.ts';
+import type { Creator, NewEphemerals } from '../session/session-request.ts';
+
+/** The option of a create that says who makes the znode. All copies of this package share it. Default: the program. */
+export const CREATOR: unique symbol = Symbol.for('curator-ts.creator');
+
+/** For each create of a recipe that may be ephemeral. See `session/ephemeral-budget.ts`. */
+export const BY_RECIPE: object = { [CREATOR]: 'recipe' satisfies Creator };
+
+/** `toWireCreate` has checked the mode. */
+const modeOf = ({ flags }: { readonly flags: number }) => flags as CreateMode;
+
+const createsEphemeral = (write: MultiOperation): write is MultiOperation & { request: { flags: number } } =>
+  (write.type === OpCode.create || write.type === OpCode.create2) && isEphemeral(modeOf(write.request));
+
+/** @param options those of each write. Undefined if none creates an ephemeral znode. */
+export function toNewEphemerals(
+  writes: readonly MultiOperation[],
+  options: readonly object[],
+): NewEphemerals | undefined {
+  if (!writes.some(createsEphemeral)) return undefined;
+  const znodes = writes
+    .filter(createsEphemeral)
+    .map(({ request }) => ({ path: request.path, isSequential: isSequential(modeOf(request)) }));
+  const bytes = znodes.reduce((sum, znode) => sum + bytesOfEphemeral(znode.path, znode.isSequential), 0);
+  const creators = options.map((each: { [CREATOR]?: Creator }) => each[CREATOR]);
+  return { znodes, bytes, creator: creators.includes('shards') ? 'shards' : (creators.find(Boolean) ?? 'program') };
+}
+
+/** Counts what a multi has done. One that has failed has only errors as its results. */
+export function countMulti(
+  ephemerals: Ephemerals,
+  writes: readonly MultiOperation[],
+  results: readonly MultiResult[],
+): void {
+  for (const [index, write] of writes.entries()) {
+    const result = results[index];
+    if (result?.type === OpCode.delete) ephemerals.delete(write.request.path);
+    else if (result !== undefined && 'path' in result && createsEphemeral(write)) ephemerals.add(result.path);
+  }
+}
