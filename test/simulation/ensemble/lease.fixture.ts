@@ -55,7 +55,7 @@ export class LeaseRun {
   readonly #ensemble: MixedEnsemble;
   readonly #tickMs: number;
   readonly #timeoutMs: number;
-  readonly #policy: 'standard' | 'lease' | 'session';
+  readonly #policy: 'standard' | 'lease' | 'proven' | 'session';
   readonly #harm: Harm;
   readonly #grants: Ownership[] = [];
   #acknowledgedVersion = 0;
@@ -227,7 +227,8 @@ export class LeaseRun {
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(timeoutMs)
       .connectionTimeoutMs(timeoutMs)
-      .connectionStateErrorPolicy(this.#policy)
+      .connectionStateErrorPolicy(this.#policy === 'proven' ? 'lease' : this.#policy)
+      .proveLease(this.#policy === 'proven')
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .logger(SILENT)

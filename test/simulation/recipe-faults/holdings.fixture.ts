@@ -240,13 +240,13 @@ export class Holdings {
   #isOpen(holding: Holding): boolean {
     const { actor, held, hasFired, isReleased } = holding;
     if (hasFired || isReleased || isDead(actor)) return false;
-    return actor.client.sessionId === held.sessionId && actor.process.clock.now() < actor.client.leaseEnd;
+    return actor.client.sessionId === held.sessionId && actor.process.clock.now() < actor.trustEnd;
   }
 
   #checkSignal({ actor, held, hasFired }: Holding): void {
     if (hasFired || actor.process.state !== 'running' || actor.thawedAt === this.#run.world.nowMs) return;
     const { client, process } = actor;
-    const isOver = client.sessionId !== held.sessionId || process.clock.now() > client.leaseEnd + ROUNDING_MS;
+    const isOver = client.sessionId !== held.sessionId || process.clock.now() > actor.trustEnd + ROUNDING_MS;
     if (isOver) this.#run.violation(`R-LOST: the lease of ${actor.name} is over, and ${held.path} has not told`);
   }
 }

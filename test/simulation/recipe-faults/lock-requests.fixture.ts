@@ -267,7 +267,7 @@ export class LockRequests {
   #checkSignal(hold: Hold): void {
     const { client, process, thawedAt } = hold.actor;
     if (hold.hasFired || process.state !== 'running' || thawedAt === this.#run.world.nowMs) return;
-    if (client.sessionId !== hold.sessionId || process.clock.now() > client.leaseEnd + ROUNDING_MS)
+    if (client.sessionId !== hold.sessionId || process.clock.now() > hold.actor.trustEnd + ROUNDING_MS)
       this.#run.violation(`R-LOST: the lease of ${described(hold)} is over, and its signal has not fired`);
   }
 }
@@ -283,5 +283,5 @@ const described = ({ actor, names, mode }: Wish): string => `${names.join('+')} 
 
 function isOpen({ actor, sessionId, hasFired }: Hold): boolean {
   if (hasFired || isDead(actor)) return false;
-  return actor.client.sessionId === sessionId && actor.process.clock.now() < actor.client.leaseEnd;
+  return actor.client.sessionId === sessionId && actor.process.clock.now() < actor.trustEnd;
 }

@@ -1,7 +1,8 @@
 /**
  * Programs with recipes in a simulated world: the shipped recipes, client and server, on machines that are frozen, killed and cut
  * off, while messages get lost, and the server loses its power. Everything is drawn from the seed, also which kinds of faults
- * there are at all: some situations come only where others don't (swarm testing).
+ * there are at all: some situations come only where others don't (swarm testing). Under the policy `proven` there are three
+ * servers, which are also cut off from each other.
  *
  * What is checked after every event of the world, whoever runs it:
  * - R-CONN: the server ends no session that its client still believes in, and the states of each client follow from each other.
@@ -15,7 +16,6 @@ import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { Draws, type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
-import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { ConnectionOrder } from '../../support/client/connection-order.fixture.ts';
 import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
 import { Harm, type Wait } from '../../support/simulator/harm/harm.ts';
@@ -24,9 +24,9 @@ import { FAULT_KINDS, FaultyTransport, type MessageFault } from '../../support/s
 import { ageZnodes, COUNTER_MAX, type OldAge } from '../../support/simulator/old-age.ts';
 import type { Life } from '../../support/simulator/policies.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
+import { RECOVERED_WITHIN_MS, Servers } from './servers.fixture.ts';
 import { WireStrikes } from './wire-strikes.fixture.ts';
 
-const TICK_MS = 500;
 const SESSION_TIMEOUTS_MS: Range = [2000, 5000];
 const SLOW_MS = 600;
 const LATE_MS = 2000;
@@ -36,10 +36,6 @@ const CHOPS = ['whole', 'whole', 'whole', 'cut', 'merge', 'mixed'] as const;
 const DONE_WITHIN_MS = 90_000;
 /** Then what is done in the background is over, even when each message of it comes late. */
 const QUIET_WITHIN_MS = 60_000;
-/** A server reads its few files in far less. */
-const RECOVERED_WITHIN_MS = 1000;
-/** A machine that had no power has missed a client's SYN, which comes again after this time. */
-const SYN_RETRY_MS = 1000;
 /** What a wait may take beyond a session timeout: a tick of the server, and the pauses of retries. */
 const WAIT_SLACK_MS = 3000;
 const MESSAGE_FAULTS_MAX = 8;
@@ -89,13 +85,15 @@ interface Faults {
   readonly partitions: boolean;
   readonly messages: boolean;
   readonly restarts: boolean;
+  readonly cutServers: boolean;
   readonly deaths: boolean;
 }
 
 interface ActorOptions {
   readonly faults: MessageFault[];
   readonly sessionTimeoutMs: number;
-  readonly policy: 'standard' | 'lease';
+  readonly policy: 'standard' | 'lease' | 'proven';
+  readonly servers: readonly string[];
   readonly isOld: boolean;
   /** Whether the server is down, or a partition hides it. */
   readonly isCutOff: () => boolean;
@@ -115,7 +113,7 @@ export class Actor {
   readonly #random: SeededRandom;
 
   constructor(world: World, harm: Harm, name: string, options: ActorOptions) {
-    const { faults, sessionTimeoutMs, policy, isOld, isCutOff } = options;
+    const { faults, sessionTimeoutMs, policy, servers, isOld, isCutOff } = options;
     this.name = name;
     this.#faults = faults;
     this.process = world.spawn(name, { usesPromises: true });
@@ -126,15 +124,21 @@ export class Actor {
     const strikes = new WireStrikes(this.wire, tap, (ms) => this.party.hinder(ms));
     this.party = harm.join({ process: this.process, tap, policy, isCutOff: () => strikes.look() || isCutOff() });
     this.client = CuratorFramework.builder()
-      .connectString('s1:2181')
+      .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(sessionTimeoutMs)
       .connectionTimeoutMs(sessionTimeoutMs)
-      .connectionStateErrorPolicy(policy)
+      .connectionStateErrorPolicy(policy === 'proven' ? 'lease' : policy)
+      .proveLease(policy === 'proven')
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .zookeeperCompatibility(isOld ? 'ZOOKEEPER_3_5' : 'LATEST')
       .ports({ clock, transport: tap, random })
       .build();
+  }
+
+  /** From then on its ownerships say that they have ended, even if it is frozen. */
+  get trustEnd(): number {
+    return Math.min(this.client.leaseEnd, this.client.proofEnd);
   }
 
   /** No message is struck from here on, and connections that were are given up. */
@@ -188,10 +192,7 @@ export class RecipeWorld {
   #strike: Strike | undefined;
   #disturbances = 0;
   #eventsOfWork = 0;
-  #serverProcess: Process;
-  #server: Server;
-  #startedAt = 0;
-  #hadNoPower = false;
+  readonly #servers: Servers;
   #lastZxid: Zxid | undefined;
   #isWorking = true;
   /** The first. */
@@ -211,10 +212,10 @@ export class RecipeWorld {
       partitions: drawn('partitions'),
       messages: drawn('messages'),
       restarts: drawn('restarts'),
+      cutServers: policy === 'proven' && drawn('cut servers'),
       deaths: drawn('deaths'),
     };
-    this.#serverProcess = this.world.spawn('s1');
-    this.#server = this.#startServer();
+    this.#servers = new Servers(this.world, policy === 'proven' ? 3 : 1);
     this.#sessionTimeoutMs = this.#draws.between(SESSION_TIMEOUTS_MS, 1);
     this.harm = new Harm(this.world, (what) => this.mark(what));
     this.#newActor = (index) => {
@@ -223,15 +224,18 @@ export class RecipeWorld {
         faults: this.#messageFaults(index),
         sessionTimeoutMs: this.#sessionTimeoutMs,
         policy: policy ?? 'standard',
+        servers: this.#servers.names,
         isOld: hasOldClients && index % 2 === 0,
-        isCutOff: () => this.#isServerAway || this.#partitioned.has(name),
+        isCutOff: () => this.#servers.areTroubled || this.#partitioned.has(name),
       });
     };
     this.actors = Array.from({ length: actors }, (_, index) => this.#newActor(index));
     for (const actor of this.actors) this.#followClient(actor);
     const { versionEnds = [COUNTER_MAX, -1] } = options;
     const versionEnd = versionEnds[(seed % 5) % versionEnds.length];
-    if (seed % 5 >= 3 && !isCalm && versionEnd !== undefined) this.#age({ versionEnd, stepsMax: AGE_STEPS_MAX });
+    // Only one server's tree can be aged.
+    if (seed % 5 >= 3 && !isCalm && policy !== 'proven' && versionEnd !== undefined)
+      this.#age({ versionEnd, stepsMax: AGE_STEPS_MAX });
   }
 
   #followClient(actor: Actor): void {
@@ -255,12 +259,12 @@ export class RecipeWorld {
   #startProgram: ((actor: Actor) => void) | undefined;
 
   get server(): Server {
-    return this.#server;
+    return this.#servers.latest.server;
   }
 
   /** What the server's wall clock shows. */
   get serverTime(): number {
-    return this.#serverProcess.clock.wallTime();
+    return this.#servers.latest.process.clock.wallTime();
   }
 
   /** The actor whose client has, or had, the session. */
@@ -289,12 +293,7 @@ export class RecipeWorld {
 
   /** The server has had the time to read what it had written. */
   get isServing(): boolean {
-    return this.world.running('s1') !== undefined && this.world.nowMs >= this.#startedAt + RECOVERED_WITHIN_MS;
-  }
-
-  get #isServerAway(): boolean {
-    if (this.#serverProcess.state === 'dead') return true;
-    return this.#hadNoPower && this.world.nowMs < this.#startedAt + SYN_RETRY_MS;
+    return this.#servers.areServing;
   }
 
   /**
@@ -323,22 +322,22 @@ export class RecipeWorld {
 
   /** Shows each state of the tree. One event can apply several transactions, and answer reads between them. */
   afterEachTransaction(observe: () => void): void {
-    let observed: Server['database'] | undefined;
+    const observed = new Set<Server['database']>();
     this.afterEach(() => {
-      const { database } = this.#server;
-      if (database === observed) return;
-      observed = database;
+      const { database } = this.server;
+      if (observed.has(database)) return;
+      observed.add(database);
       const apply = database.applyRecord.bind(database);
       database.applyRecord = (record, report) => {
         apply(record, report);
-        observe();
+        if (database === this.server.database) observe();
       };
     });
   }
 
   /** The names of a znode's children on the server. */
   childrenOf(path: string): string[] {
-    const { tree } = this.#server.database;
+    const { tree } = this.server.database;
     const node = tree.find(path);
     return node === undefined ? [] : tree.children(node);
   }
@@ -346,6 +345,7 @@ export class RecipeWorld {
   /** Runs the program on all machines, with the faults; then without, until all that live are done, and it is quiet. */
   async play(program: (actor: Actor) => Promise<void>): Promise<void> {
     await this.world.runFor(50);
+    if (this.#servers.names.length > 1) await this.#runUntil(() => this.isServing);
     const done = new Set<Actor>();
     const failures: string[] = [];
     this.#startProgram = (actor) => {
@@ -423,8 +423,9 @@ export class RecipeWorld {
 
   async #runUntil(condition: () => boolean, withinMs?: number): Promise<void> {
     const check = () => {
+      this.#servers.observe();
       this.#strikeInTime();
-      const { lastZxid } = this.#server.database;
+      const { lastZxid } = this.server.database;
       // A server that recovers goes through what was.
       this.#hasChanged = lastZxid !== this.#lastZxid && lastZxid >= (this.#lastZxid ?? lastZxid);
       if (this.#hasChanged) {
@@ -450,7 +451,7 @@ export class RecipeWorld {
   }
 
   #checkSessions(): void {
-    const { sessions } = this.#server.database;
+    const { sessions } = this.server.database;
     for (const id of this.#liveSessions) {
       if (sessions.has(id)) continue;
       this.#liveSessions.delete(id);
@@ -459,7 +460,8 @@ export class RecipeWorld {
       for (const actor of this.actors) {
         const { client, process } = actor;
         if (isDead(actor) || client.sessionId !== id || client.lifecycle === 'STOPPED') continue;
-        if (process.clock.now() < client.leaseEnd)
+        // A proven lease leaves the work a third of the timeout, and a little less in a session of four ticks.
+        if (process.clock.now() < Math.min(client.leaseEnd, client.proofEnd + 0.3 * this.#sessionTimeoutMs))
           this.violation(`R-CONN: the session of ${actor.name} ended before its lease, in state ${client.state}`);
       }
     }
@@ -470,16 +472,9 @@ export class RecipeWorld {
     let aged: Server['database'] | undefined;
     this.mark('old age');
     this.afterEach(() => {
-      if (this.#server.database === aged) return;
-      aged = this.#server.database;
+      if (this.server.database === aged) return;
+      aged = this.server.database;
       ageZnodes(aged.tree, age);
-    });
-  }
-
-  #startServer(): Server {
-    this.#startedAt = this.world.nowMs;
-    return startServer(this.#serverProcess, {
-      zooCfg: [`tickTime=${TICK_MS}`, 'minSessionTimeout=1000', 'snapCount=100000', 'enforceQuota=true'],
     });
   }
 
@@ -514,6 +509,8 @@ export class RecipeWorld {
         if (draws.chance(0.4, 0)) this.#at(draws.between([0, this.#workMs], 1), () => this.#kill(actor()));
       }
     }
+    if (this.#faults.cutServers)
+      this.#often('cut server', [1500, 12_000], (draws, at) => this.#cutServer(draws.between([50, 9000], 1, at)));
     if (this.#faults.restarts) {
       this.#often('restart', [3000, 15_000], (draws, at) =>
         this.restartServer(draws.between([1, 2500], 1, at), draws.chance(0.5, 2, at)),
@@ -557,12 +554,16 @@ export class RecipeWorld {
     this.mark('partition');
     const { network } = this.world;
     this.#partitioned.add(actor.name);
-    if (direction !== 1) network.block(actor.name, 's1');
-    if (direction !== 2) network.block('s1', actor.name);
+    for (const server of this.#servers.names) {
+      if (direction !== 1) network.block(actor.name, server);
+      if (direction !== 2) network.block(server, actor.name);
+    }
     this.world.at(this.world.nowMs + ms, () => {
       this.#partitioned.delete(actor.name);
-      network.unblock(actor.name, 's1');
-      network.unblock('s1', actor.name);
+      for (const server of this.#servers.names) {
+        network.unblock(actor.name, server);
+        network.unblock(server, actor.name);
+      }
     });
   }
 
@@ -572,21 +573,18 @@ export class RecipeWorld {
     this.world.kill(actor.process);
   }
 
-  /** Takes the server away for so long, unless it is away already. */
+  /** Takes a server away for so long, unless it is away already. */
   restartServer(ms: number, isPowerLoss: boolean): void {
-    if (this.world.running('s1') === undefined) return;
+    if (!this.#servers.restart(ms, isPowerLoss)) return;
     this.mark(isPowerLoss ? 'power lost' : 'server killed');
     this.#disturbances++;
-    this.#hadNoPower = isPowerLoss;
-    if (isPowerLoss) this.world.powerLoss(this.#serverProcess);
-    else this.world.kill(this.#serverProcess);
-    this.world.at(this.world.nowMs + ms, () => this.#reviveServer());
   }
 
-  #reviveServer(): void {
-    if (this.world.running('s1') !== undefined) return;
-    this.#serverProcess = this.world.spawn('s1');
-    this.#server = this.#startServer();
+  #cutServer(ms: number): void {
+    const role = this.#servers.cut(ms);
+    if (role === undefined) return;
+    this.mark(`${role} cut off`);
+    this.#disturbances++;
   }
 
   #heal(): void {
@@ -597,7 +595,7 @@ export class RecipeWorld {
       actor.heal();
       this.#thaw(actor);
     }
-    this.#reviveServer();
+    this.#servers.reviveAll();
   }
 }
 

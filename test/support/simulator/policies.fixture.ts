@@ -1,26 +1,30 @@
 /**
  * Runs the seeds of a profile whose programs own something. Each seed runs with the profile's own error policy, and
- * every third runs again with `lease`. With SIM_POLICY=lease, each seed runs with that policy alone.
+ * every third runs again with `lease`. With SIM_POLICY=lease, each seed runs with that policy alone. With
+ * SIM_POLICY=proven, the clients have `proveLease` too, and the servers keep no leases.
  */
 import { type Marks, type Profile, runSeeds } from './seeds.fixture.ts';
+import { dropLeases } from './without-leases.ts';
 
 const LEASE_EVERY = 3;
 const { SIM_POLICY } = process.env;
-if (SIM_POLICY !== undefined && SIM_POLICY !== 'lease') throw new Error(`SIM_POLICY is ${SIM_POLICY}, not lease`);
+if (SIM_POLICY !== undefined && SIM_POLICY !== 'lease' && SIM_POLICY !== 'proven')
+  throw new Error(`SIM_POLICY is ${SIM_POLICY}, not lease or proven`);
 
 export const isLeaseForced = SIM_POLICY !== undefined;
 
 /** One run of a profile. */
 export interface Life {
   readonly seed: number;
-  /** Default: the profile's own. */
-  readonly policy?: 'lease' | undefined;
+  /** Default: the profile's own. `proven` is `lease` with `proveLease`. */
+  readonly policy?: 'lease' | 'proven' | undefined;
 }
 
 export function runLives(profile: Omit<Profile, 'run'> & { readonly run: (life: Life) => Promise<Marks> }) {
+  const policy = SIM_POLICY === 'proven' ? 'proven' : 'lease';
   const withLease = (seed: number) =>
-    profile.run({ seed, policy: 'lease' }).catch((cause: unknown) => {
-      throw new Error(`with the policy lease: ${cause}`, { cause });
+    profile.run({ seed, policy }).catch((cause: unknown) => {
+      throw new Error(`with the policy ${policy}: ${cause}`, { cause });
     });
   const run = async (seed: number): Promise<Marks> => {
     if (isLeaseForced) return withLease(seed);
@@ -29,5 +33,6 @@ export function runLives(profile: Omit<Profile, 'run'> & { readonly run: (life: 
     for (const [mark, count] of await withLease(seed)) marks.set(mark, (marks.get(mark) ?? 0) + count);
     return marks;
   };
-  return runSeeds({ ...profile, run });
+  const restoreLeases = policy === 'proven' ? dropLeases() : undefined;
+  return runSeeds({ ...profile, run }).finally(restoreLeases);
 }

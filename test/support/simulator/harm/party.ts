@@ -9,7 +9,7 @@ import type { AnswerTap } from './answer-tap.ts';
 export interface PartyOptions {
   readonly process: Process;
   readonly tap: AnswerTap;
-  readonly policy: ConnectionStateErrorPolicy;
+  readonly policy: ConnectionStateErrorPolicy | 'proven';
   /** Whether all members of its ensemble keep leases. True by default. */
   readonly isPromised?: boolean;
   /** Whether a fault keeps it from every server with a quorum at this moment. Its own freezes count without this. */
@@ -19,7 +19,9 @@ export interface PartyOptions {
 }
 
 /** The part of the session timeout for which an ownership outlasts a lost connection. */
-const GRACE_SHARES = { standard: 0, lease: 2 / 3, session: 1 } as const;
+const GRACE_SHARES = { standard: 0, lease: 2 / 3, proven: 2 / 3, session: 1 } as const;
+/** A proven lease may be a quarter of the timeout old without any fault, and needs three more answers to move on. */
+const PROOF_HINDRANCE_SHARE = 1 / 4;
 /** The client rounds its timeouts to milliseconds. */
 const ROUNDING_MS = 2;
 
@@ -27,6 +29,7 @@ export class Party {
   readonly process: Process;
   readonly #tap: AnswerTap;
   readonly #graceShare: number;
+  readonly #isProven: boolean;
   readonly #drift: number;
   readonly #isCutOff: () => boolean;
   /** When it had no quorum within reach, or was frozen. In order, without overlaps. */
@@ -42,6 +45,7 @@ export class Party {
     this.#tap = tap;
     this.#graceShare = policy === 'lease' && !isPromised ? 0 : GRACE_SHARES[policy];
     this.#isCutOff = isCutOff;
+    this.#isProven = policy === 'proven';
     this.#drift = drift;
   }
 
@@ -108,6 +112,11 @@ export class Party {
   get #hasCause(): boolean {
     const { isConnected, answeredAt, sessionTimeoutMs } = this.#tap;
     if (this.process.state === 'dead' || (this.#graceShare === 0 && !isConnected)) return true;
+    // Answers alone prove nothing.
+    if (this.#isProven)
+      return (
+        this.#hinderedMsSince(this.now - sessionTimeoutMs) > PROOF_HINDRANCE_SHARE * sessionTimeoutMs + ROUNDING_MS
+      );
     const silentMs = this.now - answeredAt;
     const patienceMs = (isConnected ? 1 : this.#graceShare) * sessionTimeoutMs * (1 - this.#drift);
     if (silentMs < patienceMs - ROUNDING_MS) return false;
