@@ -20,6 +20,9 @@ import { graceAfterStallMs, pingAfterMs, readTimeoutMs, STALL_MS_MIN } from './t
 import { SendWindow } from './timing/send-window.ts';
 import type { Clock, HostAddress } from './transport.ts';
 
+/** Of the session timeout. With less grace, work could start only to be aborted before the next proof. */
+const READY_GRACE_SHARE = 1 / 5;
+
 /** What the monitor knows of its connection and session, and can ask of them. */
 export interface Monitored {
   readonly clock: Clock;
@@ -129,7 +132,8 @@ export class LivenessMonitor {
       if (code === ErrorCode.OK && requestKindOf(request.opCode) === 'write') this.#heartbeats.onCommitted(sentAt);
     }
     if (this.#isReady) return;
-    this.#isReady = !lease.needsProof || (lease.needsHeartbeats && (holdings.isEmpty || lease.isInGrace));
+    const hasTime = lease.graceEnd - this.#lastHeard > READY_GRACE_SHARE * lease.timeoutMs;
+    this.#isReady = !lease.needsProof || (lease.needsHeartbeats && (holdings.isEmpty || hasTime));
     if (this.#isReady) this.#it.onReady();
   }
 

@@ -2,7 +2,7 @@
  * Servers with the manual's timing, and three instances of a service with `recommended`. No event of an ordinary day
  * counts as a hindrance, so {@link Harm} accepts no abort, no repeat, and no wait beyond its bound.
  */
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, recommended, recommendedForApache } from 'zookeeper-client-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
@@ -34,11 +34,13 @@ export class Day {
   readonly marks = new Map<string, number>();
   /** Whether programs may begin something new. */
   isWorking = true;
+  readonly #isProven: boolean;
   readonly #random: SeededRandom;
   /** The first. */
   #violation: string | undefined;
 
-  constructor(seed: number, servers: number) {
+  constructor(seed: number, servers: number, isProven = false) {
+    this.#isProven = isProven;
     this.#random = new SeededRandom(seed, 'day');
     this.world = new World({ seed, trace: process.env.SIM_TRACE !== undefined, network: { chop: 'whole' } });
     this.ensemble = new MixedEnsemble(this.world, { voters: servers, tickMs: TICK_MS });
@@ -111,14 +113,18 @@ export class Day {
     const ignore = () => undefined;
     const warn = (line: string) => line.includes('does not promise') && this.violation(`${name} warns: ${line}`);
     const logger = { debug: ignore, info: ignore, warn, error: ignore };
-    const options = { ...recommended, logger, ports: { ...clientPorts, transport: tap } };
+    const options = {
+      ...(this.#isProven ? recommendedForApache : recommended),
+      logger,
+      ports: { ...clientPorts, transport: tap },
+    };
     const client = await this.world.perform(process, () => connect(hosts, options));
     client.on('error', (error) => this.violation(`${name} reports ${error}`));
     client.on('state', (state) => {
       this.mark(state);
       if (state === 'LOST') this.violation(`R-CONN: ${name} has lost its session`);
     });
-    const party = this.harm.join({ process, tap, policy: recommended.connectionStateErrorPolicy });
+    const party = this.harm.join({ process, tap, policy: this.#isProven ? 'proven' : 'lease' });
     const pause = (ms: Range) => new Promise<void>((resolve) => clock.after(this.between(ms), resolve));
     return { name, process, client, party, proxy, pause };
   }

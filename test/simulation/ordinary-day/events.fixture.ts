@@ -4,6 +4,8 @@ import type { Day } from './day.fixture.ts';
 export interface DayEvent {
   readonly name: string;
   readonly pauseMsMax: number;
+  /** On servers without leases, with `recommendedForApache`. Default: the same. */
+  readonly provenPauseMsMax?: number;
   /** Default: three. */
   readonly servers?: number;
   /** Resolves when every server serves again. */
@@ -39,8 +41,18 @@ export const EVENTS: readonly DayEvent[] = [
     servers: 1,
     happen: (day) => restart(day, 's1', day.pick(['stop', 'kill'] as const), 2000),
   },
-  { name: 'a follower freezes', pauseMsMax: 6000, happen: (day) => freeze(day, day.serverThatIs('follower')) },
-  { name: 'the leader freezes', pauseMsMax: 6000, happen: (day) => freeze(day, day.serverThatIs('leader')) },
+  {
+    name: 'a follower freezes',
+    pauseMsMax: 6000,
+    provenPauseMsMax: 7000,
+    happen: (day) => freeze(day, day.serverThatIs('follower')),
+  },
+  {
+    name: 'the leader freezes',
+    pauseMsMax: 6000,
+    provenPauseMsMax: 15_000,
+    happen: (day) => freeze(day, day.serverThatIs('leader')),
+  },
   {
     name: "a proxy closes only the server's side",
     pauseMsMax: 6000,

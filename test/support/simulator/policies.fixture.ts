@@ -33,6 +33,9 @@ export function runLives(profile: Omit<Profile, 'run'> & { readonly run: (life: 
     for (const [mark, count] of await withLease(seed)) marks.set(mark, (marks.get(mark) ?? 0) + count);
     return marks;
   };
-  const restoreLeases = policy === 'proven' ? dropLeases() : undefined;
-  return runSeeds({ ...profile, run }).finally(restoreLeases);
+  if (policy === 'lease') return runSeeds({ ...profile, run });
+  // The profile's own situations are met on one server.
+  const covers = profile.covers.includes('partition') ? ['leader cut off', 'follower cut off', 'session expired'] : [];
+  const restoreLeases = dropLeases();
+  return runSeeds({ ...profile, covers, run }).finally(restoreLeases);
 }

@@ -1,0 +1,116 @@
+import { describe, expect, test } from 'vitest';
+import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
+import { type Product, ServerFeatures } from '../features/server-features.ts';
+import { FakeMachine, notified, pong, replied, repliedWith } from './fake-machine.fixture.ts';
+import { Session } from './session.ts';
+import { DEAF, type SessionOptions } from './session-options.ts';
+
+/** A session of 30 s, which is connected at the time 0. */
+function connected(options: Partial<SessionOptions> = {}) {
+  const machine = new FakeMachine();
+  machine.now = 0;
+  const hosts = [{ host: 'zk1', port: 2181 }];
+  const session = new Session({ hosts, timeoutMs: 30_000, ports: machine.ports, handler: DEAF, ...options });
+  const { link } = machine;
+  link.accept();
+  /** Calls `each` every 100 ms, until the connection is closed. @returns the time then */
+  const run = (ms: number, each: () => void) => {
+    for (const end = machine.now + ms; machine.now < end && !link.closed; machine.advance(100)) each();
+    return machine.now;
+  };
+  return { machine, session, link, run };
+}
+
+describe('watch events', () => {
+  const event = notified('/busy');
+
+  test('do not keep a connection without answers', () => {
+    const { session, link, run } = connected();
+    expect(run(60_000, () => link.receive(event, event))).toBe(20_000);
+    expect(session.failures.get('zk1:2181')?.message).toBe('only watch events heard from the server for 20000 ms');
+  });
+
+  test('do not keep a closing session waiting', () => {
+    const { session, link, run } = connected();
+    session.close(() => undefined);
+    expect(run(60_000, () => link.receive(event))).toBe(2000);
+  });
+
+  test('may delay an answer until the end of the lease if they queue up', () => {
+    const { link, run } = connected();
+    const [head, tail] = [event.subarray(0, 20), event.subarray(20)];
+    link.receive(head);
+    expect(run(29_000, () => link.receive(tail, head))).toBe(29_000);
+    // That ping was sent after 9 s.
+    link.receive(tail, pong(), head);
+    expect(run(60_000, () => link.receive(tail, head))).toBe(39_000);
+  });
+
+  test('excuse nothing if the rest of one never comes', () => {
+    const { link, run } = connected();
+    link.receive(event.subarray(0, 20));
+    expect(run(60_000, () => undefined)).toBe(20_000);
+  });
+});
+
+describe('a session that proves its lease', () => {
+  function proving(product: Product = { name: 'ZooKeeper' }, handler = DEAF) {
+    const started = connected({ grace: 'proven', features: Object.assign(new ServerFeatures(), { product }), handler });
+    const { session, link, machine } = started;
+    session.ephemerals.add('/lock');
+    /** Answers what has been sent. Each `exists` is refused, which makes no promise and leaves the znode. */
+    const answer = ({ check = ErrorCode.OK as number, sync = ErrorCode.OK as number } = {}) => {
+      for (const { xid, type } of link.requests.slice(link.answered)) {
+        link.answered++;
+        const result = check === ErrorCode.OK ? { type: OpCode.check } : { type: OpCode.error, err: check };
+        if (type === OpCode.multi) link.receive(repliedWith(xid, operations.multi.response, [result]));
+        else link.receive(replied(xid, { err: type === OpCode.exists ? ErrorCode.NO_AUTH : sync }));
+      }
+    };
+    answer();
+    machine.advance(0);
+    const confirmedAt = () => session.graceEnd - 20_000;
+    return { ...started, answer, confirmedAt };
+  }
+
+  test.each([ErrorCode.OK, ErrorCode.NO_AUTH])('is ready when its first check has the result %i', (check) => {
+    const { session, answer, confirmedAt } = proving();
+    expect(session.isReady).toBe(false);
+    answer({ check });
+    expect([session.isReady, confirmedAt()]).toEqual([true, 0]);
+  });
+
+  test.each([ErrorCode.SESSION_MOVED, ErrorCode.SESSION_EXPIRED])('drops its connection at the result %i', (check) => {
+    const { link, answer, confirmedAt } = proving();
+    answer({ check });
+    expect([link.closed, confirmedAt()]).toEqual([true, Number.NEGATIVE_INFINITY]);
+  });
+
+  test('counts from the earlier of its last check, and the heartbeat that is a margin and one more behind', () => {
+    const { run, answer, confirmedAt } = proving();
+    const seconds = Array.from({ length: 16 }, () => run(1000, answer) && confirmedAt() / 1000);
+    // The checks leave after 0, 7 and 14 s, and the margin is 3 s.
+    expect(seconds).toEqual([0, 0, 0, 0, 0, 0, 0, 3, 4, 5, 6, 7, 7, 7, 10, 11]);
+  });
+
+  test('sends one heartbeat at a time', () => {
+    const { link, run } = proving();
+    run(5000, () => undefined);
+    expect(link.requests.map(({ type }) => type)).toEqual([OpCode.exists, OpCode.multi]);
+  });
+
+  test('drops a connection that answers but proves nothing, and keeps its lease', () => {
+    const { session, run, answer } = proving();
+    expect(run(60_000, () => answer({ sync: ErrorCode.THROTTLED_OP }))).toBe(20_000);
+    expect(session.leaseEnd).toBeGreaterThanOrEqual(49_000);
+  });
+
+  test('only pings ClickHouse Keeper, and says that it has no grace', () => {
+    let isTold = false;
+    const handler = { ...DEAF, onNoPromise: () => (isTold = true) };
+    const { session, link, run, answer } = proving({ name: 'Keeper', flags: Buffer.alloc(0) }, handler);
+    run(30_000, answer);
+    expect(link.requests.map(({ type }) => type)).toEqual([OpCode.exists, OpCode.ping, OpCode.ping, OpCode.ping]);
+    expect([session.isReady, session.proofEnd, isTold]).toEqual([true, Number.POSITIVE_INFINITY, true]);
+  });
+});
