@@ -5,14 +5,19 @@
  * What must always hold: where such a server may be a member, no create of a recipe is sent that could pass the limit.
  * Below the limit this sends nothing.
  */
-import { FRAME_BYTES_MAX_DEFAULT } from 'zookeeper-protocol-ts';
+
 import { EphemeralLimitError } from '../errors.ts';
 import type { Ephemerals } from './ephemerals.ts';
+import { HEADER_BYTES, loggedBytesMax } from './logged-size.ts';
 import type { Creator, NewEphemerals } from './session-request.ts';
 import type { Clock } from './transport.ts';
 
-/** What each creator leaves to the next, so that one who fills the session stops nobody else. The last is for the header. */
-const RESERVE_BYTES: Readonly<Record<Creator, number>> = { shards: 64 * 1024, recipe: 32 * 1024, program: 1024 };
+/** What each creator leaves to the next, so that one who fills the session stops nobody else. */
+const RESERVE_BYTES: Readonly<Record<Creator, number>> = {
+  shards: 64 * 1024,
+  recipe: 32 * 1024,
+  program: HEADER_BYTES,
+};
 
 /** The pause between recounts that find the session as full as before. It doubles. */
 const RECOUNT_PAUSE_MS = { min: 1000, max: 300_000 };
@@ -39,8 +44,7 @@ export class EphemeralBudget {
 
   constructor(options: BudgetOptions) {
     this.#options = options;
-    // A lower `frameBytesMax` may be the program's own choice.
-    this.#transactionBytesMax = 2 * Math.max(options.frameBytesMax, FRAME_BYTES_MAX_DEFAULT);
+    this.#transactionBytesMax = loggedBytesMax(options.frameBytesMax);
   }
 
   bytesMaxFor(creator: Creator): number {

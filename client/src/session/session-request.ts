@@ -3,6 +3,7 @@ import {
   type JuteReader,
   type JuteWriter,
   KeeperState,
+  type MultiOperation,
   type OpCode,
   opCodeName,
   type SessionId,
@@ -23,6 +24,8 @@ export interface SessionRequest {
   /** The size of the data that it holds. Undefined for the session's own requests, which no limit refuses. */
   readonly dataBytes?: number;
   readonly newEphemerals?: NewEphemerals | undefined;
+  /** The operations of a multi that is larger in the log than on the wire. */
+  readonly growing?: readonly MultiOperation[] | undefined;
   /** Present while somebody traces requests. */
   readonly trace?: RequestTrace | undefined;
   /** Raises the session's limit for the reply to this request. */

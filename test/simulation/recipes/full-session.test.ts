@@ -1,7 +1,7 @@
 /** No recipe grows a session beyond the end that Apache's servers can read. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type ConnectOptions, CreateMode, type CuratorFramework } from 'zookeeper-client-ts';
+import { type ConnectOptions, CREATOR_ALL_ACL, CreateMode, type CuratorFramework } from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { dropLeases } from '../../support/simulator/without-leases.ts';
 import { Stage } from '../grace/stage.fixture.ts';
@@ -115,6 +115,14 @@ describe('where a member may be Apache,', () => {
     for (const name of ['a', 'b']) await create(long(name));
     expect(await ownedBytes()).toBeGreaterThan(APACHE_BYTES_MAX);
     expect(warnings).toEqual([expect.stringContaining('jute.maxbuffer')]);
+  });
+
+  it("a transaction is refused if the identities for its ACLs 'auth' would make it unreadable", async () => {
+    const authorization = ['a', 'b'].map((name) => ({ scheme: 'digest', auth: `${name.repeat(5000)}:password` }));
+    const { client, run } = await start({ authorization });
+    const creates = range(208).map((index) => client.op.create(`/${index}`, { acl: CREATOR_ALL_ACL }));
+    await expect(run(() => client.transaction(creates))).rejects.toMatchObject({ code: 'FRAME_TOO_LARGE' });
+    expect(await run(() => client.transaction(creates.slice(1)))).toHaveLength(207);
   });
 
   it('the limit rises with frameBytesMax', async () => {
