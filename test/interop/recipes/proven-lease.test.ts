@@ -1,0 +1,40 @@
+/** `recommendedForApache`, and the limit of a session's ephemeral znodes, on a real Apache ZooKeeper. */
+import { describe, expect, it } from 'vitest';
+import { connect, recommendedForApache } from 'zookeeper-client-ts';
+import { InterProcessMutex } from 'zookeeper-recipes-ts';
+import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
+import { SILENT_LOGGER as logger } from '../../support/recipes/lease-holder.fixture.ts';
+
+const missing = whyNoApacheZooKeeper();
+if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${missing}`);
+
+describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
+  it('a lock outlasts a restart, also without a permission on /zookeeper', async () => {
+    await using server = await startApacheZooKeeper({ tickTimeMs: 2000 });
+    await using client = await connect(server.connectString, { ...recommendedForApache, logger });
+    await client.setACL('/zookeeper', [{ perms: 31, id: { scheme: 'digest', id: 'admin:none' } }]);
+    const held = await new InterProcessMutex(client, '/lock').acquire();
+    const restartedAt = client.clock.now();
+    await server.restart();
+    await client.waitForState('RECONNECTED');
+    await expect.poll(() => client.proofEnd).toBeGreaterThan(restartedAt + (2 / 3) * 40_000);
+    expect(held.isHeld()).toBe(true);
+  });
+
+  it('the server restarts after the end of the largest session that gets no warning', async () => {
+    await using server = await startApacheZooKeeper();
+    const warnings: string[] = [];
+    const warn = (line: string) => void warnings.push(line);
+    await using client = await connect(server.connectString, { logger: { ...logger, warn } });
+    // With their lengths, they are 2 bytes short of the limit.
+    for (const name of 'abcd') await client.create(`/${name}`.padEnd(524_027, '-'), { mode: 'EPHEMERAL' });
+    await expect(new InterProcessMutex(client, '/lock').acquire()).rejects.toMatchObject({ code: 'EPHEMERAL_LIMIT' });
+    expect(warnings).toEqual([]);
+    await client.create('/e', { mode: 'EPHEMERAL' });
+    expect(warnings).toEqual([expect.stringContaining('jute.maxbuffer')]);
+    await client.close();
+    await server.restart();
+    await using later = await connect(server.connectString, { logger });
+    expect(await later.getChildren('/')).toEqual(['zookeeper']);
+  });
+});
