@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 export type Make = 'ours' | 'baseline' | 'Apache ZooKeeper';
 
 /** Where Debian's packages of Apache ZooKeeper put it; JAVA_CLASS_PATH names another place. */
-const classPath =
+export const classPath =
   process.env.JAVA_CLASS_PATH ??
   [
     'zookeeper',

@@ -2,13 +2,14 @@
  * `npm run bench -- day`: what restarts, lost connections and frozen servers cost a running service. Three instances
  * run `service.ts`, on our servers or on Redis. Each event of `events.ts` gets new servers and instances, so that it
  * inherits no harm from the one before. In the events of `stops.ts`, the instances stop and the servers stay.
- * `--overload` measures slow servers instead: see `overload.ts`.
+ * `--overload` measures slow servers instead: see `overload.ts`. `--apache` replaces our servers with Apache's.
  *
  * The exit code is 1 if our system misses a goal.
  */
 import { loadavg } from 'node:os';
 import { watchNoise } from '../machine.ts';
 import { hasPeer } from '../rates.ts';
+import { apacheVersion } from './apache.ts';
 import { cleanUpAtExit } from './clean-up.ts';
 import { EVENTS, type EventName } from './events.ts';
 import { type Options, readOptions, USAGE } from './options.ts';
@@ -29,6 +30,14 @@ export async function day(args: string[]): Promise<void> {
   }
   if (options.help) return console.log(USAGE);
   cleanUpAtExit();
+  try {
+    if (options.make === 'Apache ZooKeeper')
+      console.log(`Our client runs on Apache ZooKeeper ${await apacheVersion()}.`);
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    process.exitCode = 2;
+    return;
+  }
   const noise = watchNoise();
   console.log(`Load average at the start: ${loadavg()[0]?.toFixed(1)}.`);
   await (options.overload ? overload(options) : ordinaryDay(options));

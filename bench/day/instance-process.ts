@@ -2,11 +2,10 @@
 import assert from 'node:assert';
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
-import { recommended } from 'zookeeper-client-ts';
 import { sharedNow } from '../jobs-systems.ts';
 import { newJournal } from './journal.ts';
 import { onRedis } from './on-redis.ts';
-import { onZooKeeper } from './on-zookeeper.ts';
+import { CLIENT_OPTIONS, onZooKeeper } from './on-zookeeper.ts';
 import { serve } from './remote.ts';
 import { Service } from './service.ts';
 import type { Placement, Remark, SystemName } from './system.ts';
@@ -30,7 +29,7 @@ const instance = {
   async start(name: SystemName, index: number, placement: Placement): Promise<number> {
     const system = await (name === 'redis'
       ? onRedis(placement, remark)
-      : onZooKeeper(placement, name === 'recommended' ? recommended : {}, remark));
+      : onZooKeeper(placement, CLIENT_OPTIONS[name], remark));
     service = new Service(system, index, journal);
     await service.start();
     return system.leaseMs;

@@ -1,7 +1,21 @@
 /** The service's recipes on our client, as the guides use them. */
-import { type CuratorFramework, connect, type FrameworkOptions, type Logger } from 'zookeeper-client-ts';
+import {
+  type CuratorFramework,
+  connect,
+  type FrameworkOptions,
+  type Logger,
+  recommended,
+  recommendedForApache,
+} from 'zookeeper-client-ts';
 import { JobQueue, LeaderLatch, lockManager, schedule } from 'zookeeper-recipes-ts';
-import type { Placement, Remark, System } from './system.ts';
+import type { Placement, Remark, System, SystemName } from './system.ts';
+
+/** What each system passes to `connect`. */
+export const CLIENT_OPTIONS: Record<Exclude<SystemName, 'redis'>, FrameworkOptions> = {
+  recommended,
+  recommendedForApache,
+  defaults: {},
+};
 
 const VALUE = '/value';
 

@@ -12,6 +12,8 @@ export const USAGE = `npm run bench -- day [options]
   --runs N        repeats everything (1)
   --events A,B    of ${ALL_EVENTS.join(', ')} (all)
   --systems A,B   of ${SYSTEMS.join(', ')} (recommended,redis)
+  --apache        runs Apache's servers instead of ours: Debian's, or those in JAVA_CLASS_PATH;
+                  --systems is then recommendedForApache,recommended by default
   --defaults      connects with the released defaults instead of recommended
   --tail S        seconds to keep counting after the service has recovered (2)
   --verbose       prints each loss, error and change of connection, with its time
@@ -36,7 +38,8 @@ export function readOptions(args: string[]) {
       help: flag,
       runs: text('1'),
       events: text(ALL_EVENTS.join()),
-      systems: text('recommended,redis'),
+      systems: { type: 'string' },
+      apache: flag,
       defaults: flag,
       tail: text('2'),
       verbose: flag,
@@ -48,12 +51,17 @@ export function readOptions(args: string[]) {
       seconds: text('15'),
     },
   });
-  const systems = toChoices('systems', values.systems, SYSTEMS);
+  if (values.apache && values.overload) {
+    throw new Error("--overload can't run with --apache: without proveLease, its two policies act alike there");
+  }
+  const defaultSystems = values.apache ? 'recommendedForApache,recommended' : 'recommended,redis';
+  const systems = toChoices('systems', values.systems ?? defaultSystems, SYSTEMS);
   return {
     help: values.help,
     runs: toCount('runs', values.runs),
     events: toChoices('events', values.events, ALL_EVENTS),
     systems: [...new Set(systems.map((system) => (values.defaults && system === 'recommended' ? 'defaults' : system)))],
+    make: values.apache ? ('Apache ZooKeeper' as const) : ('ours' as const),
     tailMs: toMs('tail', values.tail),
     verbose: values.verbose,
     overload: values.overload,

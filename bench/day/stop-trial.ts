@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNow } from '../jobs-systems.ts';
 import { MeasuredEnsemble } from '../measured-ensemble.ts';
-import { killAtExit } from '../servers.ts';
+import { killAtExit, type Make } from '../servers.ts';
 import { sum } from './harm.ts';
 import { RedisServer } from './redis-server.ts';
 import { INSTANCES } from './service.ts';
@@ -79,14 +79,14 @@ export class Instance {
 /** The first of the instances leads. `start` resolves when a new one serves. */
 export type StopAct = (instances: readonly Instance[], start: () => Promise<Instance>) => Promise<void>;
 
-export async function runStopTrial(act: StopAct, system: SystemName): Promise<StopTrial> {
+export async function runStopTrial(act: StopAct, system: SystemName, make: Make): Promise<StopTrial> {
   if (system === 'redis') {
     await using redis = await RedisServer.create();
     redis.start();
     await redis.untilServing();
     return await measure(act, system, redis.host);
   }
-  await using ensemble = await MeasuredEnsemble.start('ours', { size: 3 });
+  await using ensemble = await MeasuredEnsemble.start(make, { size: 3 });
   return await measure(act, system, ensemble.members.map(({ host }) => host).join());
 }
 

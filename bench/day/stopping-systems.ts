@@ -1,8 +1,9 @@
 /** The service of `stops.ts` and its producer, on our client and on Redis. */
-import { closeOnSignals, connect, type FrameworkOptions, recommended } from 'zookeeper-client-ts';
+import { closeOnSignals, connect, type FrameworkOptions } from 'zookeeper-client-ts';
 import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
 import { peer } from '../clients.ts';
 import { type Class, LOCK_MS, LOCK_SETTINGS, type Redlock } from './on-redis.ts';
+import { CLIENT_OPTIONS } from './on-zookeeper.ts';
 import type { SystemName } from './system.ts';
 
 /** Name → how long its jobs take. */
@@ -36,7 +37,7 @@ interface StoppingSystem {
 }
 
 export const stoppingSystem = (name: SystemName): StoppingSystem =>
-  name === 'redis' ? onRedis() : onZooKeeper(name === 'recommended' ? recommended : {});
+  name === 'redis' ? onRedis() : onZooKeeper(CLIENT_OPTIONS[name]);
 
 const onZooKeeper = (options: FrameworkOptions): StoppingSystem => ({
   async serve(hosts, { lead, work }) {

@@ -15,6 +15,7 @@ export interface Result {
 
 export const SYSTEM_TITLES: Record<SystemName, string> = {
   recommended: 'ours, recommended',
+  recommendedForApache: 'ours, recommendedForApache',
   defaults: 'ours, defaults',
   redis: 'BullMQ, redlock',
 };

@@ -37,9 +37,9 @@ interface Plan {
 
 type Instances = readonly Remote<Instance>[];
 
-export async function runTrial(event: DayEvent, system: SystemName, { tailMs }: Options): Promise<Trial> {
+export async function runTrial(event: DayEvent, system: SystemName, options: Options): Promise<Trial> {
   for (let attempt = 0; attempt < 3; attempt++) {
-    const trial = await tryTrial(event, system, tailMs);
+    const trial = await tryTrial(event, system, options);
     if (trial !== undefined) return trial;
     console.error('a connection was lost before the event, so the trial does not count');
   }
@@ -47,7 +47,7 @@ export async function runTrial(event: DayEvent, system: SystemName, { tailMs }: 
 }
 
 /** Undefined if an instance has moved before the event, which might then hit nobody. */
-async function tryTrial(event: DayEvent, system: SystemName, tailMs: number): Promise<Trial | undefined> {
+async function tryTrial(event: DayEvent, system: SystemName, { make, tailMs }: Options): Promise<Trial | undefined> {
   if (system === 'redis') {
     assert(event.redis.kind !== 'none');
     await using redis = await RedisServer.create();
@@ -55,7 +55,7 @@ async function tryTrial(event: DayEvent, system: SystemName, tailMs: number): Pr
     await redis.untilServing();
     return await measure({ system, servers: [redis], target: redis, act: event.redis.act }, tailMs);
   }
-  await using ensemble = await MeasuredEnsemble.start('ours', { size: event.target === 'standalone' ? 1 : 3 });
+  await using ensemble = await MeasuredEnsemble.start(make, { size: event.target === 'standalone' ? 1 : 3 });
   const servers = ensemble.members;
   const modes = await Promise.all(servers.map((server) => server.mode()));
   const target = servers[modes.indexOf(event.target)] ?? assert.fail(`no server is ${event.target}: ${modes}`);
