@@ -53,7 +53,7 @@ async function ordinaryDay(options: Options): Promise<void> {
 
 async function measureOutages(names: EventName[], systems: SystemName[], options: Options): Promise<void> {
   const results = names.flatMap((name) =>
-    systems.map((system): Result => ({ name, event: EVENTS[name], system, trials: [] })),
+    systems.map((system): Result => ({ name, event: EVENTS[name], system, make: options.make, trials: [] })),
   );
   for (let run = 1; run <= options.runs; run++) {
     for (const { name, event, system, trials } of results) {

@@ -1,5 +1,6 @@
 /** Judges and prints the results of the events. */
 import { printTable } from '../rates.ts';
+import type { Make } from '../servers.ts';
 import type { DayEvent, EventName } from './events.ts';
 import { type Harm, sum } from './harm.ts';
 import type { SystemName } from './system.ts';
@@ -9,6 +10,7 @@ export interface Result {
   readonly name: EventName;
   readonly event: DayEvent;
   readonly system: SystemName;
+  readonly make: Make;
   /** One for each run; none if the event has no counterpart on the system. */
   readonly trials: Trial[];
 }
@@ -32,12 +34,19 @@ const COUNTS: readonly { key: keyof Harm; title: string; isLoss: boolean }[] = [
   { key: 'failedCalls', title: 'failed calls', isLoss: false },
 ];
 
-/** The goals that any run has missed. The peers have no goals. */
-export function missesOf({ event, system, trials }: Result): string[] {
-  if (system === 'redis') return [];
+/** The others are there for comparison. */
+const hasGoals = ({ system, make }: Result): boolean =>
+  make === 'ours' ? system !== 'redis' : system === 'recommendedForApache';
+
+/** The goals that any run has missed. Apache's servers decide their own pauses. */
+export function missesOf(result: Result): string[] {
+  if (!hasGoals(result)) return [];
+  const { event, make, trials } = result;
   const misses = {
     losses: trials.some((trial) => COUNTS.some(({ key, isLoss }) => isLoss && trial[key] > 0)),
-    pause: trials.some(({ callPauseMs, watchPauseMs }) => Math.max(callPauseMs, watchPauseMs) > event.pauseMsMax),
+    pause:
+      make === 'ours' &&
+      trials.some(({ callPauseMs, watchPauseMs }) => Math.max(callPauseMs, watchPauseMs) > event.pauseMsMax),
     recovery: trials.some(({ hasRecovered }) => !hasRecovered),
     rejoin: trials.some(({ rejoinMs }) => rejoinMs === Number.POSITIVE_INFINITY),
   };
@@ -53,12 +62,12 @@ export function printResults(results: readonly Result[]): void {
 }
 
 function toRow(result: Result): (string | number)[] {
-  const { event, system, trials } = result;
+  const { event, system, make, trials } = result;
   const names = [event.title, SYSTEM_TITLES[system]];
   if (trials.length === 0) return [...names, ...COUNTS.map(() => '–'), '–', '–', '', 'no counterpart'];
   const misses = missesOf(result);
   const verdict = [
-    `0 lost, ${event.pauseMsMax / 1000} s`,
+    make === 'ours' ? `0 lost, ${event.pauseMsMax / 1000} s` : '0 lost',
     misses.length === 0 ? 'met' : `missed: ${misses.join(', ')}`,
   ];
   return [
@@ -66,7 +75,7 @@ function toRow(result: Result): (string | number)[] {
     ...COUNTS.map(({ key }) => sum(trials.map((trial) => trial[key]))),
     toSeconds(trials.map(({ callPauseMs }) => callPauseMs)),
     toSeconds(trials.map(({ watchPauseMs }) => watchPauseMs)),
-    ...(system === 'redis' ? ['', ''] : verdict),
+    ...(hasGoals(result) ? verdict : ['', '']),
   ];
 }
 
