@@ -14,7 +14,7 @@ describe('the command line', () => {
   });
 
   it('has the session timeout of a command that brings one, unless -timeout is given', () => {
-    const extra = { hold: { kind: 'program', usage: '', timeoutMs: 10_000, run: async () => 0 } } as const;
+    const extra = { hold: { kind: 'program', usage: '', timeoutMs: () => 10_000, run: async () => 0 } } as const;
     expect(parseInvocation(['hold'], {}, extra)).toMatchObject({ options: { timeoutMs: 10_000 } });
     expect(parseInvocation(['-timeout', '30000', 'hold'], {}, extra)).toMatchObject({ options: DEFAULTS });
     expect(parseInvocation(['ls'], {}, extra)).toMatchObject({ options: DEFAULTS });

@@ -156,7 +156,7 @@ function toMultiOperation(
         acl,
         data,
         ttlMs: op.ttlMs,
-        [CREATOR]: op[CREATOR],
+        ...(CREATOR in op && { [CREATOR]: op[CREATOR] }),
       }));
     }
     case 'setData': {

@@ -10,7 +10,6 @@ import { EphemeralLimitError } from '../errors.ts';
 import type { Ephemerals } from './ephemerals.ts';
 import { HEADER_BYTES, loggedBytesMax } from './logged-size.ts';
 import type { Creator, NewEphemerals } from './session-request.ts';
-import type { Clock } from './transport.ts';
 
 /** What each creator leaves to the next, so that one who fills the session stops nobody else. */
 const RESERVE_BYTES: Readonly<Record<Creator, number>> = {
@@ -25,7 +24,7 @@ const RECOUNT_PAUSE_MS = { min: 1000, max: 300_000 };
 interface BudgetOptions {
   readonly ephemerals: Ephemerals;
   readonly frameBytesMax: number;
-  readonly clock: Clock;
+  readonly clock: { now(): number };
   /** Undefined while the server is being asked. */
   readonly mayHaveApache: () => boolean | undefined;
   readonly warn: (line: string) => void;

@@ -474,10 +474,10 @@ describe('time', () => {
     expect(errorOf(outcomes)?.message).toContain('nothing heard from the server for 20000 ms');
   });
 
-  test('any byte counts as a sign of life', () => {
+  test('a part of a reply counts as a sign of life', () => {
     const { machine, session } = startConnected();
     machine.advance(15_000);
-    machine.link.receive(notified('/a').subarray(0, 1));
+    machine.link.receive(pong().subarray(0, 8));
     machine.advance(10_000);
     expect(session.state).toBe('CONNECTED');
   });
@@ -631,18 +631,6 @@ describe('leaseEnd', () => {
     const sentAt = machine.now;
     machine.link.accept();
     expect(session.leaseEnd).toBe(sentAt + 30_000);
-  });
-
-  test('is never passed by a connection that still gets events but no answers', () => {
-    const { machine, session } = startConnected();
-    const { leaseEnd } = session;
-    while (machine.now < leaseEnd - 1000) {
-      machine.advance(1000);
-      machine.link.receive(notified('/a'));
-    }
-    expect(session.state).toBe('CONNECTED');
-    machine.advance(1000);
-    expect([session.state, machine.links[0]?.closed]).toEqual(['CONNECTING', true]);
   });
 });
 
@@ -889,7 +877,7 @@ describe('close', () => {
     machine.drain();
     expect(machine.link.requests.map(({ type }) => type)).toEqual([OpCode.closeSession]);
     machine.advance(1500);
-    machine.link.receive(notified('/late'));
+    machine.link.receive(pong());
     machine.advance(1999);
     expect(closed.count).toBe(0);
     machine.advance(1);
@@ -916,7 +904,7 @@ describe('close', () => {
     machine.drain();
     while (closed.count === 0 && machine.now < 100_000) {
       machine.advance(1000);
-      machine.link.receive(notified('/busy'));
+      machine.link.receive(pong());
     }
     expect(machine.now).toBe(31_000);
     expect(machine.timers).toBe(0);

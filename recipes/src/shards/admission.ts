@@ -6,11 +6,10 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { isOutage } from '../waiting/outage.ts';
-import { AGAIN, done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
+import { AGAIN, done, type Next, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 
 const LOCKS_MAX = 100;
-/** While the session is full: the pause between two tries, and between two reports. */
-const FULL_PAUSE_MS = 1000;
+/** How often a full session is reported. */
 const FULL_REPORT_MS = 60_000;
 
 export class Admission {
@@ -22,7 +21,7 @@ export class Admission {
   /** How many may ask before the server has to answer. */
   #room = LOCKS_MAX;
   readonly #report: (error: unknown) => void;
-  #fullAt = Number.NEGATIVE_INFINITY;
+  #isFull = false;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
   /** @param signal admits all, because the instance leaves */
@@ -45,15 +44,18 @@ export class Admission {
 
   /** The session has refused a key's lock. */
   onFull(error: unknown): void {
-    this.#fullAt = this.#client.clock.now();
-    if (this.#fullAt < this.#reportedAt + FULL_REPORT_MS) return;
-    this.#reportedAt = this.#fullAt;
+    const now = this.#client.clock.now();
+    this.#isFull = true;
+    if (now < this.#reportedAt + FULL_REPORT_MS) return;
+    this.#reportedAt = now;
     this.#report(error);
   }
 
   async #step(): Promise<Next<undefined>> {
-    const pauseMs = this.#fullAt + FULL_PAUSE_MS - this.#client.clock.now();
-    if (pauseMs > 0) return sleepFor(Math.ceil(pauseMs));
+    if (this.#isFull) {
+      this.#isFull = false;
+      return PAUSE;
+    }
     if (this.#room === 0) {
       // The server answers in order, so it has caught up by then. A refusal is as good as any answer.
       await this.#client.checkExists(this.#path, { signal: this.#signal }).catch((error: unknown) => {
