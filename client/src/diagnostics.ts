@@ -14,7 +14,7 @@ import diagnostics from 'node:diagnostics_channel';
 import { type KeeperStateName, type SessionId, withJson } from 'zookeeper-protocol-ts';
 import { publisher } from './channels/publisher.ts';
 import type { ConnectionState } from './connection-state.ts';
-import type { RequestTrace } from './session/session-request.ts';
+import type { RequestTrace } from './session/request/session-request.ts';
 import type { Clock } from './session/transport.ts';
 
 /**

@@ -200,8 +200,8 @@ export {
   SchemaViolationError,
   type SchemaWrite,
 } from './schema/schema-set.ts';
+export type { RequestTrace } from './session/request/session-request.ts';
 export type { SessionState } from './session/session.ts';
-export type { RequestTrace } from './session/session-request.ts';
 export { systemPorts } from './session/tcp-transport.ts';
 export type {
   Clock,

@@ -4,7 +4,7 @@ import { joinPath } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
 import { isRefused } from '../retry.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
-import { LONGEST_REPLY_BYTES } from '../session/reply-reader.ts';
+import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';

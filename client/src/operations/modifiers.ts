@@ -1,6 +1,6 @@
 /** The modifiers that the fluent forms of operations share. Each one sets an option; their order doesn't matter. */
 import type { Acl, CreateMode, CreateModeName } from 'zookeeper-protocol-ts';
-import type { Creator } from '../session/session-request.ts';
+import type { Creator } from '../session/request/session-request.ts';
 import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 
 /** Collects options, call by call. */

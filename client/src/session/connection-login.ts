@@ -13,8 +13,8 @@ import {
 } from 'zookeeper-protocol-ts';
 import { AuthFailedError } from '../errors.ts';
 import { hostName } from './connect-string.ts';
-import type { RequestWriter } from './request-writer.ts';
-import type { Credential } from './session-request.ts';
+import type { RequestWriter } from './request/request-writer.ts';
+import type { Credential } from './request/session-request.ts';
 import type { Connection, HostAddress } from './transport.ts';
 
 export type Identity = Pick<Credential, 'scheme' | 'auth'>;

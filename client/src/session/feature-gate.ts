@@ -6,7 +6,7 @@ import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
 import { errorFromCode, type UnimplementedError } from '../errors.ts';
 import { lackOf, OPTIONAL_OPERATIONS } from '../features/optional-operations.ts';
 import type { Product, ServerFeatures } from '../features/server-features.ts';
-import type { SessionRequest } from './session-request.ts';
+import type { SessionRequest } from './request/session-request.ts';
 
 /** These say nothing about the znode. */
 const UNDECIDED: readonly number[] = [

@@ -11,8 +11,8 @@ import {
   SpecialXid,
   ZERO_ZXID,
 } from 'zookeeper-protocol-ts';
-import { toCloseRequest } from './own-requests.ts';
-import type { RequestWriter } from './request-writer.ts';
+import { toCloseRequest } from './request/own-requests.ts';
+import type { RequestWriter } from './request/request-writer.ts';
 import type { SessionKey } from './session-options.ts';
 import type { Connection } from './transport.ts';
 

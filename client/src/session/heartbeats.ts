@@ -12,7 +12,7 @@
 import { ErrorCode, type JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
 import { errorFromCode } from '../errors.ts';
 import type { Lease } from './lease.ts';
-import type { SessionRequest } from './session-request.ts';
+import type { SessionRequest } from './request/session-request.ts';
 
 const PERIOD_MS_MAX = 1000;
 const PERIOD_SHARE = 1 / 16;

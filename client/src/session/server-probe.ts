@@ -5,7 +5,7 @@
  */
 import { PASSWORD_BYTES, toSessionId, type Zxid } from 'zookeeper-protocol-ts';
 import type { Dialer } from './dialer.ts';
-import { RequestWriter } from './request-writer.ts';
+import { RequestWriter } from './request/request-writer.ts';
 import type { Clock, Connection, HostAddress, Timer } from './transport.ts';
 
 /** The pause before a host is asked. It doubles each time. */

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../errors.ts';
 import { CREDENTIALS_BYTES_MAX, ITEM_BYTES } from '../limits.ts';
-import type { Credential } from './session-request.ts';
+import type { Credential } from './request/session-request.ts';
 
 const bytesOfCredential = ({ scheme, auth }: Credential): number => ITEM_BYTES + scheme.length + auth.length;
 

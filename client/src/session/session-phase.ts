@@ -1,11 +1,11 @@
 /** The phases of a session, each with its own state. */
 
-import type { ByteQueue } from './byte-queue.ts';
 import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { LivenessMonitor } from './liveness-monitor.ts';
-import type { ReplyReader } from './reply-reader.ts';
-import type { Credential, EndReason, InFlight } from './session-request.ts';
+import type { ByteQueue } from './request/byte-queue.ts';
+import type { ReplyReader } from './request/reply-reader.ts';
+import type { Credential, EndReason, InFlight } from './request/session-request.ts';
 import type { Connection, HostAddress } from './transport.ts';
 
 /** A stream to one host, and what has arrived of its next reply. */

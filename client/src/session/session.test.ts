@@ -34,9 +34,9 @@ import {
   repliedWith,
   SESSION_ID,
 } from './fake-machine.fixture.ts';
+import type { SessionRequest } from './request/session-request.ts';
 import { Session } from './session.ts';
 import type { SessionOptions } from './session-options.ts';
-import type { SessionRequest } from './session-request.ts';
 
 const HOSTS = [{ host: 'zk1', port: 2181 }];
 const THREE_HOSTS = ['zk1', 'zk2', 'zk3'].map((host) => ({ host, port: 2181 }));

@@ -19,7 +19,7 @@ import {
 import { InvalidArgumentError } from '../errors.ts';
 import type { ZookeeperCompatibility } from '../features/server-features.ts';
 import type { Chroot } from '../session/chroot.ts';
-import type { Creator } from '../session/session-request.ts';
+import type { Creator } from '../session/request/session-request.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { CREATOR } from './ephemeral-writes.ts';
 

@@ -7,13 +7,13 @@ import {
   type MultiResult,
   OpCode,
 } from 'zookeeper-protocol-ts';
-import { bytesOfEphemeral, type Ephemerals } from '../session/ephemerals.ts';
-import type { Creator, NewEphemerals } from '../session/session-request.ts';
+import { bytesOfEphemeral, type Ephemerals } from '../session/budget/ephemerals.ts';
+import type { Creator, NewEphemerals } from '../session/request/session-request.ts';
 
 /** The option of a create that says who makes the znode. All copies of this package share it. Default: the program. */
 export const CREATOR: unique symbol = Symbol.for('curator-ts.creator');
 
-/** For each create of a recipe that may be ephemeral. See `session/ephemeral-budget.ts`. */
+/** For each create of a recipe that may be ephemeral. See `session/budget/ephemeral-budget.ts`. */
 export const BY_RECIPE: object = { [CREATOR]: 'recipe' satisfies Creator };
 
 /** `toWireCreate` has checked the mode. */

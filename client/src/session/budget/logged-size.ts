@@ -1,6 +1,6 @@
 /** The size of a multi in the log of Apache's server, which replaces each ACL entry `auth` by all identities of the session. */
 import { type Acl, FRAME_BYTES_MAX_DEFAULT, type MultiOperation } from 'zookeeper-protocol-ts';
-import type { Credential } from './session-request.ts';
+import type { Credential } from '../request/session-request.ts';
 
 /** Besides path, data and ACL entries. That of a create is the largest of the usual ones. */
 const OPERATION_BYTES = 25;

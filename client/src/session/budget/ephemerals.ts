@@ -13,9 +13,9 @@ import {
   parentOf,
   type SessionId,
 } from 'zookeeper-protocol-ts';
-import { ChurnMap } from '../churn-map.ts';
-import { LONGEST_REPLY_BYTES } from './reply-reader.ts';
-import type { NewEphemeral, SessionRequest } from './session-request.ts';
+import { ChurnMap } from '../../churn-map.ts';
+import { LONGEST_REPLY_BYTES } from '../request/reply-reader.ts';
+import type { NewEphemeral, SessionRequest } from '../request/session-request.ts';
 
 /** A sequence number has ten digits, and may have a sign. */
 const SEQUENCE_BYTES = 11;

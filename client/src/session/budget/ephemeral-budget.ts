@@ -6,10 +6,10 @@
  * Below the limit this sends nothing.
  */
 
-import { EphemeralLimitError } from '../errors.ts';
+import { EphemeralLimitError } from '../../errors.ts';
+import type { Creator, NewEphemerals } from '../request/session-request.ts';
 import type { Ephemerals } from './ephemerals.ts';
 import { HEADER_BYTES, loggedBytesMax } from './logged-size.ts';
-import type { Creator, NewEphemerals } from './session-request.ts';
 
 /** What each creator leaves to the next, so that one who fills the session stops nobody else. */
 const RESERVE_BYTES: Readonly<Record<Creator, number>> = {
