@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
 import { type Product, ServerFeatures } from '../features/server-features.ts';
-import { FakeMachine, notified, pong, replied, repliedWith } from './fake-machine.fixture.ts';
+import { FakeMachine, notified, replied, repliedWith } from './fake-machine.fixture.ts';
 import { Session } from './session.ts';
 import { DEAF, type SessionOptions } from './session-options.ts';
 
@@ -36,14 +36,11 @@ describe('watch events', () => {
     expect(run(60_000, () => link.receive(event))).toBe(2000);
   });
 
-  test('may delay an answer until the end of the lease if they queue up', () => {
+  test('may delay an answer by another sixth of the timeout if they queue up', () => {
     const { link, run } = connected();
     const [head, tail] = [event.subarray(0, 20), event.subarray(20)];
     link.receive(head);
-    expect(run(29_000, () => link.receive(tail, head))).toBe(29_000);
-    // That ping was sent after 9 s.
-    link.receive(tail, pong(), head);
-    expect(run(60_000, () => link.receive(tail, head))).toBe(39_000);
+    expect(run(60_000, () => link.receive(tail, head))).toBe(25_000);
   });
 
   test('excuse nothing if the rest of one never comes', () => {
@@ -56,7 +53,7 @@ describe('watch events', () => {
 describe('a session that proves its lease', () => {
   function proving(product: Product = { name: 'ZooKeeper' }, handler = DEAF) {
     const started = connected({ grace: 'proven', features: Object.assign(new ServerFeatures(), { product }), handler });
-    const { session, link, machine } = started;
+    const { session, link } = started;
     session.ephemerals.add('/lock');
     /** Answers what has been sent. Each `exists` is refused, which makes no promise and leaves the znode. */
     const answer = ({ check = ErrorCode.OK as number, sync = ErrorCode.OK as number } = {}) => {
@@ -68,7 +65,6 @@ describe('a session that proves its lease', () => {
       }
     };
     answer();
-    machine.advance(0);
     const confirmedAt = () => session.graceEnd - 20_000;
     return { ...started, answer, confirmedAt };
   }
@@ -91,6 +87,15 @@ describe('a session that proves its lease', () => {
     const seconds = Array.from({ length: 16 }, () => run(1000, answer) && confirmedAt() / 1000);
     // The checks leave after 0, 7 and 14 s, and the margin is 3 s.
     expect(seconds).toEqual([0, 0, 0, 0, 0, 0, 0, 3, 4, 5, 6, 7, 7, 7, 10, 11]);
+  });
+
+  test('keeps its grace although the event loop is blocked for an eighth of the timeout again and again', () => {
+    const { machine, link, answer } = proving();
+    for (let block = 0; block < 20; block++) {
+      machine.freeze(3750);
+      answer();
+    }
+    expect(link.closed).toBe(false);
   });
 
   test('sends one heartbeat at a time', () => {

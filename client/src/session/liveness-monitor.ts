@@ -23,6 +23,9 @@ import type { Clock, HostAddress } from './transport.ts';
 /** Of the session timeout. With less grace, work could start only to be aborted before the next proof. */
 const READY_GRACE_SHARE = 1 / 5;
 
+/** Of the session timeout. A flood may hide that requests vanish, so half of the work's time to stop is kept. */
+const BEHIND_SHARE_MAX = 1 / 6;
+
 /** What the monitor knows of its connection and session, and can ask of them. */
 export interface Monitored {
   readonly clock: Clock;
@@ -53,9 +56,10 @@ export class LivenessMonitor {
   readonly #heartbeats: Heartbeats;
   readonly #window: SendWindow;
   #isReady: boolean;
-  /** The latest answer or the handshake, moved on by the time that the connection was behind since. */
-  #silentSince: number;
+  readonly #since: number;
+  /** See {@link onBehind}. The time is that since the latest answer. */
   #isBehind = false;
+  #behindMs = 0;
   /** When the last bytes arrived. */
   #lastHeard: number;
   /** When a reply, or a part of one, arrived last. */
@@ -70,16 +74,20 @@ export class LivenessMonitor {
   constructor(monitored: Monitored) {
     const now = monitored.clock.now();
     this.#it = monitored;
-    this.#silentSince = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
+    this.#since = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
     this.#heartbeats = new Heartbeats(monitored.lease, monitored.holdings, monitored.handshakeAt);
     this.#window = new SendWindow(monitored.lease.timeoutMs);
     this.#isReady = !this.#needsProof();
     if (monitored.readOnly) this.#lookForQuorum();
   }
 
-  /** When the server's silence began. */
+  /** When the server's silence began: at its latest answer, or later if events have queued up. */
   get silentSince(): number {
-    return this.#silentSince;
+    return this.#answeredAt + Math.min(this.#behindMs, BEHIND_SHARE_MAX * this.#it.lease.timeoutMs);
+  }
+
+  get #answeredAt(): number {
+    return this.#lastAnswered ?? this.#since;
   }
 
   get nextDeadline(): number {
@@ -101,14 +109,14 @@ export class LivenessMonitor {
   }
 
   onBytes(now: number): void {
-    if (this.#isBehind) this.#silentSince += now - this.#lastHeard;
+    if (this.#isBehind) this.#behindMs += now - this.#lastHeard;
     this.#isBehind = false;
     this.#lastHeard = now;
   }
 
   /**
-   * The bytes have ended inside an event. A server writes whole events, so they queue up in the network or in this
-   * process, and an answer may wait behind them. The time until the next bytes is no silence.
+   * The session has stopped reading, or the bytes have ended inside an event, which a server writes whole. So events queue
+   * up, and an answer may wait behind them. The time until the next bytes is no silence.
    */
   onBehind(): void {
     this.#isBehind = true;
@@ -118,18 +126,21 @@ export class LivenessMonitor {
   onAnswering(): void {
     const [now, before] = [this.#lastHeard, this.#lastAnswered];
     if (before === now) return;
-    this.#lastAnswered = this.#silentSince = now;
+    this.#lastAnswered = now;
+    this.#behindMs = 0;
     if (this.#it.readOnly) return;
     this.#it.patience.onWaited(now - (before ?? now), now);
     this.#stopProbe();
   }
 
   /** Call it after the request has had its reply. */
-  onReply({ request, sentAt, bytes }: InFlight, code: number): void {
+  onReply({ request, sentAt, bytes }: InFlight, { code, replyBytes }: { code: number; replyBytes: number }): void {
     const { lease, holdings } = this.#it;
     if (this.#needsProof()) {
-      this.#window.onAnswered(bytes, this.#lastHeard);
+      this.#window.onAnswered({ bytes, replyBytes }, this.#lastHeard);
       if (code === ErrorCode.OK && requestKindOf(request.opCode) === 'write') this.#heartbeats.onCommitted(sentAt);
+      // A timer might have to wait for the program's next long computation.
+      if (this.#needsHeartbeats() && this.#lastHeard >= this.#pingAt()) this.ping();
     }
     if (this.#isReady) return;
     const hasTime = lease.graceEnd - this.#lastHeard > READY_GRACE_SHARE * lease.timeoutMs;
@@ -175,17 +186,18 @@ export class LivenessMonitor {
 
   #reasonToLeave(now: number): string | undefined {
     if (now >= this.#silenceEnd()) {
-      const what = this.#lastHeard > this.#silentSince ? 'only watch events' : 'nothing';
-      return `${what} heard from the server for ${Math.round(now - this.#silentSince)} ms`;
+      const what = this.#lastHeard > this.#answeredAt ? 'only watch events' : 'nothing';
+      return `${what} heard from the server for ${Math.round(now - this.#answeredAt)} ms`;
     }
-    if (now >= this.#proofEnd()) return "the servers' leader has not confirmed the session in time";
+    if (now >= this.#proofEnd())
+      return "the lease was not proven in time: the servers' leader or the connection is too slow";
     // An answer that is read after the end of the lease must not extend it.
     return now >= this.#leaseEnd() ? 'the server may have expired the session' : undefined;
   }
 
   /** When the server has been silent for too long. */
   #silenceEnd(): number {
-    return Math.max(this.#silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
+    return Math.max(this.silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
   }
 
   #proofEnd(): number {
@@ -223,8 +235,8 @@ export class LivenessMonitor {
     const waitMs =
       this.#lastAnswered === undefined
         ? patience.pingAfterMs(lease.timeoutMs)
-        : patience.silenceMs(lease.timeoutMs, this.#needsHeartbeats());
-    return Math.max(this.#silentSince + waitMs, this.#excusedUntil);
+        : patience.silenceMs(lease.timeoutMs, { hasHeartbeats: this.#needsHeartbeats(), behindMs: this.#behindMs });
+    return Math.max(this.#answeredAt + waitMs, this.#excusedUntil);
   }
 
   #hasGrace(): boolean {
@@ -266,7 +278,7 @@ export class LivenessMonitor {
     const left = { graceMs: lease.graceEnd - now, silenceMs: this.#silenceEnd() - now };
     // With heartbeats, the connection would end with the grace anyway.
     if (!this.#needsHeartbeats() && !patience.mayMove(left, lease.timeoutMs)) return;
-    const silentMs = now - this.#silentSince;
+    const silentMs = now - this.#answeredAt;
     patience.onWaited(silentMs, now);
     const reason = `no answer from the server for ${Math.round(silentMs)} ms, and ${hostName(address)} answers`;
     move(address, new Error(reason));

@@ -114,4 +114,4 @@ export class EphemeralBudget {
 
 const ADVICE =
   "Apache's servers fail at the end of a larger session, and don't start again. Use shorter paths or more clients, or " +
-  'raise jute.maxbuffer on all servers and then frameBytesMax';
+  'raise jute.maxbuffer on all servers and then frameBytesMax. Our servers lift the limit once all members have joined';

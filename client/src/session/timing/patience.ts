@@ -24,10 +24,10 @@ export class Patience {
   }
 
   /** At most two fifths of the timeout: the grace must leave time for several probes, and for the move. */
-  silenceMs(sessionTimeoutMs: number, hasHeartbeats = false): number {
+  silenceMs(sessionTimeoutMs: number, { hasHeartbeats = false, behindMs = 0 } = {}): number {
     // A short session needs the time for a second move.
     const leastMs = Math.min(SILENCE_MS_MIN, sessionTimeoutMs / 4);
-    const wantedMs = Math.max(leastMs, 2 * this.#longestWaitMs);
+    const wantedMs = Math.max(leastMs, 2 * this.#longestWaitMs) + behindMs;
     if (!hasHeartbeats) return Math.min(wantedMs, 0.4 * sessionTimeoutMs);
     // A heartbeat also waits for a slow leader, which no move helps. And its grace is shorter from the start.
     return Math.min(Math.max(wantedMs, sessionTimeoutMs / 8), sessionTimeoutMs / 4);

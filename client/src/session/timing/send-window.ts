@@ -4,9 +4,10 @@
  */
 import { ITEM_BYTES } from '../../limits.ts';
 
+/** For small replies. It shrinks as they grow. */
 const BYTES_MIN = 64 * ITEM_BYTES;
 /** Slow requests may follow quick ones. Apache's server works on 1,000 requests at once, so more would gain nothing. */
-const BYTES_MAX = 2048 * ITEM_BYTES;
+const BYTES_MAX = 1024 * ITEM_BYTES;
 /** Of the session timeout. The proven lease is about eight such spans old. */
 const SPAN_SHARE = 1 / 32;
 
@@ -16,19 +17,23 @@ export class SendWindow {
   #span = 0;
   #bytes = 0;
   #bytesBefore = 0;
+  /** The mean of about the last eight. */
+  #replyBytes = 0;
 
   constructor(sessionTimeoutMs: number) {
     this.#spanMs = SPAN_SHARE * sessionTimeoutMs;
   }
 
-  onAnswered(bytes: number, now: number): void {
+  onAnswered({ bytes, replyBytes }: { bytes: number; replyBytes: number }, now: number): void {
     this.#advance(now);
     this.#bytes += bytes;
+    this.#replyBytes += (replyBytes - this.#replyBytes) / 8;
   }
 
   bytesMax(now: number): number {
     this.#advance(now);
-    return Math.min(Math.max(BYTES_MIN, this.#bytesBefore, this.#bytes), BYTES_MAX);
+    const leastBytes = BYTES_MIN / (1 + this.#replyBytes / ITEM_BYTES);
+    return Math.min(Math.max(leastBytes, this.#bytesBefore, this.#bytes), BYTES_MAX);
   }
 
   #advance(now: number): void {
