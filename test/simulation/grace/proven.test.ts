@@ -86,6 +86,16 @@ describe('on servers without leases,', () => {
     expect(program.client.stateChanges).toBe(stateChanges);
   });
 
+  it('a refused create that its caller has given up costs no connection', async () => {
+    const stage = await new Stage().start();
+    const { client, run, name, states } = await stage.connect(['s1'], PROVEN);
+    stage.world.network.shape('s1', name, { delayMs: [50, 50] });
+    const creating = run(() => client.create('/no/parent', { mode: 'EPHEMERAL', timeoutMs: 20 }));
+    await expect(creating).rejects.toMatchObject({ code: 'OPERATION_TIMEOUT' });
+    await stage.world.runFor(1000);
+    expect(states).toEqual([]);
+  });
+
   it("the program's writes replace the checks", async () => {
     const stage = await new Stage().start();
     const holder = await stage.connect(['s1'], PROVEN);
