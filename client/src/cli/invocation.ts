@@ -103,7 +103,8 @@ export function parseInvocation(
     };
   }
   const command = extra[words[at] ?? ''];
-  timeoutMs ??= command?.kind === 'program' ? command.timeoutMs(words.slice(at + 1)) : 30_000;
+  timeoutMs ??=
+    command?.kind === 'program' ? (command.timeoutMsFor?.(words.slice(at + 1)) ?? command.timeoutMs) : 30_000;
   const options = { connectString, timeoutMs, canBeReadOnly, waitsForConnection, frameBytesMax };
   return { kind: 'shell', options, configurationFile, form, command: words.slice(at) };
 }

@@ -1,6 +1,6 @@
 /** The commands of `zkcli` that need recipes. Every start of `zkcli` loads this file, so it imports their code only on use. */
 import type { Commands } from 'zookeeper-client-ts/zkcli/internal';
-import { defaultTimeoutMs } from './lock-request.ts';
+import { timeoutMsFor } from './lock-request.ts';
 import { flagsOf, JOBS_SYNTAX, LOCK_USAGE, linesOf, SCHEDULE_SYNTAX, type Syntax } from './usage.ts';
 
 /** The subcommand checks its own words and flags. */
@@ -20,7 +20,8 @@ export const recipeCommands: Commands = {
       '-s  share the lock with others that have -s',
       "-p  prove the lease, for Apache's servers; -timeout is then 40000 by default",
     ],
-    timeoutMs: defaultTimeoutMs,
+    timeoutMs: 10_000,
+    timeoutMsFor,
     run: async (words, access) => (await import('./lock.ts')).runLock(words, access),
   },
   jobs: {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { defaultTimeoutMs, toRequest } from './lock-request.ts';
+import { timeoutMsFor, toRequest } from './lock-request.ts';
 
 it.each([
   ['/a', { path: '/a', isShared: false, waitMs: Number.POSITIVE_INFINITY, conflictCode: 1, command: [] }],
@@ -25,5 +25,5 @@ it.each([
 
 it('only its own flag -p lengthens the default session', () => {
   const lines = ['/a -p -- run', '/a -- mkdir -p b', '-p'];
-  expect(lines.map((line) => defaultTimeoutMs(line.split(' ')))).toEqual([40_000, 10_000, 10_000]);
+  expect(lines.map((line) => timeoutMsFor(line.split(' ')))).toEqual([40_000, undefined, undefined]);
 });

@@ -38,12 +38,12 @@ export function toRequest(typed: readonly string[]): LockRequest {
   return { path, isShared: flags.has('s'), proveLease: flags.has('p'), waitMs, conflictCode: Number(code), command };
 }
 
-/** The session timeout without `-timeout`. With `-p` it is that of `recommendedForApache`, which outlasts an election. */
-export function defaultTimeoutMs(typed: readonly string[]): number {
+/** With `-p`, the default session timeout is that of `recommendedForApache`, which outlasts an election. */
+export function timeoutMsFor(typed: readonly string[]): number | undefined {
   try {
-    if (toRequest(typed).proveLease) return 40_000;
+    return toRequest(typed).proveLease ? 40_000 : undefined;
   } catch {
     // The command itself reports the mistake.
+    return undefined;
   }
-  return 10_000;
 }

@@ -105,7 +105,9 @@ export type Command =
   | (CommandForm & {
       readonly kind: 'program';
       /** The session timeout without `-timeout`, ms. */
-      timeoutMs(words: readonly string[]): number;
+      readonly timeoutMs: number;
+      /** Another default, for these arguments. */
+      readonly timeoutMsFor?: (words: readonly string[]) => number | undefined;
       /** Gets its words as they were typed, and resolves to the exit code. */
       readonly run: (words: readonly string[], access: ProgramAccess) => Promise<number>;
     });
