@@ -101,7 +101,9 @@ export class LeaseTaker implements LeaseWaiter {
       const early = await this.#awaitTurn();
       if (early !== undefined) return this.#finish(early);
     }
-    if (!(await this.#makeLeases()) || !(await this.#exclude())) return mayWait ? this.#awaitRoom() : done(undefined);
+    const fits = await this.#makeLeases();
+    if (!this.#areOfThisTurn) return this.#startOver();
+    if (!fits || !(await this.#exclude())) return mayWait ? this.#awaitRoom() : done(undefined);
     // Without the turn, a waiter's lease may be older than our exclusion, and its token lower than ours.
     if (this.#parts.exclusion !== undefined && !this.#turn?.isHeld()) return this.#startOver();
     const granted = this.#grant();
@@ -218,6 +220,12 @@ export class LeaseTaker implements LeaseWaiter {
   get #areListed(): boolean {
     const listed = new Set(this.#listed);
     return this.#leases.every((lease) => lease.isOfThisSession && listed.has(lease.name));
+  }
+
+  /** A create may be repeated in a later session, during another's turn. Its token may then be lower than that one's. */
+  get #areOfThisTurn(): boolean {
+    const turn = this.#turn;
+    return this.#leases.every(({ sessionId, token }) => sessionId === turn?.sessionId && token > turn.token);
   }
 
   /** The number of free leases in the latest list. Negative if ours don't fit. */

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { InterProcessMutex, InterProcessSemaphoreV2 } from 'zookeeper-recipes-ts';
+import { Stage } from '../grace/stage.fixture.ts';
+
+it('a semaphore waits for a new turn if its lease is created in a later session', async () => {
+  const stage = await new Stage({ voters: 1 }).start();
+  const { world, ensemble } = stage;
+  const [taker, other] = [await stage.connect(), await stage.connect()];
+  const leasing = taker.process.act(() => new InterProcessSemaphoreV2(taker.client, '/limit', 1).acquire());
+  // It has its turn, and has made the folder, but not yet its lease.
+  await world.runUntil(() => ensemble.server('s1').database.tree.find('/limit/leases') !== undefined);
+  world.network.block(taker.name, 's1');
+  const waiting = other.process.act(() => new InterProcessMutex(other.client, '/limit/locks').acquire());
+  await world.runFor(100);
+  await taker.run(async () => taker.client.zookeeper.abandon());
+  world.network.resetConnections(taker.name);
+  world.network.heal();
+  const turn = await other.run(() => waiting);
+  await world.runFor(5000);
+  await other.run(() => turn.release());
+  const lease = await taker.run(() => leasing);
+  expect(lease.token).toBeGreaterThan(other.client.zookeeper.lastZxid);
+});
