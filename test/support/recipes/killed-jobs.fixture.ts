@@ -11,7 +11,7 @@ import { GuardedProcess } from '../process/guarded-process.fixture.ts';
 const PROGRAM = fileURLToPath(new URL('job-worker.js', import.meta.url));
 const [PATH, LOG] = ['/killed/jobs', '/killed/log'];
 const MISHAPS = ['kill', 'freeze', 'server', 'kill', 'stop'] as const;
-const JOBS_FOR_EACH = 100;
+const JOBS_IN_BATCH = 100;
 const PATIENCE = { timeout: 60_000, interval: 10 };
 
 export interface KillableServer {
@@ -38,15 +38,26 @@ export async function checkJobsUnderKills(server: KillableServer): Promise<void>
     workers.push(await GuardedProcess.start(command, join(folder, 'output')));
   };
   const members = async () => (await client.getChildren(`${PATH}/workers`).catch(() => [])).length;
-  const all = Array.from({ length: MISHAPS.length * JOBS_FOR_EACH }, (_, number) => toJob(number));
+  const all: ReturnType<typeof toJob>[] = [];
+  const addBatch = async () => {
+    const batch = Array.from({ length: JOBS_IN_BATCH }, (_, index) => toJob(all.length + index));
+    all.push(...batch);
+    await jobs.addBulk(batch);
+  };
+  /** While a busy machine holds up one worker, or this test, the other processes can finish a whole batch. */
+  const feedAndCountRunning = async () => {
+    const { waiting, running } = await jobs.counts();
+    if (waiting === 0) await addBatch();
+    return running;
+  };
   try {
     await client.ensurePath(LOG);
     for (let count = 0; count < 3; count++) await start();
-    for (const [round, mishap] of MISHAPS.entries()) {
+    for (const mishap of MISHAPS) {
       await expect.poll(members, PATIENCE).toBe(3);
-      await jobs.addBulk(all.slice(round * JOBS_FOR_EACH, (round + 1) * JOBS_FOR_EACH));
+      await addBatch();
       // Two workers can't hold so many, so the victim is at work.
-      await expect.poll(async () => (await jobs.counts()).running, PATIENCE).toBeGreaterThan(8);
+      await expect.poll(feedAndCountRunning, PATIENCE).toBeGreaterThan(8);
       const victim = workers.find(({ hasExited }) => !hasExited) as GuardedProcess;
       if (mishap === 'server') await server.kill().then(() => server.restart());
       else {
