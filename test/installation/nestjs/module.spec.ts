@@ -75,6 +75,8 @@ beforeEach(async () => {
 
 afterEach(async () => {
   for (const app of apps) await app.close();
+  // A test may have restarted the server, and a client that owns no znode does not reconnect only to close.
+  await until(() => admin.connected);
   await admin.close();
   const { sessions } = server;
   await server.close();
@@ -157,7 +159,7 @@ describe('the client', () => {
     await server.stop();
     await until(() => health.isHealthy().zookeeper.status === 'down');
     await server.start();
-    await until(() => health.isHealthy().zookeeper.status === 'up' && admin.connected);
+    await until(() => health.isHealthy().zookeeper.status === 'up');
     await app.close();
     expect(health.isHealthy()).toEqual({ zookeeper: { status: 'down', state: 'SHUTTING_DOWN' } });
   });
