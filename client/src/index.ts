@@ -94,6 +94,7 @@ export {
   UnimplementedError,
   ZooKeeperError,
 } from './errors.ts';
+export { isRetryable } from './failure-table.ts';
 export type { ZookeeperCompatibility } from './features/server-features.ts';
 export { closeOnSignals } from './framework/close-on-signals.ts';
 export { CuratorFrameworkFactory, CuratorFrameworkState } from './framework/factory.ts';
@@ -181,7 +182,6 @@ export type {
 export {
   BoundedExponentialBackoffRetry,
   ExponentialBackoffRetry,
-  isRetryable,
   type RetryContext,
   RetryForever,
   RetryNTimes,

@@ -9,11 +9,11 @@ import {
   SessionExpiredError,
   SessionMovedError,
 } from './errors.ts';
+import { isRetryable } from './failure-table.ts';
 import {
   BoundedExponentialBackoffRetry,
   ExponentialBackoffRetry,
   isRefused,
-  isRetryable,
   RetryForever,
   RetryNTimes,
   RetryOneTime,

@@ -5,6 +5,7 @@
 import retry from 'retry';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, isZooKeeperError } from './errors.ts';
+import { isRetryable } from './failure-table.ts';
 
 /** The inputs of a retry policy. */
 export interface RetryContext {
@@ -22,13 +23,6 @@ export interface RetryPolicy {
   /** How long to wait before the next attempt, ms; undefined to give up. */
   nextDelayMs(context: RetryContext): number | undefined;
 }
-
-/**
- * Whether the error concerns the connection or session, and not the request. A write may still have been applied, so
- * its retry may be refused (`NODE_EXISTS`, `BAD_VERSION`, `NO_NODE`).
- */
-export const isRetryable = (error: unknown): boolean =>
-  hasCode(error, 'CONNECTION_LOSS', 'OPERATION_TIMEOUT', 'SESSION_MOVED', 'SESSION_EXPIRED');
 
 /** Whether the server or this client refused the request, so that it had no effect. */
 export const isRefused = (error: unknown): boolean =>

@@ -19,13 +19,14 @@ import {
   isZooKeeperError,
   OperationTimeoutError,
 } from '../errors.ts';
+import { isRetryable } from '../failure-table.ts';
 import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
 import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
-import { isRetryable, type RetryPolicy } from '../retry.ts';
+import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
 import { followCall } from '../test-time/waits.ts';
 import { checkMs, checkSignal } from '../zookeeper/arguments.ts';

@@ -17,14 +17,21 @@ import {
   type TransactionOp,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
-import { describeRejection, nameOfKind, onAbort, publishCaught, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  describeRejection,
+  isOutage,
+  nameOfKind,
+  onAbort,
+  publishCaught,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, json } from '../serializer/serializer.ts';
 import { untilWon } from '../value/contest.ts';
-import { canWrite, isOutage } from '../waiting/outage.ts';
+import { canWrite } from '../waiting/outage.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { done, type Next, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 

@@ -1,6 +1,5 @@
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { bookkeeping, ONE_ATTEMPT } from 'zookeeper-client-ts/internal';
-import { isOutage } from '../waiting/outage.ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { bookkeeping, isSessionOver, isTransient, ONE_ATTEMPT } from 'zookeeper-client-ts/internal';
 
 /** The caller does not wait through an outage: the client finishes the deletion in the background. */
 const NOW_OR_LATER = { guaranteed: true, quietly: true, [ONE_ATTEMPT]: true };
@@ -17,6 +16,6 @@ export async function deleteNowOrLater(client: CuratorFramework, path: string): 
     const { operationTimeoutMs: timeoutMs } = client;
     await bookkeeping(client).delete(path, timeoutMs === undefined ? NOW_OR_LATER : { ...NOW_OR_LATER, timeoutMs });
   } catch (error) {
-    if (!isOutage(error) && !hasCode(error, 'THROTTLED_OP', 'CLIENT_CLOSED', 'SESSION_FAILED')) throw error;
+    if (!isTransient(error) && !isSessionOver(error)) throw error;
   }
 }

@@ -14,12 +14,12 @@ import {
   bookkeeping,
   type CreatedTogether,
   getOrCreate,
+  isOutage,
   type NewChild,
   OpCode,
   TOGETHER,
   type Together,
 } from 'zookeeper-client-ts/internal';
-import { isOutage } from '../waiting/outage.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { type KnownFolder, KnownFolders } from './known-folders.ts';

@@ -5,7 +5,7 @@
  * While the session is full, the keys that have no room wait here, and only a few of them try now and then.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { isOutage } from '../waiting/outage.ts';
+import { isOutage } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 
 const LOCKS_MAX = 100;

@@ -12,7 +12,7 @@ import {
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
-import { isOutage } from './outage.ts';
+import { isOutage } from 'zookeeper-client-ts/internal';
 
 export class OneShotWatches {
   readonly #client: CuratorFramework;

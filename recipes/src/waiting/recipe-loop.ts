@@ -10,8 +10,8 @@
  *   pays for none.
  */
 import { ClientClosedError, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
-import { canWrite, isOutage } from './outage.ts';
+import { isOutage, onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { canWrite } from './outage.ts';
 
 /** What follows a step. */
 export type Next<T> = { readonly kind: 'done'; readonly value: T } | { readonly kind: 'again' } | Sleep;

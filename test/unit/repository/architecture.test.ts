@@ -118,7 +118,7 @@ const layers: Record<PackageName, readonly string[]> = {
   ],
   client: [
     'async-scopes channels churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
-    'check-methods',
+    'check-methods failure-table',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'failure-line',
     'events features schema',

@@ -6,11 +6,10 @@
  * - A job's trouble stays with that job: it fails, or is set aside. The other jobs go on.
  */
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
-import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { ChurnMap, isOutage } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { DeserializationError, deserialize } from '../../serializer/serializer.ts';
 import { GrowingPause } from '../../waiting/growing-pause.ts';
-import { isOutage } from '../../waiting/outage.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { type Next, PAUSE, SLEEP } from '../../waiting/recipe-loop.ts';
 import { TooManyCrashesError } from '../../work/failure-policy.ts';
