@@ -16,10 +16,11 @@ import {
   getOrCreate,
   isOutage,
   type NewChild,
-  OpCode,
   TOGETHER,
   type Together,
 } from 'zookeeper-client-ts/internal';
+import { type BatchLimits, toBatches } from '../requests/batches.ts';
+import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { type KnownFolder, KnownFolders } from './known-folders.ts';
@@ -66,8 +67,6 @@ interface Leave {
 const TRANSACTION_BYTES_MAX = 14 * 1024;
 /** What the operations for a znode and its folder take, besides paths and data. */
 const ZNODE_BYTES = 200;
-/** So few lists are not worth a multiRead, whose result the lines do not keep. */
-const SINGLE_LISTS_MAX = 2;
 const FUTILE_ATTEMPTS_MAX = 10;
 
 const entrances = new WeakMap<CuratorFramework, Entrance>();
@@ -113,7 +112,7 @@ export class Entrance {
     const [joins, leaves] = [this.#joins, this.#leaves];
     this.#joins = [];
     this.#leaves = [];
-    for (const some of toTransactions(leaves, bytesOfLeave)) void this.#sendLeaves(some);
+    for (const some of toBatches(leaves, LEAVES)) void this.#sendLeaves(some);
     if (joins.length > 0) this.#sendJoins(joins);
   }
 
@@ -122,10 +121,10 @@ export class Entrance {
     const toList = new Set<Line>();
     for (const { signal, reject } of joins) if (signal.aborted) reject(signal.reason);
     const wanted = joins.filter(({ signal }) => !signal.aborted);
-    for (const some of toTransactions(wanted, bytesOfJoin, foldersOf)) {
+    for (const some of toBatches(wanted, JOINS)) {
       const children = some.flatMap((join) => this.#toChildren(join));
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
-      const isJoined = unknown.length > SINGLE_LISTS_MAX && this.#offersMultiRead();
+      const isJoined = mayReadTogether(this.#client, unknown.length);
       const toRead: string[] = [];
       for (const { line, folder } of unknown) {
         if (isJoined && line.isForOne) toRead.push(folder);
@@ -203,16 +202,10 @@ export class Entrance {
     return (await bookkeeping(this.#client).checkExists(path, { signal })) !== undefined;
   }
 
-  #offersMultiRead(): boolean {
-    const client = this.#client;
-    return client.lifecycle === 'STARTED' && client.zookeeper.offers(OpCode.multiRead);
-  }
-
   /** Never rejects: a contender that is not known to be alone lists its line, and meets a lasting error then. */
   async #findOnlyChildren(folders: readonly string[]): Promise<ReadonlySet<string>> {
-    const { zookeeper, watchScope } = this.#client;
-    const reads = folders.map((path) => ({ kind: 'getChildren', path: watchScope.namespace.root + path }) as const);
-    const lists = await zookeeper.multiRead(reads).catch(() => []);
+    const reads = folders.map((path) => ({ kind: 'getChildren', path }) as const);
+    const lists = (await tryReadTogether(this.#client, reads)) ?? [];
     return new Set(
       lists.flatMap((list) => (list.kind === 'getChildren' && list.children.length === 1 ? list.children : [])),
     );
@@ -253,33 +246,14 @@ export class Entrance {
   }
 }
 
-const foldersOf = ({ lines }: Join): string[] => lines.map(({ path }) => path);
+const JOINS: BatchLimits<Join> = {
+  weightOf: ({ lines, options }) =>
+    lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0),
+  weightMax: TRANSACTION_BYTES_MAX,
+  keysOf: ({ lines }) => lines.map(({ path }) => path),
+};
 
-const bytesOfJoin = ({ lines, options }: Join): number =>
-  lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0);
-
-const bytesOfLeave = ({ path }: Leave): number => 2 * path.length + ZNODE_BYTES;
-
-/** Splits items into transactions, in their order. No two items of a transaction have a key in common. */
-function toTransactions<Item>(
-  items: readonly Item[],
-  bytesOf: (item: Item) => number,
-  keysOf?: (item: Item) => readonly string[],
-): (readonly Item[])[] {
-  if (items.length <= 1) return items.length === 0 ? [] : [items];
-  const transactions: Item[][] = [];
-  const taken = new Set<string>();
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const item of items) {
-    const keys = keysOf?.(item) ?? [];
-    bytes += bytesOf(item);
-    if (bytes > TRANSACTION_BYTES_MAX || keys.some((key) => taken.has(key))) {
-      transactions.push([]);
-      taken.clear();
-      bytes = bytesOf(item);
-    }
-    transactions.at(-1)?.push(item);
-    for (const key of keys) taken.add(key);
-  }
-  return transactions;
-}
+const LEAVES: BatchLimits<Leave> = {
+  weightOf: ({ path }) => 2 * path.length + ZNODE_BYTES,
+  weightMax: TRANSACTION_BYTES_MAX,
+};

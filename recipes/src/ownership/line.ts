@@ -13,12 +13,12 @@
  */
 import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
+import { areGone } from '../requests/reader.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { CallOrder } from './call-order.ts';
 import { isBefore, kindOf, type LineUp, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
 import { byCzxids, hasLateNumber, needsCzxids } from './line-order.ts';
-import { MissingChildren } from './missing-children.ts';
 import type { Naming } from './naming.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { SiblingWatch } from './sibling-watch.ts';
@@ -64,7 +64,6 @@ export class Line {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #naming: Naming;
-  #missing: MissingChildren | undefined;
   /** The number of running acquires. The line is dropped when it reaches 0. */
   #users = 0;
   /** Whether it has had several users at once. */
@@ -232,8 +231,9 @@ export class Line {
     const unwatched = list.blockersOf(waiter, max + WATCHED_MAX).filter((name) => !waiter.watched.includes(name));
     if (unwatched.length === 0) return;
     if (unwatched.length >= max) return this.#forget();
-    this.#missing ??= new MissingChildren(this.#client, this.#path);
-    for (const name of await this.#missing.among(unwatched, signal)) this.#noteGone(name);
+    const paths = unwatched.map((name) => joinPath(this.#path, name));
+    const gone = await areGone(this.#client, paths, signal);
+    for (const [index, name] of unwatched.entries()) if (gone[index]) this.#noteGone(name);
   }
 
   #noteBlockerGone(waiter: Waiter, name: string): void {

@@ -14,8 +14,8 @@
  */
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
 import { ONE_ATTEMPT, onAbort } from 'zookeeper-client-ts/internal';
-import { namesIn } from '../children/listing.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
+import { namesIn } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';

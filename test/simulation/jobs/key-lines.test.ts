@@ -1,6 +1,6 @@
 /** What the line of a key keeps, and what it costs to change it. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Reader } from '../../../recipes/src/jobs/store/reader.ts';
+import { Reader } from '../../../recipes/src/requests/reader.ts';
 import { withJobs } from './jobs.fixture.ts';
 
 const numbers = (length: number) => Array.from({ length }, (_, index) => String(index));

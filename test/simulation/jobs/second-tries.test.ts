@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { Permission } from 'zookeeper-client-ts';
 import { JobLayout } from '../../../recipes/src/jobs/store/layout.ts';
 import { Locator } from '../../../recipes/src/jobs/store/locate.ts';
-import { Reader } from '../../../recipes/src/jobs/store/reader.ts';
+import { Reader } from '../../../recipes/src/requests/reader.ts';
 import { forever, NO_JOBS, withJobs } from './jobs.fixture.ts';
 
 it('a delayed job whose move fails still runs', async () => {

@@ -135,6 +135,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   recipes: [
+    'requests',
     'children habits lifecycle waiting',
     'call json',
     'serializer',

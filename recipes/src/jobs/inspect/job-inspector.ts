@@ -1,12 +1,12 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 import { hasCode } from 'zookeeper-client-ts';
+import { Reader } from '../../requests/reader.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
 import type { Shelf } from '../store/layout.ts';
 import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from '../store/listing.ts';
 import { type Claim, Locator } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import { decodeNote, decodeRecord, type JobRecord } from '../store/record.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../store/settings.ts';
 import { RECORD_BYTES_MAX } from '../store/stored-bytes.ts';

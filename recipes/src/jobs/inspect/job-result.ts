@@ -1,12 +1,12 @@
 /** Waits for the result of one job. Its id may pass to other jobs meanwhile, whose results it must not take. */
 import { type CuratorFramework, hasCode, type Stat, type ZnodeData } from 'zookeeper-client-ts';
 import { compareCounters, onAbort } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { canWrite } from '../../waiting/outage.ts';
 import { done, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
 import { JobFailedError, JobNotFoundError } from '../store/errors.ts';
 import { JobLayout } from '../store/layout.ts';
-import { Reader } from '../store/reader.ts';
 import { decodeRecord, type JobRecord } from '../store/record.ts';
 import { readSynced } from './survey.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { Reader } from '../../requests/reader.ts';
 import type { Folder } from '../store/listing.ts';
-import type { Reader } from '../store/reader.ts';
 import { Pages, type Section } from './pages.ts';
 
 const COUNT = 30_000;

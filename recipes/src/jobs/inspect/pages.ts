@@ -5,8 +5,8 @@
  * What must always hold: the order depends neither on the page nor on the size of the state. So pages of a quiet queue
  * neither repeat nor skip a ticket.
  */
+import type { Reader } from '../../requests/reader.ts';
 import { type Folder, firstToList, listAll, sizeOf, versionOf } from '../store/listing.ts';
-import type { Reader } from '../store/reader.ts';
 import { timeOf } from '../store/ticket.ts';
 
 export interface Page {

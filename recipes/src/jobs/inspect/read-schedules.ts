@@ -1,10 +1,10 @@
 /** Reads the stored schedules of a queue. */
 import { fromZnodeName } from '../../children/znode-names.ts';
+import { Reader } from '../../requests/reader.ts';
 import { fromOwnPolicy, type OwnPolicy } from '../../work/job-policy.ts';
 import type { Timing } from '../../work/ticks.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { JobLayout } from '../store/layout.ts';
-import { Reader } from '../store/reader.ts';
 import { decodeSchedule } from '../store/stored-schedule.ts';
 import { toData } from './job-info.ts';
 import type { Page } from './pages.ts';

@@ -1,8 +1,8 @@
 /** Reads the live workers of a queue. */
+import { Reader } from '../../requests/reader.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { JobLayout } from '../store/layout.ts';
 import { Locator } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import { readSynced } from './survey.ts';
 
 /**

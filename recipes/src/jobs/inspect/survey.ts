@@ -3,13 +3,13 @@
  * call, because somebody may have made the queue anew, with other partitions.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { Reader } from '../../requests/reader.ts';
 import { canWrite } from '../../waiting/outage.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, LINGER_MS, readKeep, type StoredKeep } from '../store/keep.ts';
 import { JobLayout, type Shelf } from '../store/layout.ts';
 import { type Folder, filledFolders } from '../store/listing.ts';
-import { Reader } from '../store/reader.ts';
 
 /** With multiRead, it is of one moment. */
 export interface Survey {

@@ -3,11 +3,11 @@
  * room that it saw last.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import type { Reader } from '../../requests/reader.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import { JobQueueFullError } from '../store/errors.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { countJobs, filledFolders, NAMES_PER_MS } from '../store/listing.ts';
-import type { Reader } from '../store/reader.ts';
 import {
   type Backlog,
   BytesWarning,

@@ -5,12 +5,12 @@
  * What must always hold: a list only names the jobs. Each is read again, and left alone if it has changed since.
  */
 import { hasCode } from 'zookeeper-client-ts';
+import { Reader } from '../../requests/reader.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { DraftJob } from '../store/draft.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout, Shelf } from '../store/layout.ts';
 import { listSorted, sum } from '../store/listing.ts';
-import { Reader } from '../store/reader.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
 import { type Edit, remove, runAgain } from './edits.ts';

@@ -2,10 +2,10 @@
 import { hasCode } from 'zookeeper-client-ts';
 import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
+import { Reader } from '../../requests/reader.ts';
 import { takeTurn } from '../../waiting/take-turn.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
-import { Reader } from '../store/reader.ts';
 import {
   changeSettings,
   decodeSettings,

@@ -5,15 +5,15 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { BY_RECIPE, onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../children/listing.ts';
 import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
+import { ANY_LENGTH } from '../../requests/listing.ts';
+import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX, Commits } from '../store/commits.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
-import { Reader } from '../store/reader.ts';
 import { SHUT_MS } from '../store/room.ts';
 import { takeCensus } from './census.ts';
 import { takeInventory } from './inventory.ts';

@@ -1,8 +1,8 @@
 /** One change to a job queue, and its place in the line of a client's changes. */
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
 import type { Backoff } from '../../waiting/conflict-backoff.ts';
 import type { Draft } from './draft.ts';
-import type { Reader } from './reader.ts';
 
 export interface Change<Result> {
   /** About how many bytes of data it writes. */

@@ -6,9 +6,9 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
-import { namesIn } from '../../children/listing.ts';
+import { namesIn } from '../../requests/listing.ts';
+import { Reader } from '../../requests/reader.ts';
 import { deleteOp, isDestroyed, JobLayout, toDestroyedHead, writeOp } from './layout.ts';
-import { Reader } from './reader.ts';
 
 const DELETES_MAX = 1_000;
 const DELETES_BYTES_MAX = 400 * 1024;

@@ -5,12 +5,11 @@
  * What must always hold: the transaction deletes `active`. An earlier worker that has joined since the list then sees a
  * paused queue, and refuses the layout when it joins again. Our own workers learn of the change from that deletion.
  */
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import { hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
+import { Reader } from '../../requests/reader.ts';
 import { createOp, deleteOp, JobLayout, toHead, writeOp } from './layout.ts';
-import { Reader } from './reader.ts';
 import { changeSettings } from './settings.ts';
 
 /** The end of the name of a worker that knows layout 2. */

@@ -8,9 +8,9 @@
  *
  * What must always hold: a job past the stored limits is absent, although its znodes linger. Only `result` sees it.
  */
+import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
 import { type Folder, filledFolders, listAll, sizeOf } from './listing.ts';
-import type { Reader } from './reader.ts';
 import type { JobRecord } from './record.ts';
 import { withTime } from './ticket.ts';
 

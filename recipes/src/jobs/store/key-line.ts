@@ -14,9 +14,9 @@
 import type { TransactionOp } from 'zookeeper-client-ts';
 import { counterAfter } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
+import type { Reader } from '../../requests/reader.ts';
 import { KeyLinks, type Link } from './key-links.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
-import type { Reader } from './reader.ts';
 import { takeSuccessor } from './successors.ts';
 import { readTicket, type Ticket } from './ticket.ts';
 

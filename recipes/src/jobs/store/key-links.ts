@@ -7,7 +7,7 @@
 import type { ZnodeData } from 'zookeeper-client-ts';
 import { counterAfter, sequenceSuffix, stepsBetween } from 'zookeeper-client-ts/internal';
 import { isAtEnd, isLate } from '../../ownership/stopped-counter.ts';
-import type { Reader } from './reader.ts';
+import type { Reader } from '../../requests/reader.ts';
 
 export interface Link {
   readonly path: string;

@@ -15,9 +15,9 @@
  */
 import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
 import { atExactVersion } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
-import type { Reader } from './reader.ts';
 import { decodeRecord } from './record.ts';
 
 export interface Parked {

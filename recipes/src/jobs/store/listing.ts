@@ -1,7 +1,7 @@
 /** Counts and lists the tickets of a state. */
 import type { Stat } from 'zookeeper-client-ts';
+import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
-import type { Reader } from './reader.ts';
 
 /** How many jobs are in each state. */
 export interface JobCounts {

@@ -1,6 +1,6 @@
 /** Finds a job by its id: its record, and the ticket or claim that says what state it is in. */
+import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout, Shelf } from './layout.ts';
-import type { Reader } from './reader.ts';
 import { decodeRecord, type JobRecord } from './record.ts';
 import { readPrefixed, type Ticket } from './ticket.ts';
 

@@ -9,9 +9,9 @@
  */
 import type { CuratorFramework, ZnodeData } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { type JobLayout, writeOp } from './layout.ts';
-import { Reader } from './reader.ts';
 import { randomName } from './ticket.ts';
 
 /** What a change asks for. */

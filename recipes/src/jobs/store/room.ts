@@ -10,10 +10,10 @@
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, compareCounters, tryTransaction } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from './layout.ts';
 import { filledFolders, NAME_BYTES, sum } from './listing.ts';
-import { Reader } from './reader.ts';
 import { readPrefixed, readTicket, timeOf } from './ticket.ts';
 
 /** Producers add nothing for so long after the intake was shut. */

@@ -1,12 +1,11 @@
 /** The beginning of a queue, and its folders: they are made together, and made again if somebody has deleted some. */
-import type { CuratorFramework, Stat, ZnodeData } from 'zookeeper-client-ts';
-import { hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, type Stat, type ZnodeData } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../requests/reader.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { finishDestroying } from './destroy.ts';
 import { createOp, inUse, isDestroyed, JobLayout, SHELVES, toHead, writeOp } from './layout.ts';
 import { sum } from './listing.ts';
-import { Reader } from './reader.ts';
 
 /** Somebody who deletes a queue gets so many looks, while the queue keeps shrinking, before we mend it or help. */
 const LOOKS_MAX = 10;

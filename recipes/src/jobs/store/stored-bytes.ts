@@ -4,10 +4,10 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { toEntry } from '../../lifecycle/error-events.ts';
+import { Reader } from '../../requests/reader.ts';
 import type { Ended } from './keep.ts';
 import type { JobLayout } from './layout.ts';
 import { type Folder, firstToList, listAll, sizeOf, sum } from './listing.ts';
-import { Reader } from './reader.ts';
 import { readPrefixed, readTicket, type Ticket } from './ticket.ts';
 
 /** No record is larger. */

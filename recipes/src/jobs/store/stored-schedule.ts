@@ -10,11 +10,11 @@
  */
 import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
 import { atExactVersion } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
 import type { OwnPolicy } from '../../work/job-policy.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { type TickAfter, type Timing, ticksOf } from '../../work/ticks.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
-import type { Reader } from './reader.ts';
 import type { JobRecord } from './record.ts';
 import { type Ticket, toTicket } from './ticket.ts';
 

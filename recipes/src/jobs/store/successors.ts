@@ -5,10 +5,10 @@
  * So the server refuses a successor that is outdated. Each is used once, and the next plan reads the line.
  */
 import { counterAfter, getOrCreate } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
 import { KeyLinks, type Link, readLink } from './key-links.ts';
 import type { JobLayout } from './layout.ts';
 import type { Claim } from './locate.ts';
-import type { Reader } from './reader.ts';
 
 interface Foresight {
   /** The claim for which the link is read, until it is used. */

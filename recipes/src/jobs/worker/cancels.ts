@@ -5,11 +5,11 @@
  * Its worker deletes a message when it has fired the signal. The first worker deletes those for workers that have left.
  */
 import { tryTransaction } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../children/listing.ts';
+import { ANY_LENGTH } from '../../requests/listing.ts';
+import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { deleteOp } from '../store/layout.ts';
-import { Reader } from '../store/reader.ts';
 import type { KeeperScope } from './keeper.ts';
 
 /** The job of a claim may not have begun yet. */

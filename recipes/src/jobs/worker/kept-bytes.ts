@@ -1,7 +1,7 @@
 /** Follows the bytes of the done or the failed jobs: exactly if they have a limit, and otherwise by rare samples. */
+import { Reader } from '../../requests/reader.ts';
 import type { Ended } from '../store/keep.ts';
 import { type Folder, listAll, NAMES_PER_MS, sizeOf, versionOf } from '../store/listing.ts';
-import { Reader } from '../store/reader.ts';
 import { BytesWarning, HEADER_BYTES, MUCH_BYTES, RECORD_BYTES_MAX, recordBytes } from '../store/stored-bytes.ts';
 import { readPrefixed } from '../store/ticket.ts';
 import type { KeeperScope } from './keeper.ts';

@@ -4,11 +4,11 @@
  */
 import { hasCode, type ZnodeData } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../requests/reader.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import type { Draft } from '../store/draft.ts';
 import { writeOp } from '../store/layout.ts';
 import { type Claim, Locator } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import { decodeNote, type JobRecord } from '../store/record.ts';
 import { toTicket } from '../store/ticket.ts';
 import { headStartMsOf, type KeeperScope } from './keeper.ts';

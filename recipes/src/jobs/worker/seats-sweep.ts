@@ -3,8 +3,8 @@
  * last job, and no job is left to delete that. The first worker does it. When the limits change, it also brings back the
  * jobs that the former ones have parked.
  */
-import { ANY_LENGTH } from '../../children/listing.ts';
 import { fromZnodeName } from '../../children/znode-names.ts';
+import { ANY_LENGTH } from '../../requests/listing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';

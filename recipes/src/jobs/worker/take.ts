@@ -1,11 +1,11 @@
 /** The operations that turn a waiting ticket into a claim, and the read of the job that follows them. */
 import { hasCode, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
 import type { Change } from '../store/change.ts';
 import type { Draft } from '../store/draft.ts';
 import { type JobLayout, writeOp } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
-import type { Reader } from '../store/reader.ts';
 import { decodeRecord, type JobRecord } from '../store/record.ts';
 import { readSuccessor } from '../store/successors.ts';
 import { KeyTurn } from './limits/key-turn.ts';

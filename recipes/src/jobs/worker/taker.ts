@@ -8,6 +8,7 @@
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
 import { ChurnMap, isOutage } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../ownership/ownership.ts';
+import { Reader } from '../../requests/reader.ts';
 import { DeserializationError, deserialize } from '../../serializer/serializer.ts';
 import { GrowingPause } from '../../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
@@ -19,7 +20,6 @@ import type { NotTaken, Place, Take as TakeResult } from '../../work/supply.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import type { JobRecord } from '../store/record.ts';
 import { scheduleOfTicket } from '../store/stored-schedule.ts';
 import { readTicket, type Ticket } from '../store/ticket.ts';

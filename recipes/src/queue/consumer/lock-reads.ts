@@ -5,15 +5,14 @@
  * What must always hold: a multiRead is only a shortcut. Whatever it does not show as our lock with a readable item is
  * read again by itself, with a watch, retries, and its own error.
  */
-import type { CuratorFramework, MultiReadOperation, MultiReadResult, ZnodeData } from 'zookeeper-client-ts';
-import { OpCode } from 'zookeeper-client-ts/internal';
+import type { CuratorFramework, MultiReadOperation, ZnodeData } from 'zookeeper-client-ts';
+import { toBatches } from '../../requests/batches.ts';
+import { mayReadTogether, tryReadTogether } from '../../requests/reader.ts';
 import { pause } from '../../waiting/pause.ts';
 import type { ItemLock } from './item-lock.ts';
 
 export type LockAndItem = readonly [lock: PromiseSettledResult<ZnodeData>, item: PromiseSettledResult<ZnodeData>];
 
-/** So few locks are not worth a multiRead, or asking for the server's version. */
-const SINGLE_READS_MAX = 2;
 /** The size that a reply should keep to. The client refuses about 1 MiB, and the next items may be larger. */
 const REPLY_BYTES = 256 * 1024;
 /** The paths of a request, or the stats of a reply, for one lock and its item, besides their lengths. */
@@ -73,44 +72,20 @@ export class LockReads {
     const wanted = this.#wanted;
     this.#wanted = [];
     const itemBytes = this.#itemBytes;
-    if (wanted.length <= SINGLE_READS_MAX || !this.#hasMultiRead() || itemBytes === undefined) {
+    if (!mayReadTogether(this.#client, wanted.length) || itemBytes === undefined) {
       for (const { lock, resolve } of wanted) resolve(this.alone(lock));
       return;
     }
     this.#itemBytes = itemBytes * SIZE_DECAY;
-    let bytes = 0;
-    let part: Wanted[] = [];
-    for (const each of wanted) {
-      const size = itemBytes + each.lock.path.length + each.lock.itemPath.length + ENVELOPE_BYTES;
-      if (part.length > 0 && bytes + size > REPLY_BYTES) {
-        void this.#readJoined(part);
-        [part, bytes] = [[], 0];
-      }
-      part.push(each);
-      bytes += size;
-    }
-    void this.#readJoined(part);
-  }
-
-  #hasMultiRead(): boolean {
-    return this.#client.connected && this.#client.zookeeper.offers(OpCode.multiRead);
+    const weightOf = ({ lock }: Wanted) => itemBytes + lock.path.length + lock.itemPath.length + ENVELOPE_BYTES;
+    for (const part of toBatches(wanted, { weightOf, weightMax: REPLY_BYTES })) void this.#readJoined(part);
   }
 
   /** Never rejects. */
   async #readJoined(wanted: readonly Wanted[]): Promise<void> {
-    let results: MultiReadResult[] = [];
-    try {
-      const { zookeeper, watchScope } = this.#client;
-      const reads: MultiReadOperation[] = [];
-      for (const { lock } of wanted) {
-        reads.push({ kind: 'getData', path: watchScope.namespace.toServer(lock.path) });
-        reads.push({ kind: 'getData', path: watchScope.namespace.toServer(lock.itemPath) });
-      }
-      results = await zookeeper.multiRead(reads);
-    } catch {
-      // The reply may have been too large, also for a client with a low limit. The single reads meet any lasting error.
-      this.#noteSize((2 * REPLY_BYTES) / wanted.length);
-    }
+    const results = (await tryReadTogether(this.#client, wanted.flatMap(readsOf))) ?? [];
+    // The reply may have been too large.
+    if (results.length === 0) this.#noteSize((2 * REPLY_BYTES) / wanted.length);
     for (const [index, { lock, resolve }] of wanted.entries()) {
       const [looked, item] = [results[2 * index], results[2 * index + 1]];
       if (looked?.kind !== 'getData' || item?.kind !== 'getData' || !this.#isOurs(looked)) resolve(this.alone(lock));
@@ -132,3 +107,8 @@ export class LockReads {
     this.#itemBytes = Math.max(this.#itemBytes ?? 0, bytes);
   }
 }
+
+const readsOf = ({ lock }: Wanted): MultiReadOperation[] => [
+  { kind: 'getData', path: lock.path },
+  { kind: 'getData', path: lock.itemPath },
+];

@@ -7,7 +7,7 @@
 
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH, namesIn } from '../../children/listing.ts';
+import { ANY_LENGTH, namesIn } from '../../requests/listing.ts';
 
 export class UnreadableItems {
   readonly #client: CuratorFramework;

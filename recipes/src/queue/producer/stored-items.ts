@@ -4,7 +4,7 @@
  * All znodes that a transaction creates have its zxid. Items with the same label and data are interchangeable.
  */
 import { type CuratorFramework, hasCode, joinPath, type MultiResult, type Zxid } from 'zookeeper-client-ts';
-import { namesIn } from '../../children/listing.ts';
+import { namesIn } from '../../requests/listing.ts';
 import { bySequence, ITEM_PREFIX, readListing } from '../item/item-names.ts';
 
 /** A stored item. Its name lacks the sequence number. */

@@ -13,11 +13,11 @@
  */
 import type { CuratorFramework, Stat, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, counterAfter, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../../requests/reader.ts';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import type { ServerTime } from '../../../work/server-time.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../../store/layout.ts';
-import { Reader } from '../../store/reader.ts';
 import { intervalMsOf } from '../../store/settings.ts';
 import type { Roster } from '../share/roster.ts';
 

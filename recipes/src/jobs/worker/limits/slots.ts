@@ -9,7 +9,7 @@
  */
 import type { TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, getOrCreate } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../../children/listing.ts';
+import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';

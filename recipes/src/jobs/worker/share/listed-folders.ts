@@ -5,7 +5,7 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../../children/listing.ts';
+import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../../waiting/pause.ts';
 import type { TicketFolder } from './ticket-folder.ts';

@@ -6,10 +6,10 @@
  * What must always hold: a worker's requests depend on its own jobs, and not on the number of workers or the backlog.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { Reader } from '../../../requests/reader.ts';
 import type { ServerTime } from '../../../work/server-time.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import { NAME_BYTES } from '../../store/listing.ts';
-import { Reader } from '../../store/reader.ts';
 import { intervalMsOf } from '../../store/settings.ts';
 import { folderNumberOf, readPrefixed, readTicket } from '../../store/ticket.ts';
 import type { Roster } from './roster.ts';

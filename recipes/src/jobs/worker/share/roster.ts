@@ -3,8 +3,8 @@
  * server check the {@link Roster.gate}.
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
-import { ANY_LENGTH } from '../../../children/listing.ts';
 import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
+import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, unchangedOp } from '../../store/layout.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS } from '../../store/settings.ts';

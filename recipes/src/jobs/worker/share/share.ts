@@ -11,9 +11,9 @@
  * What must always hold: a worker with room sleeps only while it knows of no ticket, and either follows all partitions
  * or dozes.
  */
+import { Reader } from '../../../requests/reader.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import { sum } from '../../store/listing.ts';
-import { Reader } from '../../store/reader.ts';
 import { readTicket } from '../../store/ticket.ts';
 import { Lookout } from './lookout.ts';
 import { Patrol, type PatrolScope, STALLED_MS, sampleOf } from './patrol.ts';

@@ -7,10 +7,10 @@
  */
 import { type CuratorFramework, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
 import { OpCode } from 'zookeeper-client-ts/internal';
+import { Reader } from '../../../requests/reader.ts';
 import { removeWatch } from '../../../waiting/one-shot-watches.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import { firstToList, NAME_BYTES } from '../../store/listing.ts';
-import { Reader } from '../../store/reader.ts';
 import { readPrefixed, readTicket } from '../../store/ticket.ts';
 import { ListedFolders } from './listed-folders.ts';
 import { TicketFolder } from './ticket-folder.ts';

@@ -11,7 +11,8 @@ import {
   type ZooKeeper,
 } from 'zookeeper-client-ts';
 import { OpCode } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH, namesIn } from '../../children/listing.ts';
+import { toBatches } from './batches.ts';
+import { ANY_LENGTH, namesIn } from './listing.ts';
 
 interface Read extends MultiReadOperation {
   /** About how long the reply will be. */
@@ -57,16 +58,8 @@ export class Reader {
 
   /** Sends the waiting reads now, instead of at the end of the turn. */
   readonly flush = (): void => {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (let from = 0, to = 0; from < waiting.length; from = to) {
-      let bytes = 0;
-      for (let read = waiting[to]; read !== undefined; read = waiting[++to]) {
-        bytes += read.bytes;
-        if (bytes > REQUEST_BYTES_MAX && to > from) break;
-      }
-      void this.#send(waiting.slice(from, to));
-    }
+    const limits = { weightOf: ({ bytes }: Read) => bytes, weightMax: REQUEST_BYTES_MAX };
+    for (const reads of toBatches(this.#waiting.splice(0), limits)) void this.#send(reads);
   };
 
   #read(kind: Read['kind'], path: string, bytes: number): Promise<MultiReadResult> {
@@ -89,12 +82,11 @@ export class Reader {
 
   async #request(reads: readonly Read[]): Promise<MultiReadResult[]> {
     const client = this.#client;
-    const { namespace } = client.watchScope;
     const [first] = reads;
     // Only a plain list may be longer than the limit of replies.
     const list = reads.length === 1 && first?.kind === 'getChildren' ? first : undefined;
     if (list !== undefined && list.bytes > REQUEST_BYTES_MAX) return this.#list(list);
-    const operations = reads.map(({ kind, path }) => ({ kind, path: namespace.toServer(path) }));
+    const operations = toServer(client, reads);
     try {
       return await client.retry((zk) => readAll(zk, operations), { signal: this.#signal });
     } catch (error) {
@@ -107,6 +99,44 @@ export class Reader {
     return [{ kind: 'getChildren', children: await namesIn(this.#client, path, this.#signal) }];
   }
 }
+
+/** So few reads are not worth a multiRead, or asking for the server's version. */
+const SINGLE_READS_MAX = 2;
+
+/** Whether {@link tryReadTogether} is worth it, and safe: an old server hangs up at a multiRead, which suspends every lock. */
+export const mayReadTogether = (client: CuratorFramework, count: number): boolean =>
+  count > SINGLE_READS_MAX && client.connected && client.zookeeper.offers(OpCode.multiRead);
+
+/** A shortcut: one attempt, sent at once. Undefined if it fails. The caller's single reads then meet any lasting error. */
+export async function tryReadTogether(
+  client: CuratorFramework,
+  reads: readonly MultiReadOperation[],
+  signal?: AbortSignal,
+): Promise<MultiReadResult[] | undefined> {
+  try {
+    return await client.zookeeper.multiRead(toServer(client, reads), { signal });
+  } catch {
+    return undefined;
+  }
+}
+
+/** For each znode without children, whether it is gone. */
+export async function areGone(
+  client: CuratorFramework,
+  paths: readonly string[],
+  signal: AbortSignal,
+): Promise<boolean[]> {
+  if (mayReadTogether(client, paths.length)) {
+    // A multiRead has no exists. An empty list is the shortest reply.
+    const reads = paths.map((path) => ({ kind: 'getChildren', path }) as const);
+    const results = await tryReadTogether(client, reads, signal);
+    if (results) return results.map((result) => result.kind === 'error' && hasCode(result.error, 'NO_NODE'));
+  }
+  return Promise.all(paths.map(async (path) => (await client.checkExists(path, { signal })) === undefined));
+}
+
+const toServer = ({ watchScope }: CuratorFramework, reads: readonly MultiReadOperation[]): MultiReadOperation[] =>
+  reads.map(({ kind, path }) => ({ kind, path: watchScope.namespace.toServer(path) }));
 
 async function readAll(zk: ZooKeeper, reads: readonly MultiReadOperation[]): Promise<MultiReadResult[]> {
   try {
