@@ -3,7 +3,7 @@
  * requested after its call, so the list is as current as one of its own.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { childrenOf } from '../ownership/contender-names.ts';
+import { childrenOf } from '../requests/listing.ts';
 import { Waiters } from '../waiting/waiters.ts';
 
 interface NextList {

@@ -6,10 +6,11 @@ import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts
 import { BY_RECIPE, bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
-import { childrenOf, lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
+import { lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
+import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { type FairLock, standFor } from './fair-lock.ts';

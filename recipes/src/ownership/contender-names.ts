@@ -6,7 +6,7 @@
  *
  * Any other child neither holds nor waits. (Curator sorts such children among its contenders and counts them.)
  */
-import { type CuratorFramework, hasCode, type ReadOptions, ZooKeeperError } from 'zookeeper-client-ts';
+import { ZooKeeperError } from 'zookeeper-client-ts';
 import { compareCounters, shareClasses } from 'zookeeper-client-ts/internal';
 
 /**
@@ -128,13 +128,3 @@ export class UnknownContenderError extends ZooKeeperError {
 }
 
 shareClasses({ UnknownContenderError });
-
-/** Names of the children; none if the path doesn't exist. */
-export async function childrenOf(client: CuratorFramework, path: string, options: ReadOptions = {}): Promise<string[]> {
-  try {
-    return await client.getChildren(path, options);
-  } catch (error) {
-    if (hasCode(error, 'NO_NODE')) return [];
-    throw error;
-  }
-}

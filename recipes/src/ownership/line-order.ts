@@ -5,8 +5,9 @@
  * place of its writer. Only a czxid can place a late contender, so a late writer must not downgrade.
  */
 import { type CuratorFramework, joinPath, type Stat } from 'zookeeper-client-ts';
+import { listWithStat } from '../requests/listing.ts';
 import { type LineName, type LineUp, lineUp, sequenceIn } from './contender-names.ts';
-import { isAtEnd, isLate, listWithStat } from './stopped-counter.ts';
+import { isAtEnd, isLate } from './stopped-counter.ts';
 
 export const hasLateNumber = (name: string): boolean => isLate(sequenceIn(name) ?? 0);
 
@@ -27,13 +28,12 @@ interface LineRead {
   readonly lineName: LineName;
   readonly plainName?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly replyBytesMax?: number | undefined;
 }
 
 /** The contenders of a path in grant order; none if it does not exist. One request, unless the counter has stopped. */
 export async function readLine(client: CuratorFramework, path: string, read: LineRead): Promise<readonly string[]> {
-  const { lineName, plainName, signal, replyBytesMax } = read;
-  const { children, stat } = await listWithStat(client, path, { signal, replyBytesMax });
+  const { lineName, plainName, signal } = read;
+  const { children, stat } = await listWithStat(client, path, { signal });
   const line = lineUp(children, lineName, plainName);
   if (!needsCzxids(line, stat)) return line.names;
   return (await byCzxids(line, (name) => client.checkExists(joinPath(path, name), { signal }))).names;

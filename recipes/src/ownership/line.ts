@@ -13,6 +13,7 @@
  */
 import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
+import { type Children, listExisting, NO_CHILDREN } from '../requests/listing.ts';
 import { areGone } from '../requests/reader.ts';
 import { unlessAborted } from '../waiting/pause.ts';
 import { CallOrder } from './call-order.ts';
@@ -22,7 +23,6 @@ import { byCzxids, hasLateNumber, needsCzxids } from './line-order.ts';
 import type { Naming } from './naming.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { SiblingWatch } from './sibling-watch.ts';
-import { type Children, NO_CHILDREN } from './stopped-counter.ts';
 
 /** A waiter's place in the line. */
 export interface Place {
@@ -188,9 +188,10 @@ export class Line {
       const statOf = (name: string) => this.#client.checkExists(joinPath(this.#path, name));
       return byCzxids(line, statOf).then((ordered) => onLine(ordered, stateChanges), fail);
     };
-    const listing: Promise<KnownList> = this.#client
-      .getChildren(this.#path, { watcher: watch?.watcher, storingStat: true })
-      .then(onChildren, (error: unknown) => (hasCode(error, 'NO_NODE') ? onChildren(NO_CHILDREN) : fail(error)));
+    const listing: Promise<KnownList> = listExisting(this.#client, this.#path, { watcher: watch?.watcher }).then(
+      onChildren,
+      (error: unknown) => (hasCode(error, 'NO_NODE') ? onChildren(NO_CHILDREN) : fail(error)),
+    );
     this.#listing = listing;
     return listing;
   }

@@ -5,7 +5,7 @@
  *
  * The counter starts anew with the path. The server deletes a container when it finds it empty.
  */
-import { type CuratorFramework, hasCode, type ReadOptions, type Stat } from 'zookeeper-client-ts';
+import type { CuratorFramework, Stat } from 'zookeeper-client-ts';
 import { counterAfter } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 
@@ -20,28 +20,6 @@ export const isLate = (sequence: number): boolean => sequence === COUNTER_MAX ||
  */
 export const isAtEnd = (stat: Stat | undefined): boolean =>
   stat !== undefined && counterAfter(stat.cversion, stat.numChildren) === counterAfter(COUNTER_MAX, COUNTER_MAX);
-
-export interface Children {
-  readonly children: readonly string[];
-  /** Of their parent; undefined if that does not exist. */
-  readonly stat: Stat | undefined;
-}
-
-export const NO_CHILDREN: Children = { children: [], stat: undefined };
-
-/** The children of a path with its stat, in one request. */
-export async function listWithStat(
-  client: CuratorFramework,
-  path: string,
-  options: ReadOptions & { readonly replyBytesMax?: number | undefined } = {},
-): Promise<Children> {
-  try {
-    return await client.getChildren(path, { ...options, storingStat: true });
-  } catch (error) {
-    if (hasCode(error, 'NO_NODE')) return NO_CHILDREN;
-    throw error;
-  }
-}
 
 /** @param refused what can't be done, such as `no item can be added` */
 export const counterStopped = (path: string, refused: string, cause?: unknown): RecipeStateError =>

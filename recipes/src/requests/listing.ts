@@ -1,13 +1,35 @@
-/** Lists of a queue's znodes. A queue that has accepted an item must deliver it, so no list is too long. */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+/** The one way to list children. A recipe must see every znode that the servers have accepted, so no list is too long. */
+import { type CuratorFramework, hasCode, type ReadOptions, type Stat, type ZnodeChildren } from 'zookeeper-client-ts';
 
 /** Options of `getChildren` that accept the longest reply that the protocol can frame. */
 export const ANY_LENGTH = { replyBytesMax: 2 ** 31 - 1 } as const;
 
-/** The children of a znode; none if it does not exist. */
-export async function namesIn(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<string[]> {
+export interface Children {
+  readonly children: readonly string[];
+  /** Of their parent; undefined if that does not exist. */
+  readonly stat: Stat | undefined;
+}
+
+export const NO_CHILDREN: Children = { children: [], stat: undefined };
+
+/** The children of a znode, and its stat. Rejects with `NoNodeError`, and sets no watch, if it does not exist. */
+export const listExisting = (client: CuratorFramework, path: string, options?: ReadOptions): Promise<ZnodeChildren> =>
+  client.getChildren(path, { ...options, ...ANY_LENGTH, storingStat: true });
+
+/** Like {@link listExisting}, but a missing znode has no children. */
+export async function listWithStat(client: CuratorFramework, path: string, options?: ReadOptions): Promise<Children> {
   try {
-    return await client.getChildren(path, { ...ANY_LENGTH, signal });
+    return await listExisting(client, path, options);
+  } catch (error) {
+    if (hasCode(error, 'NO_NODE')) return NO_CHILDREN;
+    throw error;
+  }
+}
+
+/** Names of the children; none if the path doesn't exist. */
+export async function childrenOf(client: CuratorFramework, path: string, options: ReadOptions = {}): Promise<string[]> {
+  try {
+    return (await listExisting(client, path, options)).children;
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return [];
     throw error;

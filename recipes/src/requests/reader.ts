@@ -12,7 +12,7 @@ import {
 } from 'zookeeper-client-ts';
 import { OpCode } from 'zookeeper-client-ts/internal';
 import { toBatches } from './batches.ts';
-import { ANY_LENGTH, namesIn } from './listing.ts';
+import { ANY_LENGTH, childrenOf } from './listing.ts';
 
 interface Read extends MultiReadOperation {
   /** About how long the reply will be. */
@@ -96,7 +96,7 @@ export class Reader {
   }
 
   async #list({ path }: Read): Promise<MultiReadResult[]> {
-    return [{ kind: 'getChildren', children: await namesIn(this.#client, path, this.#signal) }];
+    return [{ kind: 'getChildren', children: await childrenOf(this.#client, path, { signal: this.#signal }) }];
   }
 }
 

@@ -103,7 +103,7 @@ export class ControlWatch {
   async #read(signal: AbortSignal): Promise<Controls> {
     const client = this.#client;
     const [parent, runNow] = [statePathOf(this.#path), childOf(this.#path, RUN_NOW)];
-    const names = await this.#watches.read(parent, (watcher) => client.getChildren(parent, { watcher, signal }));
+    const names = await this.#watches.children(parent, signal);
     const isPaused = names.includes(PAUSED);
     if (!names.includes(RUN_NOW)) return { isPaused, request: undefined };
     const { data, stat } = await this.#watches.read(runNow, (watcher) =>

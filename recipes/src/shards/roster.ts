@@ -169,9 +169,7 @@ export class Roster {
 
   async #list(): Promise<void> {
     const { signal, report } = this.#options;
-    const names = await this.#watches.read(this.#folder, (watcher) =>
-      this.#client.getChildren(this.#folder, { watcher, signal }),
-    );
+    const names = await this.#watches.children(this.#folder, signal);
     const listed: Listed[] = [];
     const strangers: string[] = [];
     for (const name of names.toSorted()) {

@@ -1,7 +1,5 @@
 export {
   /** @deprecated Not meant for programs. */
-  childrenOf,
-  /** @deprecated Not meant for programs. */
   isBefore,
   /** @deprecated Not meant for programs. */
   isWriter,
@@ -19,3 +17,7 @@ export {
   SEMAPHORE_MUTEX,
   UnknownContenderError,
 } from '../ownership/contender-names.ts';
+export {
+  /** @deprecated Not meant for programs. */
+  childrenOf,
+} from '../requests/listing.ts';

@@ -15,7 +15,7 @@
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
 import { ONE_ATTEMPT, onAbort } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
-import { namesIn } from '../requests/listing.ts';
+import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
@@ -161,7 +161,7 @@ async function waitBehind(client: CuratorFramework, line: LineNames, ticket: str
   let turn: { readonly of: string; readonly endsAt: number } | undefined;
 
   async function step(): Promise<Next<void>> {
-    const tickets = (await namesIn(client, line.folder, signal)).filter(line.isTicket).sort();
+    const tickets = (await childrenOf(client, line.folder, { signal })).filter(line.isTicket).sort();
     const own = place ?? `${tickets.at(-1) ?? ''}+`;
     place = own;
     const ahead = tickets.filter((name) => name < own && !passed.has(name));

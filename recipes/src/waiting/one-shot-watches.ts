@@ -13,6 +13,7 @@ import {
   type Watcher,
 } from 'zookeeper-client-ts';
 import { isOutage } from 'zookeeper-client-ts/internal';
+import { listExisting } from '../requests/listing.ts';
 
 export class OneShotWatches {
   readonly #client: CuratorFramework;
@@ -46,6 +47,11 @@ export class OneShotWatches {
     } finally {
       this.#reading--;
     }
+  }
+
+  /** Lists and watches the children of `path`. Rejects with `NoNodeError` if it does not exist. */
+  async children(path: string, signal?: AbortSignal): Promise<string[]> {
+    return (await this.read(path, (watcher) => listExisting(this.#client, path, { watcher, signal }))).children;
   }
 
   /** Makes {@link has} false, so that `path` is read again. */

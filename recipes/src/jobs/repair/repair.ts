@@ -6,7 +6,6 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { BY_RECIPE, onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
-import { ANY_LENGTH } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
@@ -95,11 +94,9 @@ export class Repair {
 
   /** Resolves to the time until it must look again. */
   async #look(isFirst: boolean, wasDue: boolean): Promise<number> {
-    const { client, store } = this.#scope;
-    const layout = await store.find();
+    const layout = await this.#scope.store.find();
     const { running } = this.#scope.layout;
-    if (isFirst && layout !== undefined && !this.#watches.has(running))
-      await this.#watches.read(running, (watcher) => client.getChildren(running, { ...ANY_LENGTH, watcher }));
+    if (isFirst && layout !== undefined && !this.#watches.has(running)) await this.#watches.children(running);
     const before = this.#finding;
     // A worker that may not read a folder has told of that when it tried to work there.
     const census =

@@ -6,7 +6,7 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
-import { namesIn } from '../../requests/listing.ts';
+import { childrenOf } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { deleteOp, isDestroyed, JobLayout, toDestroyedHead, writeOp } from './layout.ts';
 
@@ -79,7 +79,7 @@ async function deleteChildren(deletion: Deletion, folders: readonly string[]): P
   const { client } = deletion;
   const sizes = await Promise.all(folders.map(async (path) => (await client.checkExists(path))?.numChildren ?? 0));
   for (const group of groupsOf(folders, sizes)) {
-    const listing = group.map(async (path) => (await namesIn(client, path)).map((name) => `${path}/${name}`));
+    const listing = group.map(async (path) => (await childrenOf(client, path)).map((name) => `${path}/${name}`));
     if (!(await deleteTrees(deletion, (await Promise.all(listing)).flat()))) return false;
   }
   return true;

@@ -5,7 +5,6 @@
  * Its worker deletes a message when it has fired the signal. The first worker deletes those for workers that have left.
  */
 import { tryTransaction } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
@@ -32,13 +31,10 @@ export class Cancels {
   }
 
   async step(): Promise<Next<never>> {
-    const { client, layout, roster } = this.#scope;
+    const { layout, roster } = this.#scope;
     const { cancels } = layout;
     if (!roster.isExtended) return SLEEP;
-    if (!this.#watches.has(cancels))
-      this.#names = await this.#watches.read(cancels, (watcher) =>
-        client.getChildren(cancels, { ...ANY_LENGTH, watcher }),
-      );
+    if (!this.#watches.has(cancels)) this.#names = await this.#watches.children(cancels);
     const stays = await Promise.all(this.#names.map((name) => this.#deliver(name)));
     this.#names = this.#names.filter((_, index) => stays[index]);
     return this.#names.some((name) => workerOf(name) === roster.worker) ? sleepFor(SECOND_LOOK_MS) : SLEEP;

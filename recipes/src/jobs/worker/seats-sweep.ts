@@ -4,7 +4,6 @@
  * jobs that the former ones have parked.
  */
 import { fromZnodeName } from '../../children/znode-names.ts';
-import { ANY_LENGTH } from '../../requests/listing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
@@ -36,7 +35,7 @@ export class SeatsSweep {
     const hasNewLimits = limits !== this.#sweptUnder;
     if (now < this.#dueAt && !hasNewLimits) return sleepFor(Math.ceil(this.#dueAt - now));
     const { seats } = layout;
-    const names = await this.#watches.read(seats, (watcher) => client.getChildren(seats, { ...ANY_LENGTH, watcher }));
+    const names = await this.#watches.children(seats);
     const keys = names.flatMap((name) => fromZnodeName(name) ?? []);
     for (let from = 0; from < keys.length; from += CHANGES_MAX)
       await Promise.all(keys.slice(from, from + CHANGES_MAX).map((key) => this.#tidy(key, hasNewLimits)));

@@ -7,7 +7,7 @@
 
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH, namesIn } from '../../requests/listing.ts';
+import { ANY_LENGTH, childrenOf } from '../../requests/listing.ts';
 
 export class UnreadableItems {
   readonly #client: CuratorFramework;
@@ -35,7 +35,7 @@ export class UnreadableItems {
   /** The names that are marked. The items of some may be gone. */
   async names(): Promise<string[]> {
     try {
-      return await namesIn(this.#client, this.#folder);
+      return await childrenOf(this.#client, this.#folder);
     } catch (error) {
       if (hasCode(error, 'NO_AUTH')) return [];
       throw error;

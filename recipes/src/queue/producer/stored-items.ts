@@ -4,7 +4,7 @@
  * All znodes that a transaction creates have its zxid. Items with the same label and data are interchangeable.
  */
 import { type CuratorFramework, hasCode, joinPath, type MultiResult, type Zxid } from 'zookeeper-client-ts';
-import { namesIn } from '../../requests/listing.ts';
+import { childrenOf } from '../../requests/listing.ts';
 import { bySequence, ITEM_PREFIX, readListing } from '../item/item-names.ts';
 
 /** A stored item. Its name lacks the sequence number. */
@@ -24,7 +24,7 @@ export async function findStored(
   { zxid, stored }: { readonly zxid: Zxid; readonly stored: readonly StoredItem[] },
 ): Promise<(string | undefined)[]> {
   const wanted = new Set(stored.map(({ name }) => name));
-  const { items } = readListing(await namesIn(client, path), bySequence);
+  const { items } = readListing(await childrenOf(client, path), bySequence);
   const found: (StoredItem & { readonly path: string })[] = [];
   for (const { name: child, label } of items) {
     const name = `${ITEM_PREFIX}${label}`;

@@ -9,7 +9,6 @@
  */
 import type { TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, getOrCreate } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
@@ -120,9 +119,7 @@ export class Slots {
     if (now < this.#lookAt) return sleepFor(Math.ceil(this.#lookAt - now));
     const pauseMs = Math.min(Math.max(roster.workers.length * LOOK_MS.perWorker, LOOK_MS.min), LOOK_MS.max);
     this.#lookAt = now + pauseMs * (0.5 + client.random());
-    const claims = await this.#watches.read(running, (watcher) =>
-      client.getChildren(running, { ...ANY_LENGTH, watcher }),
-    );
+    const claims = await this.#watches.children(running);
     if (claims.length < (roster.limits.concurrency ?? Number.POSITIVE_INFINITY)) this.#full = undefined;
     // A worker that still has a ticket asks again.
     this.#isWanted = false;

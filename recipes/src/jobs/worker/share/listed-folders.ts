@@ -5,7 +5,6 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../../waiting/pause.ts';
 import type { TicketFolder } from './ticket-folder.ts';
@@ -43,7 +42,7 @@ export class ListedFolders {
     try {
       for (;;) {
         try {
-          return await watches.read(path, (watcher) => client.getChildren(path, { ...ANY_LENGTH, watcher }));
+          return await watches.children(path);
         } catch (error) {
           if (!hasCode(error, 'NO_NODE')) throw error;
         }

@@ -4,7 +4,6 @@
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
-import { ANY_LENGTH } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, unchangedOp } from '../../store/layout.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS } from '../../store/settings.ts';
@@ -47,7 +46,7 @@ export class Roster {
     const client = this.#client;
     const watches = this.#watches;
     if (!watches.has(workers)) {
-      const names = await watches.read(workers, (watcher) => client.getChildren(workers, { ...ANY_LENGTH, watcher }));
+      const names = await watches.children(workers);
       this.workers = names.sort();
       this.rank = names.indexOf(this.worker);
     }
