@@ -1,6 +1,13 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
-export { isError, OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export {
+  FRAME_BYTES_MAX_DEFAULT,
+  isError,
+  OpCode,
+  sequenceSuffix,
+  shareClasses,
+  withJson,
+} from 'zookeeper-protocol-ts';
 export { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
 export {
   AsyncScopes,
@@ -23,6 +30,7 @@ export {
 export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
 export { ACCESS } from './connection/access.ts';
+export { FRAME_LIMITS, type FrameLimits } from './connection/frame-limits.ts';
 export {
   describeIssues,
   describeRejection,

@@ -112,7 +112,7 @@ export class Entrance {
     const [joins, leaves] = [this.#joins, this.#leaves];
     this.#joins = [];
     this.#leaves = [];
-    for (const some of toBatches(leaves, LEAVES)) void this.#sendLeaves(some);
+    for (const some of toBatches(this.#client, leaves, LEAVES)) void this.#sendLeaves(some);
     if (joins.length > 0) this.#sendJoins(joins);
   }
 
@@ -121,7 +121,7 @@ export class Entrance {
     const toList = new Set<Line>();
     for (const { signal, reject } of joins) if (signal.aborted) reject(signal.reason);
     const wanted = joins.filter(({ signal }) => !signal.aborted);
-    for (const some of toBatches(wanted, JOINS)) {
+    for (const some of toBatches(this.#client, wanted, JOINS)) {
       const children = some.flatMap((join) => this.#toChildren(join));
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
       const isJoined = mayReadTogether(this.#client, unknown.length);
@@ -246,7 +246,15 @@ export class Entrance {
   }
 }
 
+/** As long as the id in a contender's name. */
+const ANY_ID = '00000000-0000-0000-0000-000000000000';
+
 const JOINS: BatchLimits<Join> = {
+  opsOf: ({ lines, options: { data } }) =>
+    lines.flatMap(({ path, naming }) => [
+      { kind: 'create', path, data: '' },
+      { kind: 'create', path: `${path}/_c_${ANY_ID}-${naming.lineName}`, data },
+    ]),
   weightOf: ({ lines, options }) =>
     lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0),
   weightMax: TRANSACTION_BYTES_MAX,
@@ -254,6 +262,10 @@ const JOINS: BatchLimits<Join> = {
 };
 
 const LEAVES: BatchLimits<Leave> = {
+  opsOf: ({ path, known }) => [
+    { kind: 'delete', path },
+    { kind: 'delete', path: known.path },
+  ],
   weightOf: ({ path }) => 2 * path.length + ZNODE_BYTES,
   weightMax: TRANSACTION_BYTES_MAX,
 };

@@ -6,7 +6,7 @@
  * read again by itself, with a watch, retries, and its own error.
  */
 import type { CuratorFramework, MultiReadOperation, ZnodeData } from 'zookeeper-client-ts';
-import { toBatches } from '../../requests/batches.ts';
+import { frameLimitsOf, toBatches } from '../../requests/batches.ts';
 import { mayReadTogether, tryReadTogether } from '../../requests/reader.ts';
 import { pause } from '../../waiting/pause.ts';
 import type { ItemLock } from './item-lock.ts';
@@ -78,7 +78,12 @@ export class LockReads {
     }
     this.#itemBytes = itemBytes * SIZE_DECAY;
     const weightOf = ({ lock }: Wanted) => itemBytes + lock.path.length + lock.itemPath.length + ENVELOPE_BYTES;
-    for (const part of toBatches(wanted, { weightOf, weightMax: REPLY_BYTES })) void this.#readJoined(part);
+    const limits = {
+      opsOf: readsOf,
+      weightOf,
+      weightMax: Math.min(REPLY_BYTES, frameLimitsOf(this.#client).replyBytesMax),
+    };
+    for (const part of toBatches(this.#client, wanted, limits)) void this.#readJoined(part);
   }
 
   /** Never rejects. */

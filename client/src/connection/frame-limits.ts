@@ -1,0 +1,16 @@
+/** What a recipe must know of a client to keep a batch within one frame. */
+import type { Acl } from 'zookeeper-protocol-ts';
+
+export interface FrameLimits {
+  readonly requestBytesMax: number;
+  readonly replyBytesMax: number;
+  /** What chroot and namespace add to each path. */
+  readonly rootBytes: number;
+  /** What a znode gets that is created without data. */
+  readonly defaultDataBytes: number;
+  /** What a znode gets that is created without an ACL. */
+  aclOf(path: string): readonly Acl[];
+}
+
+/** The member of a client that holds its {@link FrameLimits}. A client of an earlier version has none. */
+export const FRAME_LIMITS: unique symbol = Symbol.for('curator-ts.frame-limits');
